@@ -113,7 +113,7 @@ class Agenda(Time, EventLoop):
         return future
 
     def _push(self, when: int, callback: Callback, args: tuple[Any, ...], context: Any) -> Any:
-        when = max(when, self._ns)
+        when = when if when > self._ns else self._ns
         context = contextvars.copy_context() if context is None else context
         handle = Handle(callback, args, context, when)
         self._sequence = sequence = self._sequence + 1

@@ -68,7 +68,7 @@ class Toleration(Struct, frozen=True, kw_only=True):
     toleration_seconds: int | None = None
 
 
-class PodSpec(OpenStruct, frozen=True, kw_only=True):
+class PodSpec(OpenStruct, frozen=True, kw_only=True, cache_hash=True):
     """What a pod should run, and where."""
 
     SHARED: ClassVar[bool] = True  # by all pods of a template
@@ -118,7 +118,7 @@ class ContainerStateTerminated(Struct, frozen=True, kw_only=True):
     container_id: str = msgspec.field(default="", name="containerID")
 
 
-class ContainerState(Struct, frozen=True, kw_only=True):
+class ContainerState(Struct, frozen=True, kw_only=True, cache_hash=True):
     """One of waiting, running, terminated."""
 
     waiting: Mapping[str, Any] | None = None

@@ -91,18 +91,18 @@ def frozen(struct: S, before: S | None = None) -> S:
     Args:
         before: A frozen struct of the same type; the parts that both share are not looked at.
     """
+    try:
+        hash(struct)  # needs every part, and an ordinary map or list refuses: it is frozen
+    except TypeError:
+        pass
+    else:
+        return struct
     changes: dict[str, Any] = {}
     values_of, steps = _plans.get(type(struct)) or _plan(type(struct))
     known = _NOTHING if before is None else values_of(before)
     for value, old, (name, freeze, empty) in zip(values_of(struct), known, steps, strict=False):
-        if value is old:
+        if value is old or value is None:
             continue
-        if freeze is not _shared_part:
-            try:
-                hash(value)  # needs every part, and an ordinary map or list refuses: it is frozen
-                continue
-            except TypeError:
-                pass
         if not value and type(value) in (dict, list):
             changes[name] = empty if type(value) is dict else ()
         elif (new := freeze(value, empty, old)) is not value:
@@ -112,12 +112,6 @@ def frozen(struct: S, before: S | None = None) -> S:
 
 def _part(struct: S, empty: FrozenDict, old: Any) -> S:
     """Freeze a struct within another one."""
-    try:
-        hash(struct)  # needs every part, and an ordinary map or list refuses: it is frozen
-    except TypeError:
-        pass
-    else:
-        return struct
     return frozen(struct, old if type(old) is type(struct) else None)
 
 
@@ -139,7 +133,7 @@ def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
         return value
     if kind is tuple:
         try:
-            hash(value)  # as in `_part`
+            hash(value)  # as in `frozen`
         except TypeError:
             pass
         else:
@@ -149,9 +143,9 @@ def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
     if kind is not dict and isinstance(value, msgspec.Struct):
         return _part(value, empty, old)
     new: FrozenDict | FrozenList
-    if isinstance(value, Mapping):
+    if kind is dict or isinstance(value, Mapping):
         new = FrozenDict(value)
-        if any(type(item) is not str for item in value.values()):
+        if {*map(type, value.values())} != {str}:
             new = FrozenDict({key: _value(item, empty) for key, item in value.items()})
     elif isinstance(value, list):
         new = FrozenList([_value(item, empty) for item in value])

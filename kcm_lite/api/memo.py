@@ -40,15 +40,15 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
         return remembered_alone  # type: ignore[return-value]
 
     @wraps(function)
-    def remembered(*args: P.args, **kwargs: P.kwargs) -> R:
-        key = (id(args[0]), *args[1:])
+    def remembered(obj: Any, *rest: Any, **named: Any) -> R:
+        key = (id(obj), rest, *named.items()) if named else (id(obj), rest)
         found = known.get(key)
         if found is not None:
             return found[1]
-        result = function(*args, **kwargs)
+        result = function(obj, *rest, **named)
         if len(known) >= MOST_KNOWN:
             known.clear()
-        known[key] = args[0], result
+        known[key] = obj, result
         return result
 
-    return remembered
+    return remembered  # type: ignore[return-value]

@@ -56,7 +56,7 @@ class OpenStruct(
     extra: Mapping[str, Any] = {}
 
 
-class OwnerReference(Struct, frozen=True, kw_only=True):
+class OwnerReference(Struct, frozen=True, kw_only=True, cache_hash=True):
     """The owner of an object: the garbage collector and the controllers follow it."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("api_version", "kind", "name", "uid")

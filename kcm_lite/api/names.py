@@ -6,18 +6,22 @@ See: k8s.io/apimachinery ``pkg/util/rand`` and k8s.io/apiserver ``pkg/storage/na
 from __future__ import annotations
 
 import random
+from math import floor
 
 ALPHABET = "bcdfghjklmnpqrstvwxz2456789"
 """Letters and digits without vowels and look-alikes, so that no words come out."""
 
 SUFFIX_LENGTH = 5
 MAX_GENERATED_NAME_LENGTH = 63 - SUFFIX_LENGTH
+_VARIANTS = dict(zip("0123456789abcdef", "89ab" * 4, strict=True))
 
 
 def random_suffix(rng: random.Random) -> str:
     """Return random letters of the safe alphabet."""
-    choose = rng.random
-    return "".join([ALPHABET[int(choose() * 27)] for _ in range(SUFFIX_LENGTH)])
+    suffix = ""
+    while len(suffix) < SUFFIX_LENGTH:
+        suffix += ALPHABET[floor(rng.random() * 27.0)]
+    return suffix
 
 
 def generate_name(base: str, rng: random.Random) -> str:
@@ -29,8 +33,8 @@ def generate_name(base: str, rng: random.Random) -> str:
 
 def new_uid(rng: random.Random) -> str:
     """Return a random (version 4) UUID, the same one for the same seed."""
-    text = rng.randbytes(16).hex()
-    variant = "89ab"[int(text[16], 16) & 3]
+    text = rng.getrandbits(128).to_bytes(16, "little").hex()
+    variant = _VARIANTS[text[16]]
     return f"{text[:8]}-{text[8:12]}-4{text[13:16]}-{variant}{text[17:20]}-{text[20:]}"
 
 

@@ -27,6 +27,7 @@ from kcm_lite.api.batch import (
 )
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod, PodStatus
 from kcm_lite.api.frozen import frozen
+from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, RESOURCES, Resource, Rules, resource_of
 from kcm_lite.api.validation.field import Causes
@@ -268,7 +269,8 @@ def prepare_pod_for_create(pod: Pod) -> Pod:
 
 def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
     """Keep the spec, the owners, the QoS class and the generations that were observed."""
-    new = _with(new, "spec", old)
+    if new.spec is not old.spec:
+        new = replace(new, spec=old.spec)
     if new.metadata is not old.metadata:
         meta = replace(
             new.metadata,
@@ -284,15 +286,23 @@ def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
         changes["qos_class"] = before.qos_class
     if not status.observed_generation and before.observed_generation:
         changes["observed_generation"] = before.observed_generation
-    seen = {c.type: c.observed_generation for c in before.conditions if c.observed_generation}
-    if seen:
-        changes["conditions"] = tuple(
-            condition
-            if condition.observed_generation or condition.type not in seen
-            else replace(condition, observed_generation=seen[condition.type])
-            for condition in status.conditions
-        )
+    if seen := _observed(before.conditions):
+        changes["conditions"] = _still_observed(status.conditions, seen)
     return replace(new, status=replace(status, **changes)) if changes else new
+
+
+@by_identity  # pods that start in one second share them
+def _observed(conditions: tuple[Condition, ...]) -> dict[str, int]:
+    return {c.type: c.observed_generation for c in conditions if c.observed_generation}
+
+
+def _still_observed(now: tuple[Condition, ...], seen: dict[str, int]) -> tuple[Condition, ...]:
+    return tuple(
+        condition
+        if condition.observed_generation or condition.type not in seen
+        else replace(condition, observed_generation=seen[condition.type])
+        for condition in now
+    )
 
 
 def pod_grace_period(pod: Pod, asked: int | None) -> int:

@@ -316,8 +316,8 @@ def update(reg: Registry, table: Table, request: Request) -> Object:
     where = new.metadata.namespace
     check_name(new, request.name, where)
     if (
-        STRATEGIES[request.type].create_on_update
-        and not request.subresource
+        not request.subresource
+        and STRATEGIES[request.type].create_on_update
         and key_of(where, request.name) not in table.objects
     ):
         meta = new.metadata

@@ -82,7 +82,7 @@ def commit(store: Store, table: Table, key: str, old: Object | None, new: Object
         The object as stored; a removed one as it last was, with the version of its removal.
     """
     store.revision = revision = store.revision + 1
-    version = str(revision)
+    version = f"{revision}"
     if (changed := store.on_change) is not None:
         store.on_change = None
         changed()

@@ -8,10 +8,11 @@ See: chapter *Admission and the wire*; upstream ``pkg/registry/core/pod/storage`
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import datetime
 from typing import Any
 
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
-from kcm_lite.api.core import Binding, Pod, PodSpec
+from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
@@ -122,7 +123,7 @@ def with_condition(pod: Pod, condition: Condition) -> Pod:
 def admitted(reg: Registry, request: Request, pod: Object) -> None:
     """Ask the admission plugins about a subresource that is created."""
     admit, check = chain(reg, "create", request.type, request.subresource)
-    for ask in (*admit, *check):
+    for ask in admit + check:
         ask(reg, request, pod, None)
 
 
@@ -147,18 +148,20 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
     admitted(reg, request, pod)
     if why := unbindable(pod, binding.metadata.uid):
         raise conflict("pods/binding", name, why)
-    now, status = reg.clock.timestamp(), pod.status
-    if status.nominated_node_name:
-        status = replace(status, nominated_node_name="")
-    bound = with_condition(
-        replace(pod, spec=placed(pod.spec, target.name), status=status),
-        Condition(type="PodScheduled", status="True", last_transition_time=now),
-    )
+    status = scheduled(pod.status, reg.clock.timestamp())
+    bound = replace(pod, spec=placed(pod.spec, target.name), status=status)
     new = commit(reg.store, table, key_of(pod.metadata.namespace, name), pod, bound)
     record(reg, request, name, pod, new)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#a3a83c90
+@by_identity
+def scheduled(status: PodStatus, now: datetime) -> PodStatus:
+    """Return the status of a pod that has got a node; new pods of one second share it."""
+    condition = Condition(type="PodScheduled", status="True", last_transition_time=now)
+    return with_condition(Pod(status=replace(status, nominated_node_name="")), condition).status
+
+
 @by_identity
 def placed(spec: PodSpec, node: str) -> PodSpec:
     """Return a spec with a node; pods of one template on one node share it."""

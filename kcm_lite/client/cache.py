@@ -160,8 +160,9 @@ class IndexedStore(Store[T]):
         """Store ``obj`` under ``key``, which must be its own, and return what was there."""
         old = self.items.get(key)
         self.items[key] = obj
-        for index in self.indices.values():
-            index.put(key, obj)
+        if self.indices:
+            for index in self.indices.values():
+                index.put(key, obj)
         return old
 
     def remove(self, key: str) -> T | None:

@@ -44,7 +44,8 @@ class EventNames:
 
     def next(self, name: str) -> str:
         """Return the name of a new event on the object ``name``."""
-        self._last = max(self._last + 1, self._base + int(self._clock.time() * 10**6))
+        now = self._base + int(self._clock.time() * 1e6)
+        self._last = now if now > self._last else self._last + 1
         full = f"{name}.{self._last * 1000 + self._digits:x}"
         return full if len(full) <= 253 else sha256(full.encode()).hexdigest()
 

@@ -103,11 +103,9 @@ def tell_updated(registrations: Registrations[T], old: T, new: T) -> None:
     kind = owner_kind(new)
     if old.metadata.owner_references is not new.metadata.owner_references:
         kind = kind if kind == owner_kind(old) else ""  # both owners must hear of it
-    for each in registrations:  # as in `concerned`, without a list: most news are changes
-        if each.on_update is None or (each.owner and kind and each.owner != kind):
-            continue
-        if (changed or each.syncing) and (each.needs is None or each.needs.items):
-            each.on_update(old, new)
+    for registration in concerned(registrations, kind):
+        if registration.on_update is not None and (changed or registration.syncing):
+            registration.on_update(old, new)
 
 
 def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None:
@@ -115,6 +113,40 @@ def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None
     for registration in concerned(registrations, owner_kind(last_state(obj))):
         if registration.on_delete is not None:
             registration.on_delete(obj)
+
+
+# %% book/05_informers.ipynb#a7d1e4c0
+class Audience(Generic[T]):
+    """Tells of one batch. Pods of one owner come in a row, and concern the same subscribers."""
+
+    __slots__ = ("_chosen", "_of", "_owners", "_processor")
+
+    def __init__(self, processor: SharedProcessor[T]) -> None:
+        self._processor = processor
+        self._of: Registrations[T] = ()
+        self._owners: object = None
+        self._chosen: list[Registration[T]] = []
+
+    def tell(self, old: T | None, new: T) -> None:
+        """Tell of a new or changed object, as `tell_added` and `tell_updated` do."""
+        meta, everybody = new.metadata, self._processor.registrations
+        owners = meta.owner_references
+        if owners is not self._owners or everybody is not self._of:
+            self._owners, self._of = owners, everybody
+            self._chosen = concerned(everybody, owner_kind(new))
+        if old is None:
+            initial = not self._processor.synced.is_set()
+            for each in self._chosen:
+                if (on_add := each.on_add) is not None:
+                    on_add(new, initial)
+            return
+        was = old.metadata
+        if was.owner_references != owners or was.resource_version == meta.resource_version:
+            tell_updated(everybody, old, new)
+            return
+        for each in self._chosen:
+            if (on_update := each.on_update) is not None:
+                on_update(old, new)
 
 
 # %% book/05_informers.ipynb#e0fb2f23
@@ -127,6 +159,7 @@ class InOrder(Generic[T]):
     def apply(self, events: Sequence[WatchEvent]) -> None:
         """Take over changes: first the cache, then the subscribers."""
         indexer, processor = self.indexer, self.processor
+        audience = Audience(processor)
         for event in events:
             kind: str = event.type
             obj: Any = event.object
@@ -135,11 +168,7 @@ class InOrder(Generic[T]):
                 indexer.remove(object_key(obj))
                 tell_deleted(processor.registrations, obj)
             elif kind != "BOOKMARK":
-                old = indexer.put(object_key(obj), obj)
-                if old is None:
-                    tell_added(processor.registrations, obj, not processor.synced.is_set())
-                else:
-                    tell_updated(processor.registrations, old, obj)
+                audience.tell(indexer.put(object_key(obj), obj), obj)
 
     def replace(self, items: Sequence[T], resource_version: str) -> None:
         """Take over a list: the whole cache, then tombstones, then changes and additions."""

@@ -187,8 +187,9 @@ def _take(bucket: TokenBucket, patience: int) -> int:
         return 0
     now = round(bucket._clock.time() * SECOND)
     seconds, nanoseconds = divmod(now - bucket._last, SECOND)
-    come = (seconds + nanoseconds / SECOND) * max(bucket.qps, 0.0)
-    tokens = min(bucket._tokens + come, float(bucket.burst)) - 1.0
+    come = (seconds + nanoseconds / SECOND) * bucket.qps if bucket.qps > 0 else 0.0
+    filled = bucket._tokens + come
+    tokens = (filled if filled < bucket.burst else bucket.burst) - 1.0
     delay = 0 if tokens >= 0 else _time_for(-tokens, bucket.qps)
     if bucket.burst < 1 or delay > patience:
         return LONGEST

@@ -228,7 +228,7 @@ class _Watch(Generic[T]):
     def add(self, queue: QueueState[T], item: T, new: bool) -> None:
         if new and self.metrics is not None:
             self.metrics.add(item)
-        if self.trace is not None:
+        if self.trace is not None and self.trace.detail:
             self.record(queue, "add", item)
 
     def get(self, queue: QueueState[T], item: T) -> None:

@@ -59,22 +59,26 @@ def state_of(pod: Pod) -> PodState:
 class PodTally:
     """Counts the pods of every owner of one ``kind``, and each namespace's orphans, by state."""
 
-    __slots__ = ("_counts", "_kind", "_pods")
+    __slots__ = ("_counts", "_facts", "_kind", "_place", "_pods")
 
     def __init__(self, kind: str) -> None:
         self._kind = kind
         # by the owner's key in the pod index
         self._counts: defaultdict[str, dict[PodState, int]] = defaultdict(dict)
         self._pods: dict[str, tuple[str, PodState]] = {}  # where each pod was counted
+        self._facts: object = None  # of the last pod; the next one is most often just like it
+        self._place: tuple[str, PodState] | None = None
 
     def put(self, pod: Pod) -> None:
         """Count a pod as it is now, and no longer as it was."""
-        ref = controller_of(pod)
-        if ref is None or ref.kind == self._kind:
-            now = pod_controller_index_key(pod.metadata.namespace, ref), state_of(pod)
-            self._move(object_key(pod), now)
-        else:
-            self._move(object_key(pod), None)
+        meta, status = pod.metadata, pod.status
+        owners, deleted = meta.owner_references, meta.deletion_timestamp
+        facts = meta.namespace, owners, meta.labels, deleted, status.phase, status.conditions
+        if facts != self._facts:
+            self._facts, self._place, ref = facts, None, controller_of(pod)
+            if ref is None or ref.kind == self._kind:
+                self._place = pod_controller_index_key(meta.namespace, ref), state_of(pod)
+        self._move(object_key(pod), self._place)
 
     def remove(self, key: str) -> None:
         """Count a pod no longer."""
@@ -92,8 +96,8 @@ class PodTally:
             counts[now[1]] = counts.get(now[1], 0) + 1
         if before is not None:
             counts = self._counts[before[0]]
-            counts[before[1]] -= 1
-            if not counts[before[1]]:
+            left = counts[before[1]] = counts[before[1]] - 1
+            if not left:
                 del counts[before[1]]
 
     def of(self, namespace: str, ref: OwnerReference | None) -> Mapping[PodState, int]:

@@ -46,8 +46,10 @@ def pod_ready_condition(pod: Pod) -> Condition | None:
 
 def is_pod_ready(pod: Pod) -> bool:
     """The pod's Ready condition says True."""
-    condition = pod_ready_condition(pod)
-    return condition is not None and condition.status == "True"
+    for condition in pod.status.conditions:
+        if condition.type == "Ready":
+            return condition.status == "True"
+    return False
 
 
 def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:

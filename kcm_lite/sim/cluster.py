@@ -48,7 +48,7 @@ from kcm_lite.sim.kubectl import Rollout, scale, set_image
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.kubelet import Kubelets
 from kcm_lite.sim.nodes.load import Load, SimulatedMetrics, parse_load
-from kcm_lite.sim.nodes.machines import Machines, node_object
+from kcm_lite.sim.nodes.machines import Machines, first_nodes
 from kcm_lite.sim.nodes.profile import Profile, parse_profile
 from kcm_lite.sim.nodes.shape import PLAIN, NodeShape
 from kcm_lite.sim.quota import QuotaLoop, count_now
@@ -157,9 +157,7 @@ class Cluster:
             QuotaLoop(self.server, self.clock, delay=latency.watch + latency.call / 2)
         self.server.subscribe(Node, self.machines.on_node)
         self.server.subscribe(Pod, self.kubelets.on_pod)
-        for number in range(1, nodes + 1):
-            now = self.clock.timestamp()
-            machine = node_object(number, scenario=namespace, now=now, shape=node)
+        for machine in first_nodes(nodes, namespace, self.clock.timestamp(), node):
             self.server.create(machine, agent=CLUSTER)
         self.ensure_namespace(namespace)
         # what the cluster makes by itself draws no uid of the objects that users make

@@ -16,7 +16,8 @@ _VALUE = f"({_KEY})?"
 _PERCENT = "[0-9]+%"
 
 _label_re = re.compile(_LABEL)
-_subdomain_re = re.compile(_SUBDOMAIN)
+# the same as `_SUBDOMAIN`, which messages quote, without groups to keep or steps to take back
+_subdomain_re = re.compile(r"[a-z0-9][-a-z0-9]*(?<!-)(?:\.[a-z0-9][-a-z0-9]*(?<!-))*")
 _key_re = re.compile(_KEY)
 _value_re = re.compile(_VALUE)
 _percent_re = re.compile(_PERCENT)

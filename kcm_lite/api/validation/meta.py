@@ -140,16 +140,15 @@ def validate_generic_meta(
     causes: Causes = []
     if meta.generate_name and (messages := _wrong_with_prefix(meta.generate_name, rule)):
         causes += all_invalid("metadata.generateName", meta.generate_name, messages)
-    if meta.name:
-        causes += all_invalid("metadata.name", meta.name, rule(meta.name))
-    else:
+    if not meta.name:
         causes.append(required("metadata.name", "name or generateName is required"))
+    elif messages := rule(meta.name):
+        causes += all_invalid("metadata.name", meta.name, messages)
     if namespaced:
-        if meta.namespace:
-            messages = is_dns1123_label(meta.namespace)
-            causes += all_invalid("metadata.namespace", meta.namespace, messages)
-        else:
+        if not meta.namespace:
             causes.append(required("metadata.namespace"))
+        elif messages := is_dns1123_label(meta.namespace):
+            causes += all_invalid("metadata.namespace", meta.namespace, messages)
     elif meta.namespace:
         causes.append(forbidden("metadata.namespace", "not allowed on this type"))
     causes += nonnegative(meta.generation, "metadata.generation")
@@ -189,7 +188,8 @@ def validate_meta(
     meta: ObjectMeta, *, namespaced: bool = True, rule: NameRule = is_dns1123_subdomain
 ) -> Causes:
     """Check the metadata of a new object of a kind whose names follow ``rule``."""
-    return validate_generic_meta(meta, namespaced, rule) + _validate_known_finalizers(meta)
+    causes = validate_generic_meta(meta, namespaced, rule)
+    return causes + _validate_known_finalizers(meta) if meta.finalizers else causes
 
 
 def new(

@@ -132,12 +132,10 @@ def process_update(graph: Graph, old: Object | None, new: Object) -> None:
     meta = new.metadata
     node = graph.nodes.get(meta.uid)
     if node is None:
-        node = Node(
-            identity_of(new),
-            owners=meta.owner_references,
-            being_deleted=meta.deletion_timestamp is not None,
-            deleting_dependents=deletion_waits_for(meta, "foregroundDeletion"),
-        )
+        node = Node(identity_of(new), meta.owner_references)
+        if meta.deletion_timestamp is not None:
+            node.being_deleted = True
+            node.deleting_dependents = deletion_waits_for(meta, "foregroundDeletion")
         graph.nodes[meta.uid] = node
         add_to_owners(graph, node, node.owners)
     else:

@@ -169,9 +169,11 @@ def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
     if after.deletion_timestamp is not None:
         delete_pod(jc, cur, final=False)
         return
-    failed = cur.status.phase == "Failed" != old.status.phase  # not when its finalizer goes
     ref = controller_of(cur)
     old_ref = ref if before.owner_references is after.owner_references else controller_of(old)
+    if ref is old_ref and ref is not None and ref.kind != "Job":
+        return  # another controller's, as most pods are
+    failed = cur.status.phase == "Failed" != old.status.phase  # not when its finalizer goes
     for owner in (old_ref if ref != old_ref else None, ref):
         if owner is None:
             continue

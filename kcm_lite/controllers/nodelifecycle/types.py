@@ -110,7 +110,10 @@ class NodeLifecycleController:
 
 def node_condition(status: NodeStatus, type: str) -> Condition | None:
     """Return a condition of a node; None if it has none of this type."""
-    return next((c for c in status.conditions if c.type == type), None)
+    for condition in status.conditions:
+        if condition.type == type:
+            return condition
+    return None
 
 
 def zone_of(node: Node) -> str:

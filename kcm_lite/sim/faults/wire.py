@@ -27,6 +27,7 @@ from kcm_lite.apiserver.transport import (
     hand_over,
     settle,
 )
+from kcm_lite.eventloop import Loop
 
 READS = frozenset({"get", "list"})
 UNCOUNTED: frozenset[type[Object]] = frozenset({Event, Lease, ServiceAccount})
@@ -107,7 +108,9 @@ class FaultyWire(InMemoryTransport):
         Args:
             answer: Who answers instead of the server.
         """
-        reply: Future[Any] = get_running_loop().create_future()
+        clock = self.clock  # to ask asyncio which loop runs costs a system call before Python 3.12
+        loop = clock if isinstance(clock, Loop) and clock.is_running() else get_running_loop()
+        reply: Future[Any] = Future(loop=loop)
         half = self.latency.call / 2
         for rule in self.call_times:
             if (seconds := rule(request)) is not None:

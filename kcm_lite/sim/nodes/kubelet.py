@@ -15,6 +15,7 @@ from asyncio import TimerHandle
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime
+from functools import lru_cache
 
 from kcm_lite.api.core import Pod, PodIP, PodStatus
 from kcm_lite.api.errors import Conflict, NotFound
@@ -100,7 +101,8 @@ class Kubelets:
         """Take in a watch event of a Pod and plan what follows from it."""
         pod = event.object
         assert isinstance(pod, Pod)
-        uid = pod.metadata.uid
+        meta, spec = pod.metadata, pod.spec
+        uid = meta.uid
         seen = self.pods.get(uid)
         if event.type == "DELETED":
             if seen is not None:
@@ -112,12 +114,12 @@ class Kubelets:
         if seen is None:
             self.count += 1
             behaviour = behaviour_of(self.profile, pod, self.count, self._chance)
-            seen = self.pods[uid] = Seen(pod, self.count, behaviour, demands=demands_of(pod.spec))
-            if not pod.spec.node_name:
+            seen = self.pods[uid] = Seen(pod, self.count, behaviour, demands=demands_of(spec))
+            if not spec.node_name:
                 self.binder.begin(seen, now)
         before, seen.pod = seen.pod, pod
         self.binder.follow(seen, before, now)
-        if pod.spec.node_name and not seen.bound:
+        if not seen.bound and spec.node_name:
             seen.bound = True
             if not seen.behaviour.never_start and pod.status.phase == "Pending":
                 self._plan(now + seen.behaviour.start_after, "start", seen)
@@ -125,7 +127,7 @@ class Kubelets:
                 self._plan(now + deadline, "deadline", seen)
         if seen.started is not None and not seen.done and is_pod_ready(pod) != seen.ready:
             self._plan(now + 1, "correct", seen)
-        if pod.metadata.deletion_timestamp is not None and not seen.deleting:
+        if meta.deletion_timestamp is not None and not seen.deleting:
             seen.deleting = True
             if pod.spec.node_name:
                 grace = 0.0 if is_pod_terminal(pod) else seen.behaviour.termination_grace
@@ -136,7 +138,7 @@ class Kubelets:
 
     def _plan(self, due: float, kind: str, seen: Seen) -> None:
         """Put a transition on the agenda."""
-        due, second, rank = round(due * SECOND) / SECOND, 0, 0
+        due, second, rank = _to_nanoseconds(due), 0, 0
         if self.profile.gap and kind in GRIDDED:
             second, rank = math.floor(due + 0.15), self._rank(seen)
             due = max(due, second + 0.5)
@@ -362,6 +364,11 @@ class Kubelets:
                 agent="kubelet",
             )
         )
+
+
+@lru_cache(maxsize=64)  # hundreds of pods are due at once
+def _to_nanoseconds(seconds: float) -> float:
+    return round(seconds * SECOND) / SECOND
 
 
 def is_able(seen: Seen, kind: str) -> bool:

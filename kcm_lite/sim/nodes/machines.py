@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
 import msgspec
 
 from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
+from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, ObjectMeta, replace
 from kcm_lite.api.request import WatchEvent
@@ -94,6 +95,15 @@ def node_object(
         extra={"nodeInfo": NODE_INFO},
     )
     return Node(metadata=meta, spec=NodeSpec(taints=shape.taints + taints), status=status)
+
+
+def first_nodes(count: int, scenario: str, now: datetime, shape: NodeShape) -> Iterator[Node]:
+    """Yield the nodes that a cluster begins with; they share one status."""
+    status = None
+    for number in range(1, count + 1):
+        node = node_object(number, scenario=scenario, now=now, shape=shape)
+        status = status or frozen(node.status)
+        yield replace(node, status=status)
 
 
 def own_labels(name: str) -> dict[str, str]:

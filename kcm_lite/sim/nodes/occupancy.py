@@ -130,9 +130,7 @@ class Occupancy:
     def change(self, old: Pod, new: Pod) -> bool:
         """Take in that a pod on a node has changed; return whether that may matter to others."""
         was, now = old.metadata, new.metadata
-        if was is now or (
-            was.labels == now.labels and was.deletion_timestamp == now.deletion_timestamp
-        ):
+        if (was.labels, was.deletion_timestamp) == (now.labels, now.deletion_timestamp):
             return False
         self.state += 1
         if self._tallies:

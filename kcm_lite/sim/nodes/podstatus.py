@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api.core import (
+    Container,
     ContainerState,
     ContainerStateRunning,
     ContainerStateTerminated,
@@ -20,6 +21,7 @@ from kcm_lite.api.core import (
     PodStatus,
 )
 from kcm_lite.api.frozen import frozen
+from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.scheduling.hostports import HostPort
 from kcm_lite.sim.nodes.containers import Ending, is_sidecar
@@ -78,12 +80,19 @@ class Seen(msgspec.Struct, eq=False):
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)
+_HOSTS = [str(number) for number in range(1, 251)]
+
+
+@lru_cache(maxsize=16)
+def _network(number: int) -> str:
+    return f"10.{1 + number // 250}.{number % 250}."
 
 
 def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS) -> PodStatus:
     """Return the status of a pod that begins to run on a node with these addresses."""
     high, low = divmod(seen.index, 250)
-    ip = f"10.{1 + high // 250}.{high % 250}.{low + 1}"
+    ip = _network(high) + _HOSTS[low]
+    state = _running(now)
     return replace(
         seen.pod.status,
         phase="Running",
@@ -93,16 +102,19 @@ def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST
         pod_ip=ip,
         pod_ips=(PodIP(ip=ip),),
         conditions=_conditions(seen, ""),
-        **_containers(seen, _running(now)),
+        init_container_statuses=_init_containers(seen, state),
+        container_statuses=_containers(seen, state),
     )
 
 
 def running_status(seen: Seen) -> PodStatus:
     """Return the status of a pod that runs, ready or not."""
+    state = _running(seen.started)
     return replace(
         seen.pod.status,
         conditions=_conditions(seen, ""),
-        **_containers(seen, _running(seen.started)),
+        init_container_statuses=_init_containers(seen, state),
+        container_statuses=_containers(seen, state),
     )
 
 
@@ -110,6 +122,7 @@ def finished_status(
     seen: Seen, code: int, now: datetime, conditions: Iterable[Condition]
 ) -> PodStatus:
     """Return the status of a pod whose containers have ended with an exit code."""
+    state = ended_state(seen, code, now)
     return replace(
         seen.pod.status,
         phase="Failed" if code else "Succeeded",
@@ -117,7 +130,8 @@ def finished_status(
             *_conditions(seen, "PodFailed" if code else "PodCompleted"),
             *(replace(c, last_transition_time=now) for c in conditions),
         ),
-        **_containers(seen, ended_state(seen, code, now)),
+        init_container_statuses=_init_containers(seen, state),
+        container_statuses=_containers(seen, state),
     )
 
 
@@ -138,36 +152,47 @@ def _running(since: datetime | None) -> ContainerState:
     return ContainerState(running=ContainerStateRunning(started_at=since))
 
 
-def _containers(seen: Seen, state: ContainerState) -> dict[str, tuple[ContainerStatus, ...]]:
-    """Return the fields of a status that tell of containers; ``state`` is that of all in common."""
-    spec, count = seen.pod.spec, seen.restarts + seen.behaviour.initial_restart_count
+def _containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...]:
+    """Return the statuses of a pod's containers; ``state`` is that of all in common."""
+    count = seen.restarts + seen.behaviour.initial_restart_count
+    alike = _alike(seen.pod.spec.containers, seen.ready, state, count)
+    if not seen.ended and not seen.restarted:
+        return alike
+    return tuple(
+        _container(
+            c.name,
+            c.image,
+            c.ready and c.name not in seen.ended,
+            c.started and c.name not in seen.ended,
+            seen.ended.get(c.name, state),
+            count + seen.restarted.get(c.name, 0),
+        )
+        for c in alike
+    )
+
+
+@by_identity
+def _alike(
+    containers: tuple[Container, ...], ready: bool, state: ContainerState, restarts: int
+) -> tuple[ContainerStatus, ...]:
+    """Return the statuses of containers that all do the same; pods of a template share them."""
     running = state.running is not None
-    fields = {
-        "container_statuses": tuple(
-            _container(
-                c.name,
-                c.image,
-                seen.ready and c.name not in seen.ended,
-                running and c.name not in seen.ended,
-                seen.ended.get(c.name, state),
-                count + seen.restarted.get(c.name, 0),
-            )
-            for c in spec.containers
-        )
-    }
-    if spec.init_containers:
-        done = ended_state(seen, 0, seen.running_since) if seen.running_since else state
-        fields["init_container_statuses"] = tuple(
-            _container(
-                c.name,
-                c.image,
-                running or not is_sidecar(c),
-                running and is_sidecar(c),
-                state if is_sidecar(c) else done,
-            )
-            for c in spec.init_containers
-        )
-    return fields
+    return tuple(_container(c.name, c.image, ready, running, state, restarts) for c in containers)
+
+
+def _init_containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...]:
+    """Return the statuses of init containers: sidecars are in ``state``, the others are done."""
+    if not seen.pod.spec.init_containers:
+        return seen.pod.status.init_container_statuses
+    running = state.running is not None
+    done = ended_state(seen, 0, seen.running_since) if seen.running_since else state
+    statuses = []
+    for c in seen.pod.spec.init_containers:
+        if is_sidecar(c):
+            statuses.append(_container(c.name, c.image, running, running, state))
+        else:
+            statuses.append(_container(c.name, c.image, True, False, done))
+    return tuple(statuses)
 
 
 @lru_cache(maxsize=256)
@@ -190,8 +215,12 @@ def _container(
 def _conditions(seen: Seen, reason: str) -> tuple[Condition, ...]:
     """The kubelet's own conditions, then those of others, such as DisruptionTarget."""
     own = _own(seen.running_since, seen.ready and not seen.ended, seen.ready_since, reason)
-    others = [c for c in seen.pod.status.conditions if c.type not in OWN_CONDITIONS]
-    return (*own, *others) if others else own
+    return own + _of_others(seen.pod.status.conditions)
+
+
+@by_identity
+def _of_others(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
+    return tuple(c for c in conditions if c.type not in OWN_CONDITIONS)
 
 
 @lru_cache(maxsize=256)

@@ -9,14 +9,13 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api.core import PodSpec
+from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.memo import by_identity
 
 PERIOD = 10  # seconds between two probes, unless the probe says otherwise
 WAYS = ("exec", "grpc", "httpGet", "tcpSocket")  # in which a probe can ask
 
 
-@by_identity
 def ready_delay(spec: PodSpec, alone: float) -> float:
     """Return the seconds from the start until a pod is ready.
 
@@ -24,7 +23,12 @@ def ready_delay(spec: PodSpec, alone: float) -> float:
         spec: Whose probes count.
         alone: After how many seconds the program can answer.
     """
-    return max((_probed(c.extra, alone) for c in spec.containers), default=alone)
+    return _slowest(spec.containers, alone)
+
+
+@by_identity  # pods of one template share their containers, on whichever node they are
+def _slowest(containers: tuple[Container, ...], alone: float) -> float:
+    return max((_probed(c.extra, alone) for c in containers), default=alone)
 
 
 def _probed(container: Mapping[str, Any], alone: float) -> float:

@@ -127,7 +127,9 @@ class Profile(Struct, frozen=True, kw_only=True):
 
 def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Behaviour:
     """Return how a pod behaves that is the ``index``-th (from 1) that the nodes have seen."""
-    out = _drawn(profile.default, profile.ranges, "kubelet", chance)
+    out = profile.default
+    if profile.ranges:
+        out = _drawn(out, profile.ranges, "kubelet", chance)
     for i, override in enumerate(profile.overrides):
         if not matches(override.match, pod, index):
             continue
