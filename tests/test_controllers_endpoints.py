@@ -171,10 +171,11 @@ def test_services_get_addresses_and_node_ports_of_their_own() -> None:
     cluster.apply([service(), service("b", type="NodePort"), service("c", clusterIP="None")])
     found = cluster.objects(Service)
     addresses = [s.spec.cluster_ip for s in found]
-    assert addresses == ["10.96.1.1", "None", "10.96.1.0"]
+    assert addresses == ["10.104.142.214", "None", "10.102.250.233"]
     two = [{"name": "w", "port": 80}, {"name": "x", "port": 81}]
     cluster.patch("service/b", {"spec": {"ports": two}})
-    assert "80:30086/TCP,81:30087/TCP" in str(cluster.get("services"))
+    first = found[0].spec.ports[0].node_port
+    assert f"80:{first}/TCP,81:{first + 1}/TCP" in str(cluster.get("services"))
 
 
 def test_no_two_services_have_one_address_or_node_port() -> None:

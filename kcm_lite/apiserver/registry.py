@@ -76,6 +76,7 @@ class Registry:
     trace: Trace | None
     plugins: tuple[Plugin, ...]
     chains: dict[tuple[str, type[Object], str], Chain] = field(default_factory=dict)
+    reserved: set[str | int] = field(default_factory=set)  # addresses and ports of services to come
 
 
 def chain(reg: Registry, verb: str, kind: type[Object], subresource: str = "") -> Chain:

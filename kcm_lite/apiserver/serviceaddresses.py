@@ -1,17 +1,24 @@
 """Services get an address of the cluster, and ports on its nodes if they ask for them.
 
+Upstream draws them by chance, so they rarely are what a later service asks for. Here the name
+takes the place of chance: they are spread as widely, and the same in every run.
+
 See: kubernetes ``pkg/registry/core/service/storage/alloc.go``.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Network
-from itertools import count
+from itertools import chain
+from zlib import crc32
 
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.errors import InternalError
+from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.services import HEADLESS, Service, ServicePort, ServiceSpec
+from kcm_lite.api.services import HEADLESS, OUTSIDE, Service, ServicePort, ServiceSpec
 from kcm_lite.api.validation.field import invalid as invalid_value
+from kcm_lite.api.validation.service import NODE_PORTS
 from kcm_lite.apiserver.registry import Registry, invalid
 
 NETWORK = IPv4Network("10.96.0.0/12")
@@ -19,61 +26,87 @@ FIRST_ADDRESS, FIRST_PORT = 256, 30_086
 """What comes before is left to those who choose an address or a port themselves."""
 
 
+def reserve(reg: Registry, objects: Iterable[object]) -> None:
+    """Keep free the addresses and node ports that the services among these objects ask for."""
+    for obj in objects:
+        if isinstance(obj, Service):
+            reg.reserved.add(obj.spec.cluster_ip)
+            reg.reserved.update(port.node_port for port in obj.spec.ports)
+
+
 def addressed(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Give a service the next free address and node ports; what it has already it keeps."""
+    """Give a service a free address and node ports; what it has already it keeps."""
     assert isinstance(obj, Service)
     spec = obj.spec
     if spec.type == "ExternalName":
         return obj
     before = old.spec if isinstance(old, Service) else ServiceSpec()
-    meta = obj.metadata
-    others = [
-        other.spec
-        for other in reg.store.tables[Service].objects.values()
-        if isinstance(other, Service)
-        and (other.metadata.name, other.metadata.namespace) != (meta.name, meta.namespace)
-    ]
-    address = spec.cluster_ip or before.cluster_ip
-    taken = {other.cluster_ip for other in others}
-    if address in taken - {"", HEADLESS}:
-        why = f"failed to allocate IP {address}: provided IP is already allocated"
-        wrong = invalid_value("spec.clusterIPs", spec.cluster_ips or (address,), why)
-        raise invalid(Service, meta.name, [wrong])
-    if not address:
-        free = (str(NETWORK[i]) for i in count(FIRST_ADDRESS) if str(NETWORK[i]) not in taken)
-        address = next(free)
-    ports = spec.ports
-    if spec.type == "NodePort" or (
-        spec.type == "LoadBalancer" and spec.allocate_load_balancer_node_ports
-    ):
-        used = {p.node_port for other in others for p in other.ports} - {0}
-        why = "provided port is already allocated"
-        if twice := [
-            invalid_value(f"spec.ports[{i}].nodePort", port.node_port, why)
-            for i, port in enumerate(ports)
-            if port.node_port in used
-        ]:
-            raise invalid(Service, meta.name, twice[:1])
-        ports = _on_nodes(ports, before, used)
+    own, stored = object_key(obj), reg.store.tables[Service].objects
+    others = [s.spec for key, s in stored.items() if key != own and isinstance(s, Service)]
+    address = _address(reg, obj, before, others)
     spec = replace(
         spec,
         cluster_ip=address,
         cluster_ips=spec.cluster_ips or (address,),
         ip_families=spec.ip_families or ("IPv6" if ":" in address else "IPv4",),
         ip_family_policy=spec.ip_family_policy or "SingleStack",
-        ports=ports,
+        ports=_on_nodes(reg, obj, before, others) if spec.type in OUTSIDE else spec.ports,
     )
     return obj if spec == obj.spec else replace(obj, spec=spec)
 
 
+def _candidates(service: Service, numbers: range) -> Iterator[int]:
+    """Return all numbers, beginning with the one that the name of a service leads to."""
+    first = crc32(object_key(service).encode(errors="replace")) % len(numbers)
+    return chain(numbers[first:], numbers[:first])
+
+
+def _address(
+    reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
+) -> str:
+    """Return the address that a service had, or asks for, or else a free one."""
+    spec, name = service.spec, service.metadata.name
+    address, taken = spec.cluster_ip or before.cluster_ip, {other.cluster_ip for other in others}
+    if not address:
+        numbers = _candidates(service, range(FIRST_ADDRESS, NETWORK.num_addresses - 1))
+        addresses = (str(NETWORK[number]) for number in numbers)
+        return next(free for free in addresses if free not in taken and free not in reg.reserved)
+    if before.cluster_ip and before.type != "ExternalName" and address != before.cluster_ip:
+        wrong = invalid_value("spec.clusterIPs[0]", (address,), "may not change once set")
+        raise invalid(Service, name, [wrong])
+    if address != HEADLESS and address in taken:
+        why = f"failed to allocate IP {address}: provided IP is already allocated"
+        wrong = invalid_value("spec.clusterIPs", spec.cluster_ips or (address,), why)
+        raise invalid(Service, name, [wrong])
+    return address
+
+
 def _on_nodes(
-    ports: tuple[ServicePort, ...], before: ServiceSpec, taken: set[int]
+    reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
 ) -> tuple[ServicePort, ...]:
-    """Return the ports with one on the nodes each: that which it had, or the next that is free."""
-    had = {(p.protocol, p.port): p.node_port for p in before.ports}
-    own = {*had.values(), *(p.node_port for p in ports)}
-    free = (n for n in count(FIRST_PORT) if n not in taken | own)
-    return tuple(
-        replace(p, node_port=p.node_port or had.get((p.protocol, p.port)) or next(free))
-        for p in ports
-    )
+    """Return the ports, each with the node port that it asks for, or had, or else a free one."""
+    spec, taken = service.spec, {p.node_port for other in others for p in other.ports} - {0}
+    for i, port in enumerate(spec.ports):
+        if port.node_port in taken:
+            why = "provided port is already allocated"
+            wrong = invalid_value(f"spec.ports[{i}].nodePort", port.node_port, why)
+            raise invalid(Service, service.metadata.name, [wrong])
+    if spec.type == "LoadBalancer" and not spec.allocate_load_balancer_node_ports:
+        return spec.ports
+    asked = {p.node_port for p in spec.ports}
+    had = {p.name: p.node_port for p in before.ports if p.node_port not in asked}
+    ports = [replace(p, node_port=p.node_port or had.get(p.name, 0)) for p in spec.ports]
+    taken.update(p.node_port for p in ports)
+    wide = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
+    numbers = chain((n for n in wide if n not in reg.reserved), NODE_PORTS)
+    shared = {p.port: p.node_port for p in reversed(ports) if p.node_port}  # by TCP and UDP
+    for port in ports:
+        if port.port not in shared:
+            free = next((number for number in numbers if number not in taken), None)
+            if free is None:
+                raise InternalError(
+                    "Internal error occurred: failed to allocate a nodePort: range is full"
+                )
+            shared[port.port] = free
+            taken.add(free)
+    return tuple(replace(p, node_port=p.node_port or shared[p.port]) for p in ports)

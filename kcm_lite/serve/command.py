@@ -27,10 +27,8 @@ from kcm_lite.serve.live import NO_LATENCY, Live
 from kcm_lite.serve.nodeaddresses import NodeAddresses
 from kcm_lite.serve.podevents import PodEvents
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.manifests import Inert, live_owners
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.sim.scenario.restore import restore
-from kcm_lite.sim.scenario.run import cluster_of
+from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
 
 HOST = "127.0.0.1"
@@ -65,11 +63,7 @@ def begin(scenario: Scenario, controllers: Sequence[str] | None = None) -> Clust
     """Return the cluster of a scenario, now; what is to be done to it later is on its agenda."""
     now = datetime.now(UTC).replace(microsecond=0)
     cluster = cluster_of(scenario, detail=False, start=now, controllers=controllers)
-    if scenario.live:
-        restore(cluster, scenario.objects)
-    else:
-        for obj in scenario.objects:
-            cluster.put(obj if isinstance(obj, Inert) else live_owners(obj, cluster.server))
+    populate(cluster, scenario)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(own_service())
     if controllers is None or controllers:

@@ -25,6 +25,7 @@ from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.served import LATEST
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.apiserver.extensions import Extensions
+from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
@@ -276,6 +277,7 @@ class Cluster:
                 else read(m, where=f"[{i}]")
                 for i, m in enumerate(written)
             ]
+        reserve(self.server.registry, prepared)
         lines, objects = [], []
         for obj, manifest in zip(prepared, written, strict=True):
             before = len(self.trace.records)

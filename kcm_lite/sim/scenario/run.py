@@ -10,6 +10,7 @@ from datetime import datetime
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
+from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.tainteviction.sync import stay
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
@@ -119,17 +120,24 @@ def run_scenario(
     return Run(end, cluster, outcomes, settled)
 
 
+def populate(cluster: Cluster, scenario: Scenario) -> None:
+    """Create the objects that a scenario begins with."""
+    later = [step.args.get("object") for step in scenario.actions]
+    reserve(cluster.server.registry, [*scenario.objects, *later])
+    if scenario.live:
+        restore(cluster, scenario.objects)
+    else:
+        for obj in scenario.objects:
+            cluster.put(obj if isinstance(obj, Inert) else live_owners(obj, cluster.server))
+
+
 def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = None) -> None:
     """Do to a cluster what a scenario says, up to its end.
 
     Raises:
         StatusError: The server refuses an object.
     """
-    if scenario.live:
-        restore(cluster, scenario.objects)
-    else:
-        for obj in scenario.objects:
-            cluster.put(obj if isinstance(obj, Inert) else live_owners(obj, cluster.server))
+    populate(cluster, scenario)
     for step in scenario.actions:
         if step.at > scenario.until:
             break
