@@ -23,32 +23,32 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
     The cache keeps the first argument alive, so that its address cannot be used again. It forgets
     everything when it is full.
     """
-    known: dict[Any, tuple[Any, R]] = {}
+    known: dict[Any, tuple[Any, Any, R]] = {}  # the first argument, the others, the result
+    last: tuple[Any, Any, Any] = object(), (), None  # most calls are like the one before
 
-    @wraps(function)
-    def remembered_alone(obj: Any) -> R:
-        found = known.get(id(obj))
-        if found is not None:
-            return found[1]
-        result = function(obj)  # type: ignore[call-arg]
+    def learn(key: Any, obj: Any, rest: Any) -> tuple[Any, Any, R]:
+        found = obj, rest, function(obj, *rest)  # type: ignore[call-arg]
         if len(known) >= MOST_KNOWN:
             known.clear()
-        known[id(obj)] = obj, result
-        return result
+        known[key] = found
+        return found
 
-    if len(inspect.signature(function).parameters) == 1:  # most: they need no key to be built
-        return remembered_alone  # type: ignore[return-value]
+    def remembered_alone(obj: Any) -> Any:
+        nonlocal last
+        found = last
+        if found[0] is not obj:
+            found = last = known.get(id(obj)) or learn(id(obj), obj, ())
+        return found[2]
 
-    @wraps(function)
-    def remembered(obj: Any, *rest: Any, **named: Any) -> R:
-        key = (id(obj), rest, *named.items()) if named else (id(obj), rest)
-        found = known.get(key)
-        if found is not None:
-            return found[1]
-        result = function(obj, *rest, **named)
-        if len(known) >= MOST_KNOWN:
-            known.clear()
-        known[key] = obj, result
-        return result
+    def remembered(obj: Any, *rest: Any, **named: Any) -> Any:
+        nonlocal last
+        if named:
+            return function(obj, *rest, **named)
+        found = last
+        if found[0] is not obj or found[1] != rest:
+            key = id(obj), rest
+            found = last = known.get(key) or learn(key, obj, rest)
+        return found[2]
 
-    return remembered  # type: ignore[return-value]
+    alone = len(inspect.signature(function).parameters) == 1  # most: they need no key to be built
+    return wraps(function)(remembered_alone if alone else remembered)  # type: ignore[return-value]

@@ -96,11 +96,15 @@ class Kubelets:
         self._armed = math.inf
         self._last = -math.inf  # when the last gridded transition was due
         self._missed: dict[str, list[tuple[str, Seen]]] = {}  # by silent node: what was due
+        self._reporting: Seen | None = None  # whose own report is being stored
 
     def on_pod(self, event: WatchEvent) -> None:
         """Take in a watch event of a Pod and plan what follows from it."""
         pod = event.object
         assert isinstance(pod, Pod)
+        if (seen := self._reporting) is not None and seen.pod.metadata.uid is pod.metadata.uid:
+            seen.pod, self._reporting = pod, None
+            return
         meta, spec = pod.metadata, pod.spec
         uid = meta.uid
         seen = self.pods.get(uid)
@@ -353,17 +357,21 @@ class Kubelets:
 
     def _report(self, seen: Seen, status: PodStatus) -> None:
         meta = seen.pod.metadata
-        self.server.handle(
-            Request(
-                verb="update",
-                type=Pod,
-                namespace=meta.namespace,
-                name=meta.name,
-                subresource="status",
-                body=replace(seen.pod, status=status),
-                agent="kubelet",
-            )
+        request = Request(
+            verb="update",
+            type=Pod,
+            namespace=meta.namespace,
+            name=meta.name,
+            subresource="status",
+            body=replace(seen.pod, status=status),
+            agent="kubelet",
         )
+        if status.phase == "Running" and seen.place and not (seen.ended or seen.deleting):
+            self._reporting = seen  # nothing follows from this report, so `on_pod` only keeps it
+        try:
+            self.server.handle(request)
+        finally:
+            self._reporting = None
 
 
 @lru_cache(maxsize=64)  # hundreds of pods are due at once
