@@ -64,6 +64,17 @@ def test_a_watch_shows_what_is_there_and_what_happens() -> None:
     run(test)
 
 
+@pytest.mark.parametrize("subresource", ["exec", "attach", "portforward"])
+def test_a_way_into_a_pod_is_refused_with_the_reason(subresource: str) -> None:
+    async def test(wire: Wire) -> None:
+        for method in ("GET", "POST"):  # WebSocket and SPDY
+            refused = await wire.ask(method, f"/api/v1/namespaces/default/pods/a/{subresource}")
+            assert refused.status == 405
+            assert "pod a is simulated" in (await refused.json())["message"]
+
+    run(test)
+
+
 def test_faults_of_the_cluster_reach_the_clients() -> None:
     async def test(wire: Wire) -> None:
         way = wire.live.wire

@@ -66,6 +66,11 @@ def verb_of(method: str, place: Place) -> str:
     Raises:
         MethodNotSupported: This cannot be done there.
     """
+    if place.resource.kind == "Pod" and place.subresource in ("exec", "attach", "portforward"):
+        raise MethodNotSupported(
+            f"pod {place.name} is simulated and runs no program:"
+            f" {place.subresource} needs a real cluster"
+        )
     made = place.subresource in ("binding", "eviction", "token")
     entry = catalog().get((place.resource.api_version, place.resource.plural))
     if entry is not None and entry.verbs == ("create",) and (place.name or method != "POST"):
