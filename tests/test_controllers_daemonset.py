@@ -11,8 +11,13 @@ import pytest
 
 from kcm_lite.api.apps import ControllerRevision
 from kcm_lite.api.core import Pod
+from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.backoff import LONGEST, Backoff
+from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.types import read_fault
+from kcm_lite.trace import ApiWrite
+from tests.test_controllers_metrics import Lab
 
 
 def manifest(
@@ -164,3 +169,60 @@ def test_the_delay_of_failed_pods_doubles_and_is_forgotten() -> None:
     assert [backoff.next("n", now) for _ in range(9)][-1] == LONGEST
     later = now + timedelta(seconds=2 * LONGEST + 1)
     assert backoff.next("n", later) == 1
+
+
+def created(cluster: Cluster) -> int:
+    """How many pods were ever created."""
+    writes = cluster.trace.of(ApiWrite)
+    return sum(w.old is None and isinstance(w.new, Pod) for w in writes)
+
+
+@pytest.mark.parametrize("lag", [0.001, 0.5])
+def test_adopted_pods_count_before_the_cache_shows_their_owner(lag: float) -> None:
+    with running(manifest()) as cluster:
+        cluster.delete("ds/agent", propagation="Orphan")
+        cluster.inject(read_fault({"fault": "watchLag", "resource": "pods", "seconds": lag}))
+        cluster.run_for(5)
+        cluster.apply(manifest())
+        cluster.run_for(10)
+        assert created(cluster) == 3
+
+
+@pytest.mark.parametrize(
+    "rolling", [{"maxUnavailable": "10%"}, {"maxUnavailable": 0, "maxSurge": "10%"}]
+)
+def test_a_percentage_of_no_nodes_deletes_no_pod(rolling: dict[str, Any]) -> None:
+    with running(manifest(updateStrategy={"rollingUpdate": rolling})) as cluster:
+        for node in places(cluster):
+            taint(cluster, node, "NoSchedule")
+        cluster.set_image("ds/agent", {"c": "app:2"})
+        cluster.run_for(30)
+        assert len(places(cluster)) == 3
+
+
+def test_a_surge_waits_until_the_old_pod_of_a_removed_node_is_collected() -> None:
+    rolling = {"maxUnavailable": 0, "maxSurge": 1}
+    with running(manifest(updateStrategy={"rollingUpdate": rolling})) as cluster:
+        cluster.delete("node/node-1")
+        cluster.run_for(1)
+        cluster.set_image("ds/agent", {"c": "app:2"})
+        cluster.run_for(20)
+        assert created(cluster) == 3
+        cluster.run_for(120)
+        assert [p.spec.containers[0].image for p in cluster.objects(Pod)] == ["app:2"] * 2
+
+
+def test_a_revision_without_a_hash_is_labelled_with_its_name() -> None:
+    with running(manifest()) as cluster:
+        name = cluster.objects(ControllerRevision)[0].metadata.name
+        ref = f"controllerrevision/{name}"
+        cluster.patch(ref, {"metadata": {"labels": {REVISION_LABEL: None}}})
+        cluster.run_for(5)
+        assert cluster.object(ref).metadata.labels.get(REVISION_LABEL) == name
+
+
+def test_syncs_that_wait_for_the_cache_are_counted() -> None:
+    lab = Lab(latency=Latency(watch=0.5))
+    lab.apply(manifest(), 0.1)
+    lab.apply(manifest("app:2"), 10)
+    assert lab.values("daemonset_controller_stale_sync_skips_total")

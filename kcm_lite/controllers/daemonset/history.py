@@ -59,6 +59,7 @@ async def construct_history(
 ) -> tuple[ControllerRevision, list[ControllerRevision]]:
     """Return the revision of the template, made if need be and the highest, and the old ones."""
     data = template_data(ds.spec.template)
+    revisions = [await _labelled(dsc, revision) for revision in revisions]
     current = [revision for revision in revisions if revision.data == data]
     old = [revision for revision in revisions if revision.data != data]
     number = max((revision.revision for revision in old), default=0) + 1
@@ -72,6 +73,15 @@ async def construct_history(
         decide(dsc, ds, "rollback", subject, text)
         kept = await renumber(dsc.client, kept, number)
     return kept, old
+
+
+async def _labelled(dsc: DaemonSetController, revision: ControllerRevision) -> ControllerRevision:
+    """Label a revision that has no hash with its name, so that pods can refer to it."""
+    meta = revision.metadata
+    if REVISION_LABEL in meta.labels:
+        return revision
+    meta = replace(meta, labels={**meta.labels, REVISION_LABEL: meta.name})
+    return await dsc.client.update(replace(revision, metadata=meta))
 
 
 async def snapshot(dsc: DaemonSetController, ds: DaemonSet, number: int) -> ControllerRevision:

@@ -55,7 +55,7 @@ async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode)
     ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
     wanted = [name for name, node in nodes.items() if node_should_run(node, ds).run]
     surge, away = surge_count(ds, len(wanted)), unavailable_count(ds, len(wanted))
-    if not surge and not away:
+    if wanted and not surge and not away:
         away = 1
     names = dict.fromkeys([*pods, *wanted])
     places = [place_of(name, pods.get(name, ()), ds, view.digest) for name in names]
@@ -105,7 +105,11 @@ def with_surge(
     limit: int,
     wanted: int,
 ) -> tuple[list[str], list[str]]:
-    """Return the old pods to delete, and the nodes that get a new pod beside the old one."""
+    """Return the old pods to delete, and the nodes that get a new pod beside the old one.
+
+    Raises:
+        RuntimeError: An old pod's node is gone; the update waits until that pod is collected.
+    """
     wait, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
 
     def available(pod: Pod | None) -> bool:
@@ -119,8 +123,8 @@ def with_surge(
             both += 1
             continue
         working += available(place.old or place.new)
-        if place.old is None or place.name not in nodes:
-            continue  # there is nothing to update, or the node is gone, and its pods will be
+        if place.old is None:
+            continue
         name = place.old.metadata.name
         if place.new is not None:
             if available(place.new):
@@ -128,6 +132,9 @@ def with_surge(
                 leaving.append(name)
             else:
                 both += 1
+        elif place.name not in nodes:
+            missing = f'node "{place.name}" not found'
+            raise RuntimeError(f'couldn\'t get node for nodeName "{place.name}": {missing}')
         elif not node_should_run(nodes[place.name], view.ds).run:
             (unwanted if available(place.old) else leaving).append(name)
         else:

@@ -5,6 +5,7 @@ See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/daemon``.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import partial
 from typing import Any
 
@@ -38,7 +39,7 @@ from kcm_lite.controllers.daemonset.types import (
     View,
     decide,
 )
-from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
+from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import RealPodControl
 from kcm_lite.reconcile.podutil import (
@@ -65,7 +66,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
         ConsistencyError: The caches have not yet seen the last sync's writes; nothing was done.
         Exception: What a step, or the status write, failed with.
     """
-    dsc.consistency.ensure_ready(key)
+    ensure_ready(dsc.consistency, key, dsc.stale_syncs)
     ds = dsc.sets.indexer.get(key)
     if ds is None:
         dsc.expectations.delete_expectations(key)
@@ -80,19 +81,19 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
     revisions = await claim_revisions(dsc, ds, selector)
     current, old = await construct_history(dsc, ds, revisions)
     digest = current.metadata.labels.get(REVISION_LABEL, current.metadata.name)
-    view = View(ds, dsc.nodes.indexer.list(), digest)
-    await claim_pods(dsc, ds, selector)
+    view = View(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
     may_act = dsc.expectations.satisfied_expectations(key)
     error: Exception | None = None
     if may_act:
         try:
             await update_daemon_set(dsc, view, selector)
             every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=False)
-            await cleanup_history(dsc, ds, old, every)
+            await cleanup_history(dsc, ds, old, [*every, *view.adopted])
         except Exception as failure:
             error = failure
     try:
-        await update_status(dsc, view, pods_by_node(dsc, ds, selector), processed=may_act)
+        pods = pods_by_node(dsc, ds, selector, view.adopted)
+        await update_status(dsc, view, pods, processed=may_act)
     except Exception as failure:
         error = error or failure
     if error is not None:
@@ -102,14 +103,14 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
 async def update_daemon_set(dsc: DaemonSetController, view: View, selector: Selector) -> None:
     """Have a pod where one should be; when that is so, update old ones."""
     ds, key = view.ds, object_key(view.ds)
-    await manage(dsc, view, pods_by_node(dsc, ds, selector))
+    await manage(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
     rolls = ds.spec.update_strategy.type == "RollingUpdate"
     if rolls and dsc.expectations.satisfied_expectations(key):
-        await rolling_update(dsc, view, pods_by_node(dsc, ds, selector))
+        await rolling_update(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
 
 
-async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector) -> None:
-    """Adopt orphans and release strangers."""
+async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector) -> list[Pod]:
+    """Adopt orphans and release strangers; return the pods that were adopted."""
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:
         what = "adopt" if controller_of(pod) is None else "release"
@@ -121,14 +122,23 @@ async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector
         await recheck_deletion_timestamp(dsc.client, ds)
 
     every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=True)
-    await claim_objects(ControllerRefManager(ds, selector, can_adopt, patch), every)
+    claimed = await claim_objects(ControllerRefManager(ds, selector, can_adopt, patch), every)
+    return [pod for pod in claimed if controller_of(pod) is None]
 
 
-def pods_by_node(dsc: DaemonSetController, ds: DaemonSet, selector: Selector) -> PodsByNode:
-    """Return a DaemonSet's pods as the cache has them now, but not those that have ended and go."""
+def pods_by_node(
+    dsc: DaemonSetController, ds: DaemonSet, selector: Selector, adopted: Collection[Pod] = ()
+) -> PodsByNode:
+    """Return a DaemonSet's pods as the cache has them now, but not those that have ended and go.
+
+    Args:
+        adopted: Pods that count even while the cache still shows them as orphans.
+    """
     every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=False)
+    cached = (dsc.pods.indexer.get(object_key(pod)) for pod in adopted)
+    pending = [pod for pod in cached if pod is not None and controller_of(pod) is None]
     found: PodsByNode = {}
-    for pod in filter_claimed_pods(ds, selector, every):
+    for pod in (*filter_claimed_pods(ds, selector, every), *pending):
         gone = is_pod_terminal(pod) and pod.metadata.deletion_timestamp is not None
         if not gone and (node := target_node(pod)):
             found.setdefault(node, []).append(pod)
@@ -172,6 +182,12 @@ def new_daemon_set_controller(
         clock=clock,
         trace=trace,
     )
+    if metrics is not None:
+        dsc.stale_syncs = metrics.counter(
+            "daemonset_controller_stale_sync_skips_total",
+            "DaemonSet syncs that were put off because a cache was behind.",
+            ("group", "resource"),
+        )
     subscribe(dsc, informers)
     return dsc
 

@@ -14,6 +14,7 @@ from kcm_lite.api.meta import object_key
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
+from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.daemonset.backoff import Backoff
@@ -63,6 +64,7 @@ class DaemonSetController:
         expectations: What was done and not yet seen.
         consistency: What the last syncs wrote.
         backoff: How long failed pods stay.
+        stale_syncs: Counts the syncs that had to wait for a cache.
     """
 
     client: Client
@@ -79,6 +81,7 @@ class DaemonSetController:
     clock: Clock
     backoff: Backoff = field(default_factory=Backoff)
     trace: Trace | None = None
+    stale_syncs: Family[Counter] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,11 +92,13 @@ class View:
         ds: The DaemonSet.
         nodes: All nodes.
         digest: What pods of the newest template are labelled with.
+        adopted: The pods that this sync has adopted.
     """
 
     ds: DaemonSet
     nodes: Sequence[Node]
     digest: str
+    adopted: Sequence[Pod] = ()
 
 
 def decide(dsc: DaemonSetController, ds: DaemonSet, what: str, subject: str, why: str) -> None:
