@@ -15,6 +15,7 @@ from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
+from tests.test_controllers_metrics import Lab
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -237,3 +238,67 @@ def test_a_quota_holds_up_the_set_until_it_is_raised() -> None:
         cluster.apply({**quota, "spec": {"hard": {"pods": "5"}}})
         cluster.run_for(120)
         assert [*images(cluster)] == ["db-0", "db-1"]
+
+
+def owned(cluster: Cluster) -> dict[str, Any]:
+    """The metadata that makes the set the controller of an object."""
+    ref = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "controller": True}
+    return {"ownerReferences": [{**ref, "uid": cluster.object("sts/db").metadata.uid}]}
+
+
+def test_an_owned_pod_without_a_name_of_the_set_is_released() -> None:
+    with running(manifest(1)) as cluster:
+        meta = {"name": "db-copy", "labels": {"app": "db"}, **owned(cluster)}
+        spec = {"containers": [{"name": "c", "image": "i"}]}
+        cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": spec})
+        cluster.run_for(5)
+        assert not cluster.object("pod/db-copy").metadata.owner_references
+
+
+def test_a_claim_with_the_right_controller_is_not_rewritten() -> None:
+    raw = manifest(
+        1,
+        volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": CLAIM}],
+        persistentVolumeClaimRetentionPolicy={"whenDeleted": "Delete"},
+    )
+    with running(raw) as cluster:
+        before = cluster.patch("pvc/data-db-0", {"metadata": owned(cluster)})
+        cluster.scale("sts/db", 2)
+        cluster.run_for(10)
+        assert cluster.object("pvc/data-db-0") == before
+
+
+def older(image: str) -> dict[str, Any]:
+    """The data of a revision from a release with other defaults and another serialization."""
+    template = manifest(image=image)["spec"]["template"]
+    template["metadata"]["creationTimestamp"] = None
+    return {"spec": {"template": {**template, "$patch": "replace"}}}
+
+
+@pytest.mark.parametrize(
+    ("data", "reused"),
+    [
+        (older("app:1"), True),
+        (older("app:0"), False),
+        ({"spec": 1}, False),
+        ({"spec": {"template": {"spec": 1}}}, False),
+    ],
+)
+def test_a_revision_that_only_lacks_defaults_starts_no_update(data: Any, reused: bool) -> None:
+    meta = {"name": "db-old", "labels": {"app": "db"}}
+    revision = {"apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": meta}
+    with running(revision | {"revision": 1, "data": data}) as cluster:
+        cluster.apply(manifest(1))
+        cluster.run_for(10)
+        assert (cluster.object("pod/db-0").metadata.labels[REVISION_LABEL] == "db-old") is reused
+
+
+@pytest.mark.parametrize("gate", [False, True])
+def test_unavailable_pods_are_measured_only_with_the_gate(gate: bool) -> None:
+    gates = FeatureGates().set(f"MaxUnavailableStatefulSet={str(gate).lower()}")
+    lab = Lab(gates=gates_for(gates), api=gates, profile={"neverReady": True})
+    rolling = {"rollingUpdate": {"maxUnavailable": 2}}
+    lab.apply(manifest(updateStrategy=rolling, podManagementPolicy="Parallel"), 10)
+    for name, value in (("max_unavailable", 2), ("unavailable_replicas", 3)):
+        found = lab.values(f"statefulset_controller_statefulset_{name}")
+        assert [*found.values()] == ([value] if gate else [])

@@ -133,7 +133,7 @@ def with_owner(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> Pers
     others = tuple(ref for ref in refs if not (_means(ref, sts) or _means(ref, pod)))
     owner = None if has_stranger(claim, sts, pod) else wanted_owner(sts, pod)
     new = others if owner is None else (*others, new_controller_ref(owner))
-    if set(new) == set(refs):
+    if {(r.uid, r.controller) for r in new} == {(r.uid, r.controller) for r in refs}:
         return claim
     return replace(claim, metadata=replace(claim.metadata, owner_references=new))
 

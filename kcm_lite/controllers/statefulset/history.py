@@ -10,7 +10,9 @@ from datetime import datetime
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import Pod
+from kcm_lite.api.defaults import default_pod_template
 from kcm_lite.api.meta import controller_of
+from kcm_lite.api.scalars import DecodeError
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, View, decide
 from kcm_lite.reconcile.refmanager import adoption_patch, recheck_deletion_timestamp
@@ -21,6 +23,7 @@ from kcm_lite.reconcile.revisions import (
     renumber,
     revision_hash,
     template_data,
+    template_of,
 )
 
 HASH_LABEL = "controller.kubernetes.io/hash"
@@ -63,6 +66,8 @@ async def get_revisions(
         text = f"was revision {equal[-1].revision}, is {number} now: the template is back"
         decide(ssc, sts, "rollback", equal[-1], text)
         update = await renumber(ssc.client, equal[-1], number)
+    elif revisions and _same_after_defaults(revisions[-1], sts):
+        update = revisions[-1]
     else:
         update, collisions = await create_revision(ssc, sts, number, collisions)
     name = sts.status.current_revision
@@ -70,6 +75,18 @@ async def get_revisions(
     if current.metadata.name == update.metadata.name:
         current = update
     return View(sts, current, update, collisions, now)
+
+
+def _same_after_defaults(revision: ControllerRevision, sts: StatefulSet) -> bool:
+    """Whether a revision holds the set's template, as an older release wrote it.
+
+    Without this check, every new default of the API server would restart the pods of all sets.
+    """
+    try:
+        template = template_of(revision.data)
+    except (KeyError, TypeError, DecodeError):
+        return False  # the server accepts any object as data
+    return template_data(default_pod_template(template)) == template_data(sts.spec.template)
 
 
 async def create_revision(

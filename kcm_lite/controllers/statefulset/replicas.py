@@ -33,7 +33,12 @@ from kcm_lite.controllers.statefulset.status import (
     is_created,
     is_running_and_ready,
 )
-from kcm_lite.controllers.statefulset.types import StatefulSetController, View, decide
+from kcm_lite.controllers.statefulset.types import (
+    StatefulSetController,
+    View,
+    decide,
+    metric_labels,
+)
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
@@ -187,7 +192,10 @@ async def update_replicas(
     partition = (rolling.partition or 0) if rolling is not None else 0
     room = 1
     if ssc.gates.max_unavailable:
-        room = max_unavailable(sts) - sum(is_unavailable(view, pod) for pod in replicas)
+        away = sum(is_unavailable(view, pod) for pod in replicas)
+        room = max_unavailable(sts) - away
+        if ssc.metrics is not None:
+            ssc.metrics.unavailable.with_labels(*metric_labels(sts)).set(away)
     for pod in reversed(replicas[partition:]):
         if room <= 0:
             break

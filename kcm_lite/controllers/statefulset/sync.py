@@ -26,7 +26,7 @@ from kcm_lite.controllers.statefulset.history import (
     truncate_history,
 )
 from kcm_lite.controllers.statefulset.identity import parent_and_ordinal
-from kcm_lite.controllers.statefulset.replicas import manage_replicas
+from kcm_lite.controllers.statefulset.replicas import manage_replicas, max_unavailable
 from kcm_lite.controllers.statefulset.status import (
     completed,
     plan_availability_check,
@@ -37,7 +37,9 @@ from kcm_lite.controllers.statefulset.types import (
     TODAY,
     StatefulSetController,
     StatefulSetGates,
+    StatefulSetMetrics,
     decide,
+    metric_labels,
 )
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
 from kcm_lite.reconcile.podcontrol import RealPodControl
@@ -95,6 +97,8 @@ async def update_stateful_set(
     view = await get_revisions(ssc, sts, revisions, ssc.clock.now())
     status, error = await manage_replicas(ssc, view, pods)
     status = completed(sts, status)
+    if ssc.metrics is not None:
+        ssc.metrics.max_unavailable.with_labels(*metric_labels(sts)).set(max_unavailable(sts))
     try:
         await update_status(ssc, sts, status)
     except Exception as failure:
@@ -108,17 +112,22 @@ async def update_stateful_set(
 async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Selector) -> list[Pod]:
     """Adopt orphans with a name of the set's, release strangers, return the pods that are its."""
     every = filter_pods_by_owner(ssc.pods.indexer, sts, orphans=True)
-    named = [pod for pod in every if parent_and_ordinal(pod)[0] == sts.metadata.name]
+    named, others = list[Pod](), list[Pod]()
+    for pod in every:
+        (named if parent_and_ordinal(pod)[0] == sts.metadata.name else others).append(pod)
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:
         what = "adopt" if controller_of(pod) is None else "release"
         why = "matches" if what == "adopt" else "no longer matches"
         await ssc.pod_control.patch_pod(pod.metadata.namespace, pod.metadata.name, body)
-        decide(ssc, sts, what, pod, f"{why} the selector {selector}")
+        why = "its name does not fit" if pod in others else f"{why} the selector {selector}"
+        decide(ssc, sts, what, pod, why)
 
     async def can_adopt() -> None:
         await recheck_deletion_timestamp(ssc.client, sts)
 
+    nothing = label_selector_as_selector(None)  # labels cannot make up for a wrong name
+    await claim_objects(ControllerRefManager(sts, nothing, can_adopt, patch), others)
     manager = ControllerRefManager(sts, selector, can_adopt, patch)
     claimed: list[Pod] = await claim_objects(manager, named)
     return claimed
@@ -159,6 +168,8 @@ def new_stateful_set_controller(
         gates=gates,
         trace=trace,
     )
+    if metrics is not None and gates.max_unavailable:
+        ssc.metrics = StatefulSetMetrics(metrics)
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
     revisions.add_indexers({REVISION_OWNER_INDEX: index_by_owner})
     changed = partial(handlers.set_changed, ssc)

@@ -15,6 +15,7 @@ from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
+from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.consistency import ConsistencyStore
@@ -42,6 +43,25 @@ TODAY = StatefulSetGates()  # as v1.36 has it
 RELEASE_1_22 = StatefulSetGates(stale_controller_consistency=False)
 
 
+class StatefulSetMetrics:
+    """The gauges that come with the gate MaxUnavailableStatefulSet."""
+
+    def __init__(self, registry: Registry) -> None:
+        prefix = "statefulset_controller_statefulset"
+        labels = ("statefulset_namespace", "statefulset_name", "pod_management_policy")
+        self.max_unavailable = registry.gauge(
+            f"{prefix}_max_unavailable", "Pods that an update may take down at a time.", labels
+        )
+        self.unavailable = registry.gauge(
+            f"{prefix}_unavailable_replicas", "Pods of the set that are not available.", labels
+        )
+
+
+def metric_labels(sts: StatefulSet) -> tuple[str, str, str]:
+    """Return the label values of a set's gauges."""
+    return sts.metadata.namespace, sts.metadata.name, sts.spec.pod_management_policy
+
+
 @dataclass(slots=True, eq=False)
 class StatefulSetController:
     """The fields of the controller; its functions take it first.
@@ -67,6 +87,7 @@ class StatefulSetController:
     clock: Clock
     gates: StatefulSetGates = TODAY
     trace: Trace | None = None
+    metrics: StatefulSetMetrics | None = None
 
 
 @dataclass(frozen=True, slots=True)
