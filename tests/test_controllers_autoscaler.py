@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
 from kcm_lite.api.autoscaling import HPAScalingRules
-from kcm_lite.api.core import Event
+from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
+from kcm_lite.api.serial import convert
+from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import stabilize
+from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, group_pods, requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.sim_support import scenario
@@ -210,3 +215,119 @@ def test_a_load_that_makes_no_sense(load: dict[str, Any], message: str) -> None:
     with pytest.raises(BadInput) as caught:
         Cluster(load=[load])
     assert message in str(caught.value)
+
+
+def messages(cluster: Cluster) -> dict[str, str]:
+    return {event.reason: event.message for event in cluster.objects(Event)}
+
+
+def hits(kind: str, **target: Any) -> dict[str, Any]:
+    source = {"metric": {"name": "hits"}, "target": target}
+    if kind == "Object":
+        source["describedObject"] = {"kind": "Ingress", "name": "shop"}
+    return {"type": kind, kind.lower(): source}
+
+
+@pytest.mark.parametrize(
+    ("kind", "field"),
+    [("Value", "averageValue"), ("AverageValue", "value"), ("Utilization", "value")],
+)
+def test_an_object_target_without_the_field_of_its_type_is_reported(kind: str, field: str) -> None:
+    cluster = Cluster(load=[{"object": "ingress/shop", "metric": "hits", "total": 9}])
+    cluster.apply([workload(), autoscaler(metrics=[hits("Object", type=kind, **{field: "1"})])])
+    cluster.run_until(20)
+    assert replicas_of(cluster) == 2
+    assert messages(cluster)["FailedGetObjectMetric"].startswith("invalid object metric source")
+
+
+@pytest.mark.parametrize(
+    ("metric", "context"),
+    [
+        (hits("Object", type="Value", value=1), ""),
+        (hits("Object", type="AverageValue", averageValue=1), "failed to get hits object metric: "),
+        (hits("External", type="Value", value=1), "failed to get external metric hits: "),
+        (
+            hits("External", type="AverageValue", averageValue=1),
+            "failed to get hits external metric: ",
+        ),
+    ],
+)
+def test_the_summary_of_failures_has_upstreams_words(metric: dict[str, Any], context: str) -> None:
+    found = messages(run(0, 20, metrics=[metric]))
+    cause = found[f"FailedGet{metric['type']}Metric"]
+    assert cause.startswith("unable to get")
+    assert found["FailedComputeMetricsReplicas"].endswith(f" metric value: {context}{cause}")
+
+
+def test_a_failed_status_write_does_not_hide_failed_metrics() -> None:
+    cluster = run(0, 1, metrics=[hits("External", type="Value", value=1)])
+    fault = {"fault": "callError", "error": "internal", "resource": "hpa", "verb": "update"}
+    cluster.inject(read_fault(fault))
+    cluster.run_until(20)
+    assert {"FailedUpdateStatus", "FailedComputeMetricsReplicas"} <= messages(cluster).keys()
+
+
+def test_a_failed_read_does_not_end_the_retries_of_a_rescale() -> None:
+    cluster = run(0, 10, 20)
+    fault = {"fault": "callError", "resource": "deployments", "agent": "horizontal-pod-autoscaler"}
+    cluster.inject(read_fault(fault | {"error": "conflict", "verb": "update", "times": 4}))
+    cluster.run_until(15.02)  # between two tries
+    assert replicas_of(cluster) == 20
+    cluster.inject(read_fault(fault | {"error": "internal", "verb": "get"}))
+    cluster.run_until(20)
+    assert replicas_of(cluster) == 10
+
+
+@pytest.mark.parametrize(("pause", "pods"), [(1, 2), (20, 8)])
+def test_an_autoscaler_replaced_between_two_syncs_keeps_its_window(pause: int, pods: int) -> None:
+    cluster = run("500m", 200, 8)
+    cluster.delete("hpa/web")
+    cluster.run_for(pause)
+    cluster.apply(autoscaler())
+    cluster.run_until(350)
+    assert replicas_of(cluster) == pods
+
+
+def test_the_edge_of_a_tolerance_is_rounded_as_upstream_rounds_it() -> None:
+    rules = {"scaleDown": {"tolerance": "0.7", "stabilizationWindowSeconds": 0}}
+    assert replicas_of(run("750m", 100, 10, behavior=rules)) == 10  # 15 % against 50 %
+
+
+def test_requests_of_a_whole_pod_include_its_containers_and_its_overhead() -> None:
+    spec = workload()["spec"]["template"]["spec"]
+    spec |= {"resources": {"requests": {"memory": "1"}}, "overhead": {"memory": "2"}}
+    pods = [convert({"metadata": {"name": "p"}, "spec": spec}, Pod)]
+    assert requests_of(pods, "cpu") == {"p": 500}
+    assert requests_of(pods, "memory") == {"p": 3000}
+    with pytest.raises(ValueError, match="missing pod-level request for storage in Pod p"):
+        requests_of(pods, "storage")
+
+
+@pytest.mark.parametrize("ready", [True, False])
+def test_a_ready_condition_without_a_time_counts_as_old(ready: bool) -> None:
+    now = datetime(2026, 1, 1, tzinfo=UTC)
+    condition = {"type": "Ready", "status": str(ready)}
+    status = {"phase": "Running", "startTime": "2026-01-01T00:00:00Z", "conditions": [condition]}
+    pod = convert({"metadata": {"name": "p"}, "status": status}, Pod)
+    assert group_pods([pod], {"p": PodMetric(1, now, 15)}, "cpu", now, StartUp()).ready == ready
+
+
+def test_more_unmeasured_pods_than_pods_leave_no_metric() -> None:
+    cluster = run("500m", 100, load={"unmeasured": 3})
+    assert conditions(cluster)["ScalingActive"] == "False FailedGetResourceMetric"
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [("CPU", "standard resource for containers"), ("requests.a.io/b", "extended resource name")],
+)
+def test_a_container_metric_needs_a_resource_of_containers(name: str, message: str) -> None:
+    target = {"type": "Utilization", "averageUtilization": 50}
+    source = {"name": name, "container": "c", "target": target}
+    with pytest.raises(BadInput, match=message):
+        run(0, 0, metrics=[{"type": "ContainerResource", "containerResource": source}])
+
+
+def test_an_empty_group_before_the_slash_is_refused() -> None:
+    with pytest.raises(BadInput, match="apiVersion must specify API group"):
+        run(0, 0, scaleTargetRef={"apiVersion": "/v1", "kind": "Deployment", "name": "web"})

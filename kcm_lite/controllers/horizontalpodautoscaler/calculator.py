@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheduling.resources import pod_requests
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.reconcile.podutil import is_pod_ready, pod_ready_condition
 
@@ -93,9 +94,11 @@ def group_pods(
 def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) -> bool:
     """Whether the CPU that a pod uses may be that of its start."""
     ready, started = pod_ready_condition(pod), pod.status.start_time
-    if ready is None or started is None or ready.last_transition_time is None:
+    if ready is None or started is None:
         return True
     since = ready.last_transition_time
+    if since is None:  # counts as long ago
+        return ready.status == "False"
     if started + timedelta(seconds=start_up.cpu_initialization) > now:
         window = timedelta(seconds=metric.window)
         return ready.status == "False" or metric.timestamp < since + window
@@ -177,9 +180,9 @@ def _request(pod: Pod, resource: str, container: str) -> int:
     name, spec = pod.metadata.name, pod.spec
     whole = spec.extra.get("resources") if not container else None
     if whole and whole.get("requests"):  # those of the pod as a whole
-        if resource not in whole["requests"]:
+        if resource not in pod_requests(spec):
             raise ValueError(f"missing pod-level request for {resource} in Pod {name}")
-        return parse_quantity(whole["requests"][resource]).milli_value()
+        return pod_requests(spec)[resource].milli_value()
     sidecars = (c for c in spec.init_containers if c.restart_policy == "Always")
     counted = [c for c in (*spec.containers, *sidecars) if container in ("", c.name)]
     if not counted:

@@ -70,6 +70,19 @@ async def propose(hc: HorizontalController, view: View, metric: MetricSpec) -> P
         raise MetricFailure(f"FailedGet{metric.type}Metric", str(error)) from error
 
 
+def failure_text(metric: MetricSpec, failure: MetricFailure) -> str:
+    """Return a failure as the event FailedComputeMetricsReplicas quotes it."""
+    what = [f"{SOURCES[metric.type].title(metric)} value"]
+    if metric.external is not None:
+        name, shared = metric.external.metric.name, metric.external.target.average_value is not None
+        what.append(f"{name} external metric" if shared else f"external metric {name}")
+    elif metric.object is not None:
+        target = metric.object.target
+        if target.type == "AverageValue" and target.average_value is not None:
+            what.append(f"{metric.object.metric.name} object metric")
+    return "".join(f"failed to get {part}: " for part in what) + str(failure)
+
+
 def milli(amount: str | int | float | None) -> int:
     """Return an amount in thousandths."""
     return parse_quantity(amount or 0).milli_value()
@@ -171,18 +184,26 @@ async def _object(hc: HorizontalController, view: View, metric: MetricSpec) -> P
     assert source is not None
     name, ref, where = source.metric.name, source.described_object, view.hpa.metadata.namespace
     labels = _labels(source.metric.selector)
+    shared = source.target.type == "AverageValue"
+    if _object_target(source.target) is None:
+        lack = "neither a value target nor an average value target was set"
+        raise ValueError(f"invalid object metric source: {lack}")
     try:
         total = await hc.metrics.object(name, where, ref, labels)
     except ValueError as error:
         text = f"unable to get metric {name}: {ref.kind} on {where} {ref.name}/{error}"
         raise ValueError(text) from error
-    shared = source.target.type == "AverageValue"
     replicas, current = _of_total(view, total, source.target, shared=shared)
     status = ObjectMetricStatus(metric=source.metric, current=current, described_object=ref)
     kind = "external" if shared else ref.kind  # so says upstream
     title = f"{name}({selector_text(source.metric.selector)})" if shared else name
     told = MetricStatus(type=metric.type, object=status)
     return Proposal(replicas, f"{kind} metric {title}", told)
+
+
+def _object_target(target: MetricTarget) -> str | int | float | None:
+    """Return the amount that a target's type names; validation does not make the two agree."""
+    return {"Value": target.value, "AverageValue": target.average_value}.get(target.type)
 
 
 async def _external(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:

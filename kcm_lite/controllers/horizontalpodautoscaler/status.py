@@ -6,6 +6,7 @@ See: chapter *Autoscaling*; upstream ``setStatus`` and ``setCondition``.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
@@ -83,3 +84,11 @@ async def update_status(
     except (StatusError, OSError) as error:
         hc.recorder.event(new, "Warning", "FailedUpdateStatus", str(error))
         raise
+
+
+async def report_failure(
+    hc: HorizontalController, old: HorizontalPodAutoscaler, new: HorizontalPodAutoscaler
+) -> None:
+    """Write the status of a failed sync; an error of this write must not hide the first one."""
+    with suppress(StatusError, OSError):
+        await update_status(hc, old, new)

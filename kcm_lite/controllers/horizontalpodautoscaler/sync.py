@@ -5,6 +5,7 @@ See: chapter *Autoscaling*; upstream ``pkg/controller/podautoscaler``.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
@@ -25,11 +26,16 @@ from kcm_lite.controllers.horizontalpodautoscaler.behavior import (
     normalize,
     note_scaling,
 )
-from kcm_lite.controllers.horizontalpodautoscaler.metrics import SOURCES, MetricFailure, propose
+from kcm_lite.controllers.horizontalpodautoscaler.metrics import (
+    MetricFailure,
+    failure_text,
+    propose,
+)
 from kcm_lite.controllers.horizontalpodautoscaler.status import (
     ABLE_TO_SCALE,
     SCALING_ACTIVE,
     SCALING_LIMITED,
+    report_failure,
     set_condition,
     set_replicas,
     update_status,
@@ -74,7 +80,7 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
     try:
         wish = await wanted_replicas(hc, view, memory)
     except ValueError as error:
-        await update_status(hc, hpa, view.hpa)
+        await report_failure(hc, hpa, view.hpa)
         hc.recorder.event(view.hpa, "Warning", "FailedComputeMetricsReplicas", str(error))
         raise
     if wish.replicas != current:
@@ -136,7 +142,7 @@ async def ask_metrics(hc: HorizontalController, view: View) -> Wish:
         try:
             found = await propose(hc, view, metric)
         except MetricFailure as failure:
-            first = first or f"failed to get {SOURCES[metric.type].title(metric)} value: {failure}"
+            first = first or failure_text(metric, failure)
             hc.recorder.event(view.hpa, "Warning", failure.reason, str(failure))
             failures.append(failure)
             statuses.append(MetricStatus())
@@ -173,14 +179,15 @@ async def rescale(
         except (StatusError, OSError) as error:
             if isinstance(error, Conflict) and left:
                 await hc.clock.sleep(PAUSE)
-                scale = await get_scale(hc.client, kind, meta.namespace, meta.name)
+                with suppress(StatusError, OSError):  # the next try reports what is wrong
+                    scale = await get_scale(hc.client, kind, meta.namespace, meta.name)
                 continue
             text = f"New size: {wish.replicas}; reason: {wish.reason}; error: {error}"
             hc.recorder.event(view.hpa, "Warning", "FailedRescale", text)
             message = f"the HPA controller was unable to update the target scale: {error}"
             set_condition(hc, view, ABLE_TO_SCALE, False, "FailedUpdateScale", message)
             set_replicas(hc, view, None, wish.metrics)
-            await update_status(hc, old, view.hpa)
+            await report_failure(hc, old, view.hpa)
             raise
     message = f"the HPA controller was able to update the target scale to {wish.replicas}"
     set_condition(hc, view, ABLE_TO_SCALE, True, "SucceededRescale", message)
@@ -257,7 +264,9 @@ def new_horizontal_controller(
         hc.queue.add_rate_limited(object_key(obj))
 
     def forget(obj: HorizontalPodAutoscaler | Tombstone[HorizontalPodAutoscaler]) -> None:
-        hc.memory.pop(key_of(obj), None)
+        # The next sync drops the rest, unless a new autoscaler has taken the name by then.
+        if (memory := hc.memory.get(key_of(obj))) is not None:
+            memory.selector = None
 
     autoscalers.add_event_handler(see, lambda old, cur: see(cur), forget)
     return hc

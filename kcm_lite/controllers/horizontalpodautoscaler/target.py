@@ -20,8 +20,8 @@ from kcm_lite.controllers.horizontalpodautoscaler.calculator import Tolerances
 from kcm_lite.controllers.horizontalpodautoscaler.status import (
     ABLE_TO_SCALE,
     SCALING_ACTIVE,
+    report_failure,
     set_condition,
-    update_status,
     with_condition,
 )
 from kcm_lite.controllers.horizontalpodautoscaler.types import (
@@ -40,7 +40,7 @@ async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Vie
         hc.recorder.event(hpa, "Warning", "FailedGetScale", str(error))
         message = f"the HPA controller was unable to get the target's current scale: {error}"
         failed = with_condition(hc, hpa, ABLE_TO_SCALE, False, "FailedGetScale", message)
-        await update_status(hc, hpa, failed)
+        await report_failure(hc, hpa, failed)
         raise
     message = "the HPA controller was able to get the target's current scale"
     able = with_condition(hc, hpa, ABLE_TO_SCALE, True, "SucceededGetScale", message)
@@ -116,5 +116,12 @@ def tolerances_of(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Tol
         return out
     for name, rules in (("down", behavior.scale_down), ("up", behavior.scale_up)):
         if rules is not None and rules.tolerance is not None:
-            out = out._replace(**{name: parse_quantity(rules.tolerance).nanos / 10**9})
+            out = out._replace(**{name: _as_float(rules.tolerance)})
     return out
+
+
+def _as_float(amount: str | int | float) -> float:
+    """Convert as Go does, digits times unit: the last bit decides at the edge of a tolerance."""
+    nanos = parse_quantity(amount).nanos
+    unit = next(unit for unit in (10**9, 10**6, 10**3, 1) if nanos % unit == 0)
+    return (nanos // unit) * (unit / 10**9)

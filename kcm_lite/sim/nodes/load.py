@@ -256,7 +256,7 @@ class SimulatedMetrics(MetricsClient):
         running.sort(key=lambda p: (p.metadata.creation_timestamp, p.metadata.name))
         serving = [p for p in running if is_pod_ready(p) and p.metadata.deletion_timestamp is None]
         share = load.at(self.clock.time()) // max(len(serving), 1)
-        known = running[: len(running) - load.unmeasured]
+        known = running[: max(len(running) - load.unmeasured, 0)]
         for pod in known:
             used = share if pod in serving else 0
             yield pod, min(used, _limit(pod, load.metric, used))
