@@ -10,6 +10,7 @@ import pytest
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event
 from kcm_lite.api.errors import Invalid
+from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 
 START = datetime(2026, 1, 1, 0, 0, 0, 200_000, tzinfo=UTC)
@@ -115,3 +116,15 @@ def test_a_deadline_longer_than_any_run_is_as_good_as_none() -> None:
     cluster = cluster_with(startingDeadlineSeconds=10**15)
     cluster.run_until(70)
     assert len(jobs(cluster)) == 1
+
+
+def test_a_run_beside_a_manual_job_breaks_no_promise() -> None:
+    cluster = cluster_with(duration=300, concurrencyPolicy="Forbid")
+    uid = cluster.object("cj/cj").metadata.uid
+    ref = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "cj", "uid": uid}
+    meta = {"name": "manual", "ownerReferences": [{**ref, "controller": True}]}
+    template = cron_job()["spec"]["jobTemplate"]
+    cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": meta, **template})
+    cluster.run_until(130)
+    assert len(jobs(cluster)) == 2
+    assert [str(v) for v in violations(cluster.trace)] == []

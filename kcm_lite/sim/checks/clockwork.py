@@ -27,7 +27,9 @@ def _once(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     ]
     if run and any(job.metadata.annotations.get(SCHEDULED_AT) == run for job in others):
         yield owner, f"has two Jobs for the run of {run}"
-    running = [job.metadata.name for job in others if not is_job_finished(job)]
+    # Forbid does not cover Jobs that a user has created from the CronJob.
+    scheduled = [job for job in others if SCHEDULED_AT in job.metadata.annotations]
+    running = [job.metadata.name for job in scheduled if not is_job_finished(job)]
     if owner.spec.concurrency_policy == FORBID and running:
         yield owner, f"starts a Job beside {running[0]}, and forbids that"
 
