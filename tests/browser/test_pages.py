@@ -68,7 +68,8 @@ def test_on_a_phone(phone: Watched, page_path: str) -> None:
             "(scheme) => document.documentElement.dataset.theme === scheme", arg=scheme
         )
         phone.page.wait_for_timeout(300)  # colours fade in
-        for selector in ("article p", "article pre", ".kcm-controls label", ".xtick text"):
+        labels = ".kcm-controls label", ".xtick text", ".kcm-tinted .heatmap-label text"
+        for selector in ("article p", "article pre", *labels):
             for ratio in phone.page.evaluate(CONTRASTS, selector):
                 assert ratio >= 4.5, f"{selector} ({scheme})"
     phone.check()

@@ -79,6 +79,8 @@
       small.matches && trace.mode === "text"
         ? { ...trace, text: trace.text.map((text) => halved(text, 23)), cliponaxis: false }
         : trace);
+    // The page shines through translucent tiles, so their labels need the page's colour of text.
+    plot.classList.toggle("kcm-tinted", data.some((trace) => String(trace.colorscale).includes("rgba")));
     await Plotly.react(plot, data, layout, config);
     await Plotly.relayout(plot, colours(layout));
     plot.dataset.drawn = (+plot.dataset.drawn || 0) + 1;
