@@ -331,3 +331,36 @@ def test_a_container_metric_needs_a_resource_of_containers(name: str, message: s
 def test_an_empty_group_before_the_slash_is_refused() -> None:
     with pytest.raises(BadInput, match="apiVersion must specify API group"):
         run(0, 0, scaleTargetRef={"apiVersion": "/v1", "kind": "Deployment", "name": "web"})
+
+
+POOLS = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: pools.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Pool, plural: pools}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+    subresources:
+      scale: {specReplicasPath: .spec.size, statusReplicasPath: .status.size}
+---
+{apiVersion: example.com/v1, kind: Pool, metadata: {name: web}, spec: {size: 1}}
+"""
+
+
+def test_a_custom_resource_with_a_scale_can_be_the_target() -> None:
+    cluster = Cluster()
+    cluster.apply(POOLS)
+    target = {"apiVersion": "example.com/v1", "kind": "Pool", "name": "web"}
+    cluster.apply(autoscaler(scaleTargetRef=target, minReplicas=3))
+    cluster.run_for(60)
+    assert conditions(cluster)["AbleToScale"].startswith("True")
+    pools = cluster.server.kinds.find("example.com/v1", "Pool")
+    assert pools is not None
+    pool: Any = cluster.server.get(pools.type, "default", "web")
+    assert pool.extra["spec"]["size"] == 3

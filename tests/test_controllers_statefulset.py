@@ -284,13 +284,18 @@ def older(image: str) -> dict[str, Any]:
         ({"spec": {"template": {"spec": 1}}}, False),
     ],
 )
-def test_a_revision_that_only_lacks_defaults_starts_no_update(data: Any, reused: bool) -> None:
+@pytest.mark.parametrize("gate", [False, True])
+def test_a_revision_that_only_lacks_defaults_starts_no_update(
+    data: Any, reused: bool, gate: bool
+) -> None:
+    gates = FeatureGates().set(f"StatefulSetSemanticRevisionComparison={str(gate).lower()}")
     meta = {"name": "db-old", "labels": {"app": "db"}}
     revision = {"apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": meta}
-    with running(revision | {"revision": 1, "data": data}) as cluster:
+    with running(revision | {"revision": 1, "data": data}, gates=gates_for(gates)) as cluster:
         cluster.apply(manifest(1))
         cluster.run_for(10)
-        assert (cluster.object("pod/db-0").metadata.labels[REVISION_LABEL] == "db-old") is reused
+        used = cluster.object("pod/db-0").metadata.labels[REVISION_LABEL]
+        assert (used == "db-old") is (reused and gate)
 
 
 @pytest.mark.parametrize("gate", [False, True])

@@ -102,6 +102,7 @@ BEHAVIOURS = {
     "job.stale_controller_consistency": "StaleControllerConsistencyJob",
     "stateful_set.max_unavailable": "MaxUnavailableStatefulSet",
     "stateful_set.stale_controller_consistency": "StaleControllerConsistencyStatefulSet",
+    "stateful_set.semantic_revisions": "StatefulSetSemanticRevisionComparison",
     "daemon_set.stale_controller_consistency": "StaleControllerConsistencyDaemonSet",
     "metrics.limiter": "1.26",
     "namespace.ordered_deletion": "OrderedNamespaceDeletion",

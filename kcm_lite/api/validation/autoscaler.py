@@ -17,7 +17,7 @@ from kcm_lite.api.autoscaling import (
     MetricSpec,
     MetricTarget,
 )
-from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.validation.content import is_dns1123_label, is_path_segment
 from kcm_lite.api.validation.field import (
     Causes,
@@ -34,7 +34,7 @@ from kcm_lite.api.validation.meta import (
     validate_meta,
     validate_meta_update,
 )
-from kcm_lite.api.validation.resources import _validate_container_amount
+from kcm_lite.api.validation.resources import validate_container_resource_name
 
 LONGEST_PERIOD, LONGEST_WINDOW = 1800, 3600
 SOURCES = {
@@ -205,8 +205,8 @@ def _validate_resource(source: Any, path: str) -> Causes:
     if not source.name:
         causes.append(required(f"{path}.name", "must specify a resource name"))
     if (container := getattr(source, "container", None)) is not None:
-        if source.name:  # zero is a valid amount of anything, so only the name is checked
-            causes += _validate_container_amount(source.name, Quantity(0), f"{path}.name")
+        if source.name:
+            causes += validate_container_resource_name(source.name, f"{path}.name")
         where = f"{path}.container"
         named = all_invalid(where, container, is_dns1123_label(container))
         causes += named if container else [required(where, "must specify a container")]

@@ -87,7 +87,8 @@ def validate_quota_resource_name(name: str, path: str) -> Causes:
     return causes
 
 
-def _validate_container_amount(name: str, quantity: Quantity, path: str) -> Causes:
+def validate_container_resource_name(name: str, path: str) -> Causes:
+    """Check that a container can ask for a resource of this name."""
     causes = validate_resource_name(name, path)
     if "/" not in name:
         if name not in COMPUTE and not is_huge_page(name):
@@ -95,7 +96,11 @@ def _validate_container_amount(name: str, quantity: Quantity, path: str) -> Caus
     elif not is_native(name) and not is_extended(name):
         detail = "doesn't follow extended resource name standard"
         causes.append(invalid(path, name, detail))
-    return causes + validate_amount(name, quantity, path)
+    return causes
+
+
+def _validate_container_amount(name: str, quantity: Quantity, path: str) -> Causes:
+    return validate_container_resource_name(name, path) + validate_amount(name, quantity, path)
 
 
 def validate_requirements(resources: ResourceRequirements, path: str) -> Causes:

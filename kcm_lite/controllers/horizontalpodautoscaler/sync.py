@@ -12,6 +12,7 @@ from typing import NamedTuple
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricStatus, Scale
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Conflict, StatusError
+from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client, get_scale, update_scale
@@ -172,7 +173,7 @@ async def rescale(
     scale: Scale = view.scale
     for left in reversed(range(TRIES)):
         spec = replace(scale.spec, replicas=wish.replicas)
-        kind, meta = target_kind(view.hpa), scale.metadata
+        kind, meta = target_kind(view.hpa, hc.kinds), scale.metadata
         try:
             await update_scale(hc.client, kind, replace(scale, spec=spec))
             break
@@ -238,6 +239,7 @@ def new_horizontal_controller(
     gates: AutoscalerGates = TODAY,
     trace: Trace | None = None,
     metrics: Registry | None = None,
+    kinds: Kinds | None = None,
 ) -> HorizontalController:
     """Build the controller and subscribe it; ``run`` starts it."""
     autoscalers, name = informers.informer(HorizontalPodAutoscaler), "horizontalpodautoscaler"
@@ -257,6 +259,7 @@ def new_horizontal_controller(
         clock=clock,
         settings=settings,
         gates=gates,
+        kinds=kinds or Kinds(),
         trace=trace,
     )
 

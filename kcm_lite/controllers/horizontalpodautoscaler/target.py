@@ -5,6 +5,7 @@ See: chapter *Autoscaling*; upstream ``scaleForResourceMappings`` and ``validate
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import lru_cache
 
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
@@ -12,7 +13,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.api.scheme import RESOURCES, Resource
 from kcm_lite.api.selectors import Selector, SelectorError, parse_selector
 from kcm_lite.client.cache import NAMESPACE_INDEX
 from kcm_lite.client.clientset import get_scale
@@ -35,7 +36,7 @@ async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Vie
     """Read the target's scale."""
     meta, ref = hpa.metadata, hpa.spec.scale_target_ref
     try:
-        scale = await get_scale(hc.client, target_kind(hpa), meta.namespace, ref.name)
+        scale = await get_scale(hc.client, target_kind(hpa, hc.kinds), meta.namespace, ref.name)
     except (StatusError, OSError, ValueError) as error:
         hc.recorder.event(hpa, "Warning", "FailedGetScale", str(error))
         message = f"the HPA controller was unable to get the target's current scale: {error}"
@@ -47,7 +48,9 @@ async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Vie
     return View(able, scale, tolerances_of(hc, hpa))
 
 
-def target_kind(hpa: HorizontalPodAutoscaler) -> type[Object]:
+def target_kind(
+    hpa: HorizontalPodAutoscaler, kinds: Iterable[Resource] = RESOURCES
+) -> type[Object]:
     """Return the kind that an autoscaler scales, whichever version its reference names.
 
     Raises:
@@ -55,7 +58,7 @@ def target_kind(hpa: HorizontalPodAutoscaler) -> type[Object]:
     """
     ref = hpa.spec.scale_target_ref
     group = ref.api_version.rpartition("/")[0]
-    for resource in RESOURCES:
+    for resource in kinds:
         if (resource.group, resource.kind) == (group, ref.kind):
             return resource.type
     raise ValueError(f'no matches for kind "{ref.kind}" in group "{group}"')

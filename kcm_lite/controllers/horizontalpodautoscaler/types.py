@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, Scale
 from kcm_lite.api.core import Pod
+from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.selectors import Selector, label_selector_as_selector
 from kcm_lite.client.clientset import Client
@@ -98,6 +99,7 @@ class HorizontalController:
         pods: The cache of all pods.
         queue: The keys of the autoscalers; each comes back after the sync period.
         memory: What is remembered, by key.
+        kinds: Those that a target may be of, custom resources included.
     """
 
     client: Client
@@ -111,6 +113,7 @@ class HorizontalController:
     gates: AutoscalerGates = TODAY
     trace: Trace | None = None
     memory: dict[str, Memory] = field(default_factory=dict)
+    kinds: Kinds = field(default_factory=Kinds)
 
 
 NOTHING = label_selector_as_selector(None)

@@ -47,6 +47,7 @@ def build(context: ControllerContext) -> Run:
         resource_metrics=context.resource_metrics,
         settings=settings,
         gates=context.gates.of(AutoscalerGates),
+        kinds=context.kinds,
         **told(context),
     )
     return partial(sync.run, controller, context.setting(f"concurrent-{PREFIX}-syncs", 5))

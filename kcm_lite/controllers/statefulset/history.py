@@ -66,7 +66,7 @@ async def get_revisions(
         text = f"was revision {equal[-1].revision}, is {number} now: the template is back"
         decide(ssc, sts, "rollback", equal[-1], text)
         update = await renumber(ssc.client, equal[-1], number)
-    elif revisions and _same_after_defaults(revisions[-1], sts):
+    elif ssc.gates.semantic_revisions and revisions and _same_after_defaults(revisions[-1], sts):
         update = revisions[-1]
     else:
         update, collisions = await create_revision(ssc, sts, number, collisions)

@@ -33,10 +33,13 @@ class StatefulSetGates:
         max_unavailable: An update may take several pods at a time (MaxUnavailableStatefulSet).
         stale_controller_consistency: A sync waits until the caches have seen the last one's writes
             (StaleControllerConsistencyStatefulSet).
+        semantic_revisions: A revision that only lacks newer defaults still counts as the template
+            (StatefulSetSemanticRevisionComparison).
     """
 
     max_unavailable: bool = False
     stale_controller_consistency: bool = True
+    semantic_revisions: bool = True
 
 
 TODAY = StatefulSetGates()  # as v1.36 has it
