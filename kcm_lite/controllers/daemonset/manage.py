@@ -28,7 +28,7 @@ from kcm_lite.controllers.daemonset.types import (
     decide,
 )
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
-from kcm_lite.reconcile.podutil import is_pod_available, is_pod_ready
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
@@ -76,6 +76,8 @@ def pods_should_be_on_node(
     ds, (run, stay, why) = view.ds, verdict
     if run and pods is None:
         return True, []
+    if stay and pods and len(pods) == 1 and is_pod_active(pods[0]):
+        return False, []
     there = [pod for pod in pods or () if pod.metadata.deletion_timestamp is None]
     if not stay:
         for pod in there:

@@ -121,7 +121,12 @@ def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
 
 def is_updated(pod: Pod, ds: DaemonSet, digest: str) -> bool:
     """Whether a pod is of the newest template."""
-    labels, generation = pod.metadata.labels, template_generation(ds)
-    return labels.get(REVISION_LABEL) == digest != "" or (
-        bool(generation) and labels.get(GENERATION_LABEL) == str(generation)
-    )
+    labels = pod.metadata.labels
+    if labels.get(REVISION_LABEL) == digest != "":
+        return True
+    return labels.get(GENERATION_LABEL) == _generation_label(ds) != ""
+
+
+@by_identity  # a sync asks for each node
+def _generation_label(ds: DaemonSet) -> str:
+    return str(template_generation(ds) or "")

@@ -36,9 +36,11 @@ class Place(NamedTuple):
 
 def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Place:
     """Look at the pods of a node that are to stay."""
-    there = [pod for pod in pods if pod.metadata.deletion_timestamp is None]
-    new = [pod for pod in there if is_updated(pod, ds, digest)]
-    old = [pod for pod in there if pod not in new]
+    new: list[Pod] = []
+    old: list[Pod] = []
+    for pod in pods:
+        if pod.metadata.deletion_timestamp is None:
+            (new if is_updated(pod, ds, digest) else old).append(pod)
     clear = len(new) <= 1 and len(old) <= 1
     if not clear:
         return Place(name, None, None, clear)

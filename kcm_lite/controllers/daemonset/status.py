@@ -36,7 +36,7 @@ def calculate_status(dsc: DaemonSetController, view: View, pods: PodsByNode) -> 
         counts["desired_number_scheduled"] += 1
         if not there:
             continue
-        pod = min(there, key=seniority)
+        pod = there[0] if len(there) == 1 else min(there, key=seniority)
         counts["current_number_scheduled"] += 1
         if is_pod_ready(pod):
             counts["number_ready"] += 1

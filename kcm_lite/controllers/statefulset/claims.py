@@ -40,8 +40,8 @@ def known(
     ssc: StatefulSetController, sts: StatefulSet, pod: Pod
 ) -> Iterator[PersistentVolumeClaim]:
     """Yield those of a pod's claims that the cache has."""
-    for claim in claims_of(sts, pod):
-        key = f"{claim.metadata.namespace}/{claim.metadata.name}"
+    for template in sts.spec.volume_claim_templates:
+        key = f"{sts.metadata.namespace}/{claim_name(sts, template.metadata.name, ordinal(pod))}"
         if (found := ssc.claims.indexer.get(key)) is not None:
             yield found
 

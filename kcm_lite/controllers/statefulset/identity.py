@@ -6,9 +6,11 @@ See: upstream ``stateful_set_utils.go``.
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
+from kcm_lite.api.memo import MOST_KNOWN
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.statefulset.types import View
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
@@ -22,7 +24,12 @@ _NAME = re.compile(r"(.*)-([0-9]+)", re.ASCII)
 
 def parent_and_ordinal(pod: Pod) -> tuple[str, int]:
     """Return the set's name and the pod's number, as its name says; ``("", -1)`` if it does not."""
-    found = _NAME.fullmatch(pod.metadata.name)
+    return _split(pod.metadata.name)
+
+
+@lru_cache(maxsize=MOST_KNOWN)  # every sync asks for every pod, several times
+def _split(name: str) -> tuple[str, int]:
+    found = _NAME.fullmatch(name)
     if found is None:
         return "", -1
     number = int(found[2]) if len(found[2]) < 20 else 2**31
@@ -31,7 +38,7 @@ def parent_and_ordinal(pod: Pod) -> tuple[str, int]:
 
 def ordinal(pod: Pod) -> int:
     """Return the pod's number, or -1."""
-    return parent_and_ordinal(pod)[1]
+    return _split(pod.metadata.name)[1]
 
 
 def first_ordinal(sts: StatefulSet) -> int:

@@ -58,7 +58,10 @@ async def manage_replicas(
     if sts.metadata.deletion_timestamp is not None:
         return calculate_status(view, pods), None
     there = {ordinal(pod): pod for pod in pods}
-    replicas = [there.get(number) or new_pod(view, number) for number in wanted]
+    missing = [number for number in wanted if number not in there]
+    for number in missing[:1] if is_ordered(sts) else missing:  # in order, the first ends the sync
+        there[number] = new_pod(view, number)
+    replicas = [there[number] for number in wanted if number in there]
     condemned = [there[n] for n in sorted(there, reverse=True) if n not in wanted and n >= 0]
     unwell = [pod for pod in [*replicas, *reversed(condemned)] if is_unavailable(view, pod)]
 
