@@ -6,9 +6,11 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api.claims import PersistentVolumeClaim
+from kcm_lite.api.core import ResourceQuota
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
-from tests.sim_support import pod, replica_set
+from tests.sim_support import pod, replica_set, run, service
 
 
 def quota(hard: dict[str, str], **spec: Any) -> dict[str, Any]:
@@ -87,3 +89,97 @@ def test_a_changed_limit_is_taken_over() -> None:
     cluster.patch("quota/q", {"spec": {"hard": {"pods": "3", "count/configmaps": "1"}}})
     cluster.run_for(1)
     assert used(cluster) == {"pods": "1", "count/configmaps": "0"}
+
+
+# ---- updates
+
+
+def test_a_service_that_changes_its_type_is_charged_and_refunded() -> None:
+    cluster = Cluster()
+    cluster.apply([quota({"services": "2", "services.nodeports": "1"}), service("a"), service("b")])
+    cluster.run_for(1)
+    cluster.patch("svc/a", {"spec": {"type": "NodePort"}})
+    cluster.patch("svc/a", {"metadata": {"labels": {"costs": "nothing"}}})
+    assert used(cluster) == {"services": "2", "services.nodeports": "1"}
+    with pytest.raises(Forbidden, match=r"requested: services\.nodeports=1, used"):
+        cluster.patch("svc/b", {"spec": {"type": "NodePort"}})
+    cluster.run_for(1)
+    cluster.patch("svc/a", {"spec": {"type": "ClusterIP"}})
+    cluster.run_for(1)
+    assert used(cluster) == {"services": "2", "services.nodeports": "0"}
+
+
+def test_a_claim_is_charged_for_its_growth_and_for_what_it_was_given() -> None:
+    cluster = Cluster()
+    cluster.apply([quota({"requests.storage": "3Gi"}), claim("a", "1Gi")])
+
+    def report(**status: Any) -> None:
+        body = {"status": status}
+        cluster.server.patch(PersistentVolumeClaim, "default", "a", body, subresource="status")
+        cluster.run_for(1)
+
+    report(phase="Bound")
+    with pytest.raises(Forbidden, match=r"requested: requests\.storage=3Gi"):
+        cluster.apply(claim("a", "4Gi"))
+    cluster.apply(claim("a", "3Gi"))
+    assert used(cluster) == {"requests.storage": "3Gi"}
+    report(allocatedResources={"storage": "5Gi"})
+    assert used(cluster) == {"requests.storage": "5Gi"}
+
+
+def test_a_pod_that_gets_a_deadline_is_charged_in_its_new_scope() -> None:
+    cluster = Cluster()
+    cluster.apply([quota({"pods": "1"}, scopes=["Terminating"]), pod("a"), pod("b")])
+    cluster.patch("pod/a", {"spec": {"activeDeadlineSeconds": 900}})
+    cluster.patch("pod/a", {"spec": {"activeDeadlineSeconds": 800}})
+    with pytest.raises(Forbidden, match="exceeded quota"):
+        cluster.patch("pod/b", {"spec": {"activeDeadlineSeconds": 900}})
+
+
+def test_a_pod_from_before_the_quota_can_still_be_labelled() -> None:
+    cluster = Cluster()
+    cluster.apply([pod("a"), quota({"cpu": "1", "pods": "0"})])
+    assert cluster.patch("pod/a", {"metadata": {"labels": {"a": "b"}}}).metadata.labels
+
+
+# ---- what is counted, and when
+
+
+def test_claims_count_in_whole_bytes_by_their_classes() -> None:
+    old, gold = claim("old", "1500m"), claim("gold", "1Gi")
+    old["metadata"]["annotations"] = {"volume.beta.kubernetes.io/storage-class": "slow"}
+    del old["spec"]["storageClassName"]
+    gold["spec"]["volumeAttributesClassName"] = "gold"
+    scope = {"scopeName": "VolumeAttributesClass", "operator": "In", "values": ["gold"]}
+    for limit, amount in (
+        (quota({"slow.storageclass.storage.k8s.io/requests.storage": "9"}), "2"),
+        (quota({"requests.storage": "9Gi"}, scopeSelector={"matchExpressions": [scope]}), "1Gi"),
+    ):
+        cluster = Cluster()
+        cluster.apply([limit, old, gold])
+        assert [*used(cluster).values()] == [amount]
+
+
+def test_nothing_of_a_kind_comes_in_while_one_of_its_counts_is_unknown() -> None:
+    cluster = Cluster()
+    cluster.apply(quota({"services": "2", "services.nodeports": "1"}))
+    body = {"status": {"used": {"services.nodeports": None}}}
+    cluster.server.patch(ResourceQuota, "default", "q", body, subresource="status")
+    with pytest.raises(Forbidden, match=r"quota: q, resources: services,services\.nodeports"):
+        cluster.apply(service())
+
+
+@pytest.mark.parametrize(("flags", "due"), [([], 300), (["--resource-quota-sync-period=2m"], 120)])
+def test_a_pod_that_outlives_its_deletion_is_given_back_at_the_next_full_count(
+    flags: list[str], due: int
+) -> None:
+    cluster = run(
+        objects=[quota({"pods": "1"}), pod()],
+        kubelet={"terminationGrace": 1000},
+        actions=[{"at": 5, "do": "delete", "kind": "Pod", "name": "lone"}],
+        managerFlags=flags,
+        until=due - 1,
+    ).cluster
+    assert used(cluster) == {"pods": "1"}
+    cluster.run_until(due + 1)
+    assert used(cluster) == {"pods": "0"}

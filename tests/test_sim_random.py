@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import closing, suppress
 from typing import Any
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite.api.core import Namespace, Pod, ResourceQuota
+from kcm_lite.api.services import EndpointSlice
+from kcm_lite.apiserver.admission import quota_status
 from kcm_lite.manager.featuregates import TODAY, text_of
+from kcm_lite.reconcile.podutil import is_pod_ready
+from kcm_lite.reconcile.servicepods import selects
 from kcm_lite.sim.checks.endstate import differences, end_state
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.scenario.run import cluster_of, run_scenario
@@ -226,6 +232,8 @@ def test_controllers_keep_their_promises_whatever_a_user_does(raw: Raw) -> None:
     cluster = cluster_of(parsed, detail=False)
     try:
         play(cluster, parsed)
+        if cluster.objects(ResourceQuota):
+            cluster.run_for(1500)  # its periodic counts change things, and `settle` ignores them
         patience = cluster.now + 1500
         settled = cluster.settle(until=patience) < patience
         before = end_state(cluster)
@@ -237,6 +245,64 @@ def test_controllers_keep_their_promises_whatever_a_user_does(raw: Raw) -> None:
         cluster.close()
     assert [str(v) for v in violations(cluster.trace)] == []
     assert changed == []
+
+
+WEB = {"kind": "Service", "name": "web"}
+service_changes = some(
+    {},
+    type=st.sampled_from(["ClusterIP", "NodePort"]),
+    selector=st.sampled_from([{"app": "web"}, {"app": "db"}]),
+    ports=st.sampled_from([[{"port": 80}], [{"port": 81}]]),
+)
+around_services = st.one_of(
+    service_changes.map(lambda spec: {"do": "patch", **WEB, "patch": {"spec": spec}}),
+    few.map(lambda n: {"do": "scale", "kind": "Deployment", "name": "web", "replicas": n}),
+    st.just({"do": "restart", "kind": "Deployment", "name": "web"}),
+    st.just({"do": "delete", "kind": "Endpoints", "name": "web"}),
+    st.just({"do": "delete", "kind": "ServiceAccount", "name": "default"}),
+    st.just({"do": "restartManager"}),
+)
+
+
+@given(
+    st.lists(around_services, max_size=5),
+    st.lists(on_nodes, max_size=1),
+    st.lists(failing, max_size=1),
+    st.integers(1, 4),
+    st.integers(3, 9),
+)
+@settings(max_examples=40)
+def test_a_namespace_keeps_its_books_and_ends_empty(
+    changes: list[Raw], troubles: list[Raw], faults: list[Raw], size: int, room: int
+) -> None:
+    limit = {**QUOTA, "spec": {"hard": {"pods": room, "services.nodeports": 1}}}
+    actions = [{"at": 3 + 4 * i, **one} for i, one in enumerate(changes)]
+    parsed = scenario(
+        objects=[limit, service(), deployment(3), stateful_set(2), BUDGET],
+        actions=actions + [{"at": 9, "node": 1, **one} for one in troubles],
+        faults=faults,
+        managerFlags=[f"--max-endpoints-per-slice={size}"],
+    )
+    with closing(cluster_of(parsed, detail=False)) as cluster:
+        with suppress(ActionFailed):  # its object has not come back yet
+            play(cluster, parsed)
+        cluster.run_until(3050)
+        web, quota = cluster.object("svc/web"), cluster.object("quota/all")
+        pods = cluster.objects(Pod)
+        healthy = [p for p in pods if is_pod_ready(p) and not p.metadata.deletion_timestamp]
+        wanted = sorted(p.status.pod_ip for p in healthy if selects(web, p))
+        slices, subsets = cluster.objects(EndpointSlice), cluster.object("endpoints/web").subsets
+        ready = [e.addresses[0] for s in slices for e in s.endpoints if e.conditions.ready]
+        assert sorted(ready) == sorted(a.ip for s in subsets for a in s.addresses) == wanted
+        assert max(len(s.endpoints) for s in slices) <= size
+        assert quota.status == quota_status(cluster.server.registry, quota)
+        assert cluster.object("pdb/few").status.current_healthy == len(healthy)
+        assert cluster.object("sa/default")
+        cluster.delete(f"namespace/{cluster.namespace}")
+        cluster.run_for(200)
+        stays = cluster.namespace in [n.metadata.name for n in cluster.objects(Namespace)]
+        assert stays == any(p.metadata.deletion_timestamp for p in pods), "a dead node holds it"
+    assert [str(v) for v in violations(cluster.trace)] == []
 
 
 amounts = st.sampled_from([0, "200m", 1, 2, 5])

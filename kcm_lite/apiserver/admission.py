@@ -32,7 +32,14 @@ from kcm_lite.api.scheme import BY_TYPE, RESOURCES, resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.limitranger import violations, with_defaults
 from kcm_lite.apiserver.objectquota import kind_behind, special_usage
-from kcm_lite.apiserver.podquota import compute_usage, in_scope, is_pod_resource, unstated
+from kcm_lite.apiserver.podquota import (
+    changes_scope,
+    claim_in_scope,
+    compute_usage,
+    in_scope,
+    is_pod_resource,
+    unstated,
+)
 from kcm_lite.apiserver.protection import protected
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
 from kcm_lite.apiserver.serviceaddresses import addressed
@@ -206,11 +213,11 @@ def usage_names(kind: type[Object]) -> Callable[[str], bool]:
 
 
 def concerns(quota: ResourceQuota, obj: Object) -> bool:
-    """Whether a quota is about an object; one with scopes is about pods of some sort only."""
+    """Whether a quota is about an object; one with scopes is about some pods or claims only."""
     spec = quota.spec
-    return not (spec.scopes or spec.scope_selector) or (
-        isinstance(obj, Pod) and in_scope(obj, spec)
-    )
+    if isinstance(obj, PersistentVolumeClaim):
+        return claim_in_scope(obj, spec)
+    return in_scope(obj, spec) if isinstance(obj, Pod) else not (spec.scopes or spec.scope_selector)
 
 
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
@@ -238,11 +245,28 @@ def counted(quota: ResourceQuota, objects: Iterable[Object], now: datetime) -> R
     )
 
 
+# %% book/04b_admission_and_the_wire.ipynb#8a41c7d2
+def may_cost(obj: Object, old: Object | None) -> bool:
+    """Whether quotas look at a write: every create, and the updates that can use more."""
+    if isinstance(obj, Pod) and isinstance(old, Pod):
+        return changes_scope(old, obj)
+    return old is None or isinstance(obj, Service | PersistentVolumeClaim)
+
+
+def charge(
+    quota: ResourceQuota, obj: Object, old: Object | None, now: datetime
+) -> dict[str, Quantity]:
+    """Return what a write adds to a quota; an update pays only for what has grown."""
+    paid = amounts_of(old, now) if old is not None and concerns(quota, old) else {}
+    more = {n: q - paid[n] if n in paid else q for n, q in amounts_of(obj, now).items()}
+    return {name: amount for name, amount in more.items() if amount > Quantity(0)}
+
+
 # %% book/04b_admission_and_the_wire.ipynb#0f890331
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
     """Refuse what goes over a quota; book what does not, before the object is stored."""
     table, namespace = reg.store.tables[ResourceQuota], obj.metadata.namespace
-    if not table.objects or not namespace:
+    if not table.objects or not namespace or not may_cost(obj, old):
         return
     found = [q for q in listing(table, namespace) if isinstance(q, ResourceQuota)]
     found = [q for q in found if concerns(q, obj)]
@@ -250,11 +274,12 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
         for quota in found:
             if missing := unstated(obj.spec, quota.status.hard):
                 raise forbidden(obj, f"failed quota: {quota.metadata.name}: {missing}")
-    asked = amounts_of(obj, reg.clock.now())
     totals = []
     for quota in found:
-        if names := sorted(n for n in asked.keys() & quota.status.hard.keys() if asked[n]):
-            totals.append((quota, total_of(obj, quota, asked, names)))
+        asked = charge(quota, obj, old, reg.clock.now())
+        names = sorted(asked.keys() & quota.status.hard.keys())
+        if total := total_of(obj, quota, asked, names):
+            totals.append((quota, total))
     for quota, total in totals:
         book(reg, quota, total)
 
@@ -269,8 +294,9 @@ def total_of(
         Forbidden: It is more than allowed, or what is used is not known yet.
     """
     name, hard, used = quota.metadata.name, quota.status.hard, quota.status.used
-    if unknown := [n for n in names if n not in used]:
-        why = f"status unknown for quota: {name}, resources: {','.join(unknown)}"
+    about = sorted({*names, *filter(usage_names(type(obj)), hard)})
+    if any(n not in used for n in about):
+        why = f"status unknown for quota: {name}, resources: {','.join(about)}"
         raise forbidden(obj, why)
     total = {n: parse_quantity(used[n]) + asked[n] for n in names}
     if over := [n for n in names if total[n] > parse_quantity(hard[n])]:
@@ -318,5 +344,5 @@ ADMISSION: tuple[Plugin, ...] = (
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),
     Plugin("StorageObjectInUseProtection", CREATE, CLAIMS, admit=protected),
     Plugin("ServiceAddresses", WRITE, SERVICES, admit=addressed),
-    Plugin("ResourceQuota", CREATE, check=quotas),
+    Plugin("ResourceQuota", WRITE, check=quotas),
 )

@@ -15,6 +15,9 @@ STORAGE, CLAIMS = "requests.storage", "persistentvolumeclaims"
 OF_CLASS = ".storageclass.storage.k8s.io/"
 """Stands between the name of a storage class and what is limited of it."""
 
+OLD_CLASS = "volume.beta.kubernetes.io/storage-class"
+"""An annotation that names the storage class of a claim, and overrules the field."""
+
 KIND_OF: dict[str, type[Object]] = {
     NODE_PORTS: Service,
     LOAD_BALANCERS: Service,
@@ -51,8 +54,18 @@ def _of_claim(claim: PersistentVolumeClaim) -> dict[str, Quantity]:
     used = {}
     asked = claim.spec.resources.requests.get("storage")
     if asked is not None:
-        used[STORAGE] = parse_quantity(str(asked))
-    if claim.spec.storage_class_name:
+        size = max(parse_quantity(str(asked)), _allocated(claim))
+        whole = parse_quantity(size.value())  # rounded up to bytes
+        used[STORAGE] = size if size == whole else whole
+    if name := claim.metadata.annotations.get(OLD_CLASS, claim.spec.storage_class_name):
         own = {CLAIMS: parse_quantity(1), **used}
-        used |= {f"{claim.spec.storage_class_name}{OF_CLASS}{k}": v for k, v in own.items()}
+        used |= {f"{name}{OF_CLASS}{k}": v for k, v in own.items()}
     return used
+
+
+def _allocated(claim: PersistentVolumeClaim) -> Quantity:
+    """Return how much a claim was given; nothing has checked this field, so nonsense is 0."""
+    try:
+        return parse_quantity(str(claim.status.extra["allocatedResources"]["storage"]))
+    except (KeyError, TypeError, ValueError):
+        return Quantity(0)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Container, Pod, PodSpec, ResourceQuotaSpec
 from kcm_lite.api.defaults import qos_class
 from kcm_lite.api.memo import by_identity
@@ -82,6 +83,28 @@ def _stated(container: Container) -> Mapping[str, Quantity]:
 def in_scope(pod: Pod, quota: ResourceQuotaSpec) -> bool:
     """Report whether a pod is of the sort that a quota is about; without scopes every one is."""
     return all(_matches(pod, scope) for scope in _scopes(quota))
+
+
+def changes_scope(old: Pod, new: Pod) -> bool:
+    """Report whether an update moves a pod to other quotas; only a first deadline can."""
+    return _ends(old.spec) != _ends(new.spec)
+
+
+def claim_in_scope(claim: PersistentVolumeClaim, quota: ResourceQuotaSpec) -> bool:
+    """Report whether a claim has, or is getting, an attributes class that a quota is about."""
+    status = claim.status.extra
+    change = status.get("modifyVolumeStatus")
+    named = (
+        claim.spec.volume_attributes_class_name,
+        status.get("currentVolumeAttributesClassName"),
+        change.get("targetVolumeAttributesClassName") if isinstance(change, Mapping) else None,
+    )
+    classes = [name for name in named if name] or [""]
+    return all(
+        scope.get("scopeName") == "VolumeAttributesClass"
+        and any(_has_class(name, scope) for name in classes)
+        for scope in _scopes(quota)
+    )
 
 
 def _scopes(quota: ResourceQuotaSpec) -> Iterator[Mapping[str, Any]]:

@@ -10,9 +10,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
+from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Event, Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.api.services import Service
 from kcm_lite.apiserver.admission import counted, usage_names
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.client.clientset import Client
@@ -87,6 +89,8 @@ def watch_kinds(qc: QuotaController) -> None:
                 informer.add_event_handler(
                     partial(on_quota, qc, None), partial(on_quota, qc), partial(on_gone, qc)
                 )
+            elif kind in (Service, PersistentVolumeClaim):
+                informer.add_event_handler(None, partial(on_change, qc), partial(on_gone, qc))
             else:
                 informer.add_event_handler(on_delete=partial(on_gone, qc))
 
@@ -107,6 +111,17 @@ def on_pod(qc: QuotaController, old: Pod, new: Pod) -> None:
         return
     ended = is_pod_terminal(new) and not is_pod_terminal(old)
     if ended or old.spec.active_deadline_seconds != new.spec.active_deadline_seconds:
+        count_again(qc, new)
+
+
+def on_change(qc: QuotaController, old: Object, new: Object) -> None:
+    """Count again when a claim has changed, or the type of a service.
+
+    A service that only loses a port keeps its charge until the next count, as upstream.
+    """
+    if isinstance(old, Service) and isinstance(new, Service) and old.spec.type == new.spec.type:
+        return
+    if old is not new:
         count_again(qc, new)
 
 
