@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from functools import partial
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.client.cache import last_state
@@ -34,6 +35,7 @@ def new_disruption_controller(
     *,
     trace: Trace | None = None,
     metrics: Registry | None = None,
+    kinds: Kinds | None = None,
 ) -> DisruptionController:
     """Build the controller and subscribe it; ``run`` starts it."""
 
@@ -54,6 +56,8 @@ def new_disruption_controller(
         queue(QUEUE),
         queue("stale_pod_disruption"),
         trace,
+        stateful_sets=informers.informer(StatefulSet),
+        kinds=kinds or Kinds(),
     )
     budgets.add_event_handler(
         lambda pdb, initial: dc.queue.add(object_key(pdb)),
@@ -93,7 +97,7 @@ def wake_budget(dc: DisruptionController, pod: Pod) -> None:
 
 async def run(dc: DisruptionController) -> None:
     """Start the workers once the caches hold their first lists."""
-    for cache in (dc.pods, dc.budgets, dc.controllers, dc.sets, dc.deployments):
+    for cache in (dc.pods, dc.budgets, dc.controllers, dc.sets, dc.deployments, dc.stateful_sets):
         await cache.processor.synced.wait()
     start = partial(start_workers, clock=dc.clock, trace=dc.trace, controller=AGENT)
     start(dc.queue, partial(sync, dc), 1)

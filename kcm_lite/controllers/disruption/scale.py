@@ -11,7 +11,6 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OwnerReference, controller_of
-from kcm_lite.api.scheme import BY_KIND
 from kcm_lite.client.clientset import get_scale
 from kcm_lite.controllers.disruption.types import DisruptionController
 
@@ -44,25 +43,38 @@ async def find_scale(
     """Return the uid of who decides how many pods there are, and how many; None: it is gone.
 
     Raises:
-        LookupError: It is of a kind without a scale.
+        LookupError: Its kind is unknown, or has no scale.
     """
-    key = f"{namespace}/{ref.name}"
-    if ref.kind == "ReplicationController":
-        return _scale(dc.controllers.indexer.get(key), ref)
-    if ref.kind == "ReplicaSet" and (rs := dc.sets.indexer.get(key)) is not None:
-        above = controller_of(rs)
-        if rs.metadata.uid == ref.uid and above is not None and above.kind == "Deployment":
-            return _scale(dc.deployments.indexer.get(f"{namespace}/{above.name}"), above)
-        return _scale(rs, ref)
-    resource = BY_KIND.get((ref.api_version, ref.kind))
-    if resource is None or not resource.has_scale:
-        name = resource.group_resource if resource else f"{ref.kind.lower()}s"
-        raise LookupError(f"{name} does not implement the scale subresource")
+    if (cached := _cached_scale(dc, ref, namespace)) is not None:
+        return cached
+    resource = dc.kinds.find(ref.api_version, ref.kind)
+    if resource is None:
+        kind, version = quote(ref.kind), quote(ref.api_version)
+        raise LookupError(f"no matches for kind {kind} in version {version}")
+    if not resource.has_scale:
+        raise LookupError(f"{resource.group_resource} does not implement the scale subresource")
     try:
         scale = await get_scale(dc.client, resource.type, namespace, ref.name)
     except NotFound:
         return None
     return (ref.uid, scale.spec.replicas) if scale.metadata.uid == ref.uid else None
+
+
+def _cached_scale(
+    dc: DisruptionController, ref: OwnerReference, namespace: str
+) -> tuple[str, int] | None:
+    """Return what the caches know of an owner; a Deployment speaks for its sets."""
+    key = f"{namespace}/{ref.name}"
+    if ref.kind == "ReplicationController":
+        return _scale(dc.controllers.indexer.get(key), ref)
+    if ref.kind == "StatefulSet":
+        return _scale(dc.stateful_sets.indexer.get(key), ref)
+    if ref.kind != "ReplicaSet" or (rs := dc.sets.indexer.get(key)) is None:
+        return None
+    above = controller_of(rs)
+    if rs.metadata.uid == ref.uid and above is not None and above.kind == "Deployment":
+        return _scale(dc.deployments.indexer.get(f"{namespace}/{above.name}"), above)
+    return _scale(rs, ref)
 
 
 def _scale(obj: Object | None, ref: OwnerReference) -> tuple[str, int] | None:

@@ -67,8 +67,8 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
         dc.recorder.event(pdb, "Normal", "NoPods", "No matching pods found")
     try:
         expected, desired, unmanaged = await get_expected_pod_count(dc, pdb, pods)
-    except (LookupError, ValueError) as error:
-        text = f"Failed to calculate the number of expected pods: {error.args[0]}"
+    except (LookupError, ValueError, StatusError, OSError) as error:
+        text = f"Failed to calculate the number of expected pods: {error}"
         dc.recorder.event(pdb, "Warning", "CalculateExpectedPodCountFailed", text)
         raise
     if unmanaged:
@@ -195,7 +195,8 @@ async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
     if left > 0:
         remind(dc, dc.stale, key, left)
         return
-    mark = Condition(type=DISRUPTION_TARGET, status="False")
+    seen = pod.metadata.generation or None
+    mark = Condition(type=DISRUPTION_TARGET, status="False", observed_generation=seen)
     status = update_pod_condition(pod.status, mark, dc.clock.timestamp())
     await dc.client.update_status(replace(pod, status=status))
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from asyncio import TimerHandle
 from dataclasses import dataclass, field
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
@@ -41,6 +42,8 @@ class DisruptionController:
     stale: RateLimitingQueue[str]
     trace: Trace | None = None
     reminders: dict[tuple[str, str], TimerHandle] = field(default_factory=dict)
+    stateful_sets: Cache[StatefulSet] = field(default_factory=lambda: Cache(StatefulSet))
+    kinds: Kinds = field(default_factory=Kinds)
 
 
 def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, after: float) -> None:

@@ -19,7 +19,11 @@ from kcm_lite.controllers.registry import (
 def build(context: ControllerContext) -> Run:
     """Build the disruption controller."""
     controller = handlers.new_disruption_controller(
-        new_client(context, AGENT), context.informers, context.clock, **told(context)
+        new_client(context, AGENT),
+        context.informers,
+        context.clock,
+        kinds=context.kinds,
+        **told(context),
     )
     return partial(handlers.run, controller)
 
