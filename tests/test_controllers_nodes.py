@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.coordination import Lease
-from kcm_lite.api.core import Event, Node, Pod
+from kcm_lite.api.core import Event, Node, Pod, Toleration
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
+from kcm_lite.controllers.tainteviction.sync import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath
 from kcm_lite.trace import ApiWrite
@@ -245,3 +246,52 @@ def test_a_pod_without_a_node_that_a_finalizer_holds_is_failed() -> None:
     cluster.server.delete(Pod, "default", "lone", DeleteOptions())
     cluster.run_until(25)
     assert cluster.object("pod/lone").status.phase == "Failed"
+
+
+# ---- rare turns
+
+
+def test_the_old_label_of_a_zone_counts() -> None:
+    cluster = Cluster(nodes=4)
+    labels = {"failure-domain.beta.kubernetes.io/zone": "a"}
+    for n in (1, 2, 3):
+        cluster.patch(f"node/node-{n}", {"metadata": {"labels": labels}})
+        cluster.inject(NodeDeath(node=n, at=10))
+    cluster.run_until(200)
+    assert all(f"{UNREACHABLE}:NoExecute" in taints(cluster, n) for n in (1, 2, 3))
+
+
+@pytest.mark.parametrize(
+    ("nodes", "why"),
+    [(3, "no node answers"), (4, "3 of 4 nodes of its zone are not ready: none is emptied")],
+)
+def test_a_dead_node_explains_why_it_is_not_emptied(nodes: int, why: str) -> None:
+    cluster = Cluster(nodes, faults=[NodeDeath(node=n, at=10) for n in (1, 2, 3)])
+    cluster.run_until(200)
+    assert f"disruption: {why}" in str(cluster.explain("node/node-1"))
+
+
+@pytest.mark.parametrize("seconds", [2**63 - 1, 9_999_999_999])
+def test_a_toleration_that_overflows_a_duration_has_no_end(seconds: int) -> None:
+    assert min_toleration_time([Toleration(toleration_seconds=seconds)]) is None
+
+
+@pytest.mark.parametrize("removed", [False, True])
+def test_the_mark_of_a_disruption_names_the_generation_of_the_pod(removed: bool) -> None:
+    cluster = cluster_of(pod(finalizers=["example.com/keep"]), nodes=1)
+    cluster.run_for(5)
+    if removed:
+        cluster.delete("node/node-1")
+    else:
+        cluster.patch("node/node-1", {"spec": {"taints": [{"key": "k", "effect": "NoExecute"}]}})
+    cluster.run_for(100)
+    conditions = cluster.object("pod/lone").status.conditions
+    assert [c.observed_generation for c in conditions if c.type == "DisruptionTarget"] == [1]
+
+
+def test_a_monitor_period_of_zero_notices_at_once() -> None:
+    cluster = Cluster(settings={"node-monitor-period": 0.0})
+    cluster.run_until(15)
+    cluster.kubelets.fall_silent("node-1")
+    cluster.run_until(100)
+    assert 60 < tainted_at(cluster, "node-1") < 61

@@ -38,6 +38,9 @@ NODE_WORKERS, POD_WORKERS = 8, 4
 EVICTION_PERIOD = 0.1
 """Seconds between two looks at the nodes that wait to be emptied."""
 
+SHORTEST_PERIOD = 0.01
+"""Stands for a monitor period of 0, with which upstream looks at the nodes without a pause."""
+
 
 def new_node_lifecycle_controller(
     client: Client,
@@ -64,7 +67,7 @@ def new_node_lifecycle_controller(
         queue(QUEUE),
         queue(f"{QUEUE}_pods"),
         settings,
-        Ticks(clock, settings.monitor_period),
+        Ticks(clock, max(settings.monitor_period, SHORTEST_PERIOD)),
         trace,
     )
     nc.pods.add_indexers({NODE_NAME_INDEX: index_by_node_name})

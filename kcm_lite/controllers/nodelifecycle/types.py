@@ -119,6 +119,7 @@ def node_condition(status: NodeStatus, type: str) -> Condition | None:
 def zone_of(node: Node) -> str:
     """Return the zone of a node, together with its region; empty if it says neither."""
     labels = node.metadata.labels
-    region = labels.get("topology.kubernetes.io/region", "")
-    zone = labels.get("topology.kubernetes.io/zone", "")
+    old, new = "failure-domain.beta.kubernetes.io/", "topology.kubernetes.io/"  # the old one wins
+    region = labels.get(old + "region", labels.get(new + "region", ""))
+    zone = labels.get(old + "zone", labels.get(new + "zone", ""))
     return f"{region}:\0:{zone}" if region or zone else ""

@@ -77,7 +77,7 @@ async def handle_disruption(
     if all_are and all_were:
         return
     if all_are:
-        _tell(nc, "no node answers: nothing is evicted any more")
+        _tell(nc, nodes, "no node answers: nothing is evicted any more")
         for node in nodes:
             with suppress(StatusError, OSError):
                 await mark_node_as_reachable(nc, node)
@@ -86,17 +86,29 @@ async def handle_disruption(
             nc.zones[zone] = FULL_DISRUPTION
         return
     if all_were:
-        _tell(nc, "nodes answer again: all get their grace period once more")
+        _tell(nc, nodes, "nodes answer again: all get their grace period once more")
         now = nc.clock.time()
         for node in nodes:
             nc.health[node.metadata.name].probe = now
     for zone, state in states.items():
         if all_were or nc.zones[zone] != state:
-            nc.evictors[zone].swap_limiter(eviction_rate(nc, len(ready[zone]), state))
+            rate = eviction_rate(nc, len(ready[zone]), state)
+            nc.evictors[zone].swap_limiter(rate)
+            if PARTIAL_DISRUPTION in (state, nc.zones[zone]):
+                own = (node for node in nodes if zone_of(node) == zone)
+                _tell(nc, own, _pace(ready[zone], rate))
             nc.zones[zone] = state
     nc.wake_evictors()
 
 
-def _tell(nc: NodeLifecycleController, reason: str) -> None:
+def _pace(ready: Sequence[Condition | None], rate: float) -> str:
+    bad = sum(c is None or c.status != "True" for c in ready)
+    pace = f"one is emptied every {1 / rate:g} s" if rate > 0 else "none is emptied"
+    return f"{bad} of {len(ready)} nodes of its zone are not ready: {pace}"
+
+
+def _tell(nc: NodeLifecycleController, nodes: Iterable[Node], reason: str) -> None:
     if nc.trace is not None and nc.trace.detail:
-        nc.trace.write(Decision(nc.clock.time(), AGENT, "", "disruption", "", reason))
+        for node in nodes:
+            name = node.metadata.name
+            nc.trace.write(Decision(nc.clock.time(), AGENT, name, "disruption", name, reason))

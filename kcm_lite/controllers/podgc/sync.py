@@ -147,6 +147,7 @@ async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
     """Delete a pod whose node is gone, with a condition that says so."""
     condition = Condition(
         type=DISRUPTION_TARGET,
+        observed_generation=pod.metadata.generation or None,
         status="True",
         reason="DeletionByPodGC",
         message="PodGC: node no longer exists",

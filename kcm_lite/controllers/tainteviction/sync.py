@@ -88,7 +88,11 @@ def min_toleration_time(tolerations: Sequence[Toleration]) -> float | None:
     if not tolerations:
         return 0.0
     limits = [t.toleration_seconds for t in tolerations if t.toleration_seconds is not None]
-    return None if not limits else float(max(min(limits), 0))
+    if not limits:
+        return None
+    # Go keeps nanoseconds in an int64, and a duration that overflows to below zero has no end
+    nanoseconds = max(min(limits), 0) * 10**9 % 2**64
+    return nanoseconds / 10**9 if nanoseconds < 2**63 else None
 
 
 def stay(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> float | None:
@@ -186,6 +190,7 @@ async def add_condition_and_delete_pod(tc: TaintEvictionController, key: str) ->
     pod = await tc.client.get(Pod, namespace, name)
     why = Condition(
         type=DISRUPTION_TARGET,
+        observed_generation=pod.metadata.generation or None,
         status="True",
         reason="DeletionByTaintManager",
         message="Taint manager: deleting due to NoExecute taint",
