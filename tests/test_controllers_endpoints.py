@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import DeleteOptions, ObjectMeta
 from kcm_lite.api.services import (
@@ -19,9 +21,11 @@ from kcm_lite.api.services import (
 from kcm_lite.controllers.endpoints.subsets import truncated
 from kcm_lite.controllers.endpointslice.content import Ports, new_slice
 from kcm_lite.controllers.endpointslice.packing import identity, plan_writes
+from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.types import CallError, CrashManager
 from kcm_lite.trace import ApiWrite
-from tests.sim_support import pod, replica_set, service
+from tests.sim_support import pod, replica_set, run, service
 
 PORTS: Ports = (EndpointPort(name="", protocol="TCP", port=80),)
 WEB = Service(metadata=ObjectMeta(name="web", namespace="default", uid="u"))
@@ -162,7 +166,7 @@ def test_a_pod_on_an_unknown_node_is_left_out_until_the_node_is_there() -> None:
     cluster.server.patch(Pod, "default", "lost", body, subresource="status")
     cluster.run_for(5)
     assert conditions(cluster) == []
-    assert "skipping Pod for Service default/web" in str(cluster.explain("service/web"))
+    assert "skipping Pod lost for Service default/web" in str(cluster.explain("service/web"))
     cluster.server.delete(Pod, "default", "lost", DeleteOptions(grace_period_seconds=0))
 
 
@@ -191,3 +195,124 @@ def test_no_two_services_have_one_address_or_node_port() -> None:
     text = 'spec.clusterIPs: Invalid value: ["10.96.0.20"]: failed to allocate IP 10.96.0.20:'
     assert text in str(refused.value)
     cluster.patch("service/web", {"metadata": {"labels": {"its": "own"}}})  # keeps what it has
+
+
+# ---- rare turns
+
+
+def served(*more: dict[str, Any], **spec: Any) -> Cluster:
+    cluster = Cluster(profile={"terminationGrace": 1000})
+    cluster.apply([*more, service(**spec), pod(labels={"app": "web"})])
+    cluster.run_for(10)
+    return cluster
+
+
+def warnings(cluster: Cluster) -> list[tuple[str, str]]:
+    found = (e for e in cluster.objects(Event) if e.type == "Warning")
+    return [(e.involved_object.kind, e.message) for e in found]
+
+
+def test_a_terminating_pod_leaves_when_it_ends_although_it_was_unready_before() -> None:
+    cluster = served()
+    cluster.delete("pod/lone")
+    for status in ({"conditions": [{"type": "Ready", "status": "False"}]}, {"phase": "Failed"}):
+        assert conditions(cluster)
+        cluster.server.patch(Pod, "default", "lone", {"status": status}, subresource="status")
+        cluster.run_for(3)
+    assert conditions(cluster) == []
+
+
+def test_ports_in_another_order_cost_no_write() -> None:
+    ports = [{"name": "b", "port": 80}, {"name": "a", "port": 81}]
+    cluster = served(ports=ports)
+    before = cluster.objects(EndpointSlice), cluster.objects(Endpoints)
+    cluster.patch("svc/web", {"spec": {"ports": ports[::-1]}})
+    cluster.run_for(5)
+    assert (cluster.objects(EndpointSlice), cluster.objects(Endpoints)) == before
+
+
+def test_slices_of_a_family_that_the_service_lacks_are_deleted() -> None:
+    cluster = served()
+    cluster.create(new_slice(cluster.object("svc/web"), (), "IPv6"))
+    cluster.run_for(5)
+    assert [s.address_type for s in cluster.objects(EndpointSlice)] == ["IPv4"]
+
+
+def test_the_topology_annotation_overrules_the_traffic_distribution() -> None:
+    cluster = served(trafficDistribution="PreferSameNode")
+    auto = {"service.kubernetes.io/topology-mode": "Auto"}
+    cluster.patch("svc/web", {"metadata": {"annotations": auto}})
+    cluster.run_for(5)
+    assert cluster.objects(EndpointSlice)[0].endpoints[0].hints is None
+
+
+def test_a_pod_without_its_node_is_reported_to_the_service() -> None:
+    cluster = served()
+    node = cluster.object("pod/lone").spec.node_name
+    cluster.delete(f"node/{node}")
+    cluster.run_for(1)
+    cluster.patch("svc/web", {"metadata": {"labels": {"a": "b"}}})
+    cluster.run_for(1)
+    why = f"skipping Pod lone for Service default/web: Node {node} Not Found"
+    text = f"Error updating Endpoint Slices for Service default/web: {why}"
+    assert warnings(cluster) == [("Service", text)]
+
+
+@pytest.mark.parametrize(
+    ("resource", "about", "words"),
+    [
+        ("endpoints", "Endpoints", "Failed to create endpoint for service default/web: "),
+        ("endpointslices", "Service", ": failed to create EndpointSlice for Service default/web: "),
+    ],
+)
+def test_a_write_that_keeps_failing_is_reported_and_given_up(
+    resource: str, about: str, words: str
+) -> None:
+    cluster = Cluster(faults=[CallError(error="internal", resource=resource, verb="create")])
+    cluster.apply(service())
+    assert cluster.settle(until=20_000) < 20_000
+    kind, message = warnings(cluster)[0]
+    assert kind == about and words in message
+    assert "give up: failed 16 times" in str(cluster.explain(f"{about}/web"))
+
+
+def test_endpoints_that_are_a_lock_survive_the_start() -> None:
+    cluster = Cluster()
+    lock = {"control-plane.alpha.kubernetes.io/leader": "{}"}
+    for name, said in (("lock", lock), ("left", {})):
+        meta = ObjectMeta(name=name, namespace="default", annotations=said)
+        cluster.create(Endpoints(metadata=meta))
+    cluster.inject(CrashManager(at=1))
+    cluster.run_for(100)
+    assert [e.metadata.name for e in cluster.objects(Endpoints)] == ["lock"]
+
+
+def test_scenarios_set_the_size_of_slices_and_the_batch_periods() -> None:
+    periods = [f"--{name}-updates-batch-period=15s" for name in ("endpoint", "endpointslice")]
+    flags = ["--max-endpoints-per-slice=2", *periods]
+    cluster = run(objects=[service(), replica_set(3)], managerFlags=flags, until=10).cluster
+    assert not conditions(cluster) and not cluster.object("endpoints/web").subsets
+    cluster.run_until(20)
+    assert sorted(len(s.endpoints) for s in cluster.objects(EndpointSlice)) == [1, 2]
+
+
+def test_slices_without_room_are_refused() -> None:
+    with pytest.raises(ValueError, match="--max-endpoints-per-slice"):
+        Cluster(settings={"max-endpoints-per-slice": 0})
+
+
+def test_endpoints_and_accounts_are_explained() -> None:
+    cluster = served()
+    text = str(cluster.explain("endpoints/web"))
+    assert "addresses: 1 ready, 0 not ready" in text and "planned 0 s" not in text
+    assert "created by service-account-controller" in str(cluster.explain("sa/default"))
+
+
+def test_the_invariants_notice_endpoints_that_lead_to_a_pod_that_was_never_ready() -> None:
+    cluster = served()
+    assert not violations(cluster.trace)
+    address = {"ip": "10.0.0.9", "targetRef": {"name": "p", "uid": "u"}}
+    body = {"subsets": [{"addresses": [address]}]}
+    cluster.server.patch(Endpoints, "default", "web", body, agent="endpoint-controller")
+    (found,) = violations(cluster.trace)
+    assert "sends traffic to p" in str(found)

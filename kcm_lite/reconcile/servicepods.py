@@ -12,7 +12,11 @@ from ipaddress import ip_address
 from kcm_lite.api.core import Pod
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.client.workqueue import RateLimitingQueue
+from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
+from kcm_lite.reconcile.worker import Sync, is_panic
+from kcm_lite.trace import Decision, Trace
 
 TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
 """Says when that happened which the last change of the endpoints answers."""
@@ -107,8 +111,10 @@ def services_to_update(
 
 
 def _reached_otherwise(old: Pod, new: Pod) -> bool:
+    if new.metadata.deletion_timestamp is not None:
+        return old is not new  # upstream compares the two times as pointers: every change counts
     return (
-        old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
+        old.metadata.deletion_timestamp is not None
         or old.status.pod_ips != new.status.pod_ips
         or is_pod_ready(old) != is_pod_ready(new)
     )
@@ -156,3 +162,27 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
     if changed is not None:
         out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
     return out
+
+
+# ---- for how long
+
+MAX_RETRIES = 15
+"""Retries in a row after which a service is left alone until something happens to it."""
+
+
+def giving_up(
+    sync: Sync[str], queue: RateLimitingQueue[str], clock: Clock, trace: Trace | None, agent: str
+) -> Sync[str]:
+    """Return a sync that drops its key after `MAX_RETRIES` retries."""
+
+    async def limited(key: str) -> None:
+        try:
+            await sync(key)
+        except Exception as error:
+            if is_panic(error) or queue.num_requeues(key) < MAX_RETRIES:
+                raise
+            if trace is not None and trace.detail:
+                why = f"failed {MAX_RETRIES + 1} times in a row: {error}"
+                trace.write(Decision(clock.time(), agent, key, "give up", key, why))
+
+    return limited

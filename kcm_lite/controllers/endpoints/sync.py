@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import Forbidden, NotFound, StatusError
+from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, object_key, replace, split_key
 from kcm_lite.api.services import Endpoints, Service, is_headless
 from kcm_lite.client.cache import Tombstone, key_of, last_state
@@ -21,20 +21,24 @@ from kcm_lite.client.metrics import Registry, queue_metrics
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.endpoints.subsets import Subsets, subsets_of, truncated
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import (
     TriggerTimes,
     annotated,
+    giving_up,
     has_endpoints,
     pods_of,
     services_to_update,
 )
 from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
+from kcm_lite.trace import Decision, Trace
 
 AGENT, QUEUE = "endpoint-controller", "endpoint"
 MANAGED_BY = "endpoints.kubernetes.io/managed-by"
 IS_HEADLESS = "service.kubernetes.io/headless"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
+LEADER = "control-plane.alpha.kubernetes.io/leader"
+"""An annotation of Endpoints that are the lock of an election, and so have no service."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -96,10 +100,25 @@ def _meta(service: Service) -> ObjectMeta:
 def is_up_to_date(old: Endpoints, service: Service, whole: Subsets) -> bool:
     """Whether there is nothing to write."""
     return (
-        old.subsets == whole
+        (old.subsets == whole or _same_but_for_order(old.subsets, whole))
         and old.metadata.labels == labels_of(service)
         and OVER_CAPACITY not in old.metadata.annotations
     )
+
+
+def _same_but_for_order(a: Subsets, b: Subsets) -> bool:
+    def unordered(subsets: Subsets) -> set[tuple[frozenset[object], ...]]:
+        return {
+            (frozenset(s.addresses), frozenset(s.not_ready_addresses), frozenset(s.ports))
+            for s in subsets
+        }
+
+    return _counts(a) == _counts(b) and unordered(a) == unordered(b)
+
+
+def _counts(subsets: Subsets) -> tuple[int, int]:
+    """Return how many addresses are ready, and how many are not."""
+    return sum(len(s.addresses) for s in subsets), sum(len(s.not_ready_addresses) for s in subsets)
 
 
 def labels_of(service: Service) -> dict[str, str]:
@@ -112,21 +131,25 @@ async def write(
     ec: EndpointsController, service: Service, old: Endpoints | None, new: Endpoints
 ) -> None:
     """Create or change the Endpoints of a service."""
-    key = object_key(new)
+    key = object_key(service)
     try:
         if old is None:
             await ec.client.create(new)
-            return
-        stored = await ec.client.update(new)
-        if stored.metadata.resource_version != old.metadata.resource_version:
-            ec.stale[key] = old.metadata.resource_version
-    except StatusError as error:
-        if isinstance(error, Forbidden) and "is being terminated" in error.message:
+        else:
+            stored = await ec.client.update(new)
+            if stored.metadata.resource_version != old.metadata.resource_version:
+                ec.stale[key] = old.metadata.resource_version
+    except (StatusError, OSError) as error:
+        if is_namespace_terminating(error):
             return
         verb, what = ("create", "endpoint for service") if old is None else ("update", "endpoint")
         reason = f"FailedTo{verb.title()}Endpoint"
-        ec.recorder.event(service, "Warning", reason, f"Failed to {verb} {what} {key}: {error}")
+        ec.recorder.event(new, "Warning", reason, f"Failed to {verb} {what} {key}: {error}")
         raise
+    if ec.trace is not None and ec.trace.detail:
+        ready, waiting = _counts(new.subsets)
+        text = f"{ready} ready, {waiting} not ready"
+        ec.trace.write(Decision(ec.clock.time(), AGENT, key, "addresses", key, text))
 
 
 async def forget(ec: EndpointsController, key: str) -> None:
@@ -186,7 +209,8 @@ async def run(ec: EndpointsController, workers: int = 5) -> None:
     """Start the workers, and look once at Endpoints whose service has gone meanwhile."""
     for cache in (ec.services, ec.pods, ec.endpoints):
         await cache.processor.synced.wait()
-    sync = partial(sync_service, ec)
+    sync = giving_up(partial(sync_service, ec), ec.queue, ec.clock, ec.trace, AGENT)
     start_workers(ec.queue, sync, workers, clock=ec.clock, trace=ec.trace, controller=AGENT)
     for left in ec.endpoints.indexer.list():
-        ec.queue.add(object_key(left))
+        if LEADER not in left.metadata.annotations:
+            ec.queue.add(object_key(left))

@@ -14,6 +14,9 @@ from kcm_lite.controllers.registry import (
     told,
 )
 
+WORKERS = "concurrent-endpoint-syncs"
+PERIOD = "endpoint-updates-batch-period"
+
 
 def build(context: ControllerContext) -> Run:
     """Build the Endpoints controller."""
@@ -21,12 +24,17 @@ def build(context: ControllerContext) -> Run:
         new_client(context, sync.AGENT),
         context.informers,
         context.clock,
-        period=context.setting("endpoint-updates-batch-period", 0.0),
+        period=context.setting(PERIOD, 0.0),
         **told(context),
     )
-    return partial(sync.run, controller, context.setting("concurrent-endpoint-syncs", 5))
+    return partial(sync.run, controller, context.setting(WORKERS, 5))
 
 
 register_controller(
-    "endpoints-controller", build, agent=sync.AGENT, kind=Endpoints, queue=sync.QUEUE
+    "endpoints-controller",
+    build,
+    agent=sync.AGENT,
+    kind=Endpoints,
+    queue=sync.QUEUE,
+    flags=(WORKERS, PERIOD),
 )

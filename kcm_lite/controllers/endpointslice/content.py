@@ -53,7 +53,17 @@ def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> E
         zone=zone or None,
         hostname=pod.spec.hostname if has_hostname(pod, service) else None,
     )
-    return replace(found, hints=hints(found, service.spec.traffic_distribution))
+    distribution = service.spec.traffic_distribution
+    if distribution is None or _has_automatic_topology(service):
+        return found
+    return replace(found, hints=hints(found, distribution))
+
+
+def _has_automatic_topology(service: Service) -> bool:
+    """Whether an annotation overrules the traffic distribution; its older name comes first."""
+    said = service.metadata.annotations
+    mode = said.get("service.kubernetes.io/topology-mode")
+    return said.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
 
 
 def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None:

@@ -49,7 +49,12 @@ def new_endpoint_slice_controller(
     Args:
         most: How many endpoints a slice has at most.
         period: Seconds by which changes of pods are held back.
+
+    Raises:
+        ValueError: No endpoint fits into a slice.
     """
+    if most < 1:
+        raise ValueError(f"--max-endpoints-per-slice: got {most}, want a number >= 1")
     queue = patient_queue(QUEUE, 1000.0, clock, trace, metrics)
     ec = EndpointSliceController(
         client,

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kcm_lite.api.meta import replace
-from kcm_lite.api.services import Endpoint, EndpointSlice, Service
+from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.content import (
     Ports,
     has_labels_of,
@@ -120,13 +120,13 @@ def plan_writes(
 
     A service without endpoints has one empty slice.
     """
-    plan, by_ports = Plan(), dict[Ports, list[EndpointSlice]]()
+    plan, by_ports = Plan(), dict[frozenset[EndpointPort], list[EndpointSlice]]()
     slices = [old for old in existing if _is_owned(old, service)]
     for old in slices:
-        by_ports.setdefault(old.ports, []).append(old)
+        by_ports.setdefault(frozenset(old.ports), []).append(old)
     for ports, endpoints in wanted.items():
         blank = new_slice(service, ports, family)
-        pack(plan, service, by_ports.pop(ports, ()), endpoints, blank, most)
+        pack(plan, service, by_ports.pop(frozenset(ports), ()), endpoints, blank, most)
     for old_ones in by_ports.values():
         plan.delete += old_ones
     if len(plan.delete) == len(slices) and not plan.create:

@@ -9,7 +9,7 @@ from datetime import datetime
 from functools import partial
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import Forbidden, NotFound, StatusError
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import object_key, replace, split_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import NAMESPACE_INDEX
@@ -26,7 +26,14 @@ from kcm_lite.controllers.endpointslice.types import (
     is_ours,
     service_key,
 )
-from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
+from kcm_lite.reconcile.servicepods import (
+    annotated,
+    can_be_reached,
+    giving_up,
+    has_endpoints,
+    pods_of,
+)
 from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import Decision, Trace
 
@@ -35,8 +42,8 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
     """Bring the slices of a service up to date.
 
     Raises:
-        RuntimeError: The cache is behind the controller's own writes, or a pod's node is unknown.
-        StatusError: The server refused a write.
+        RuntimeError: The cache is behind the controller's own writes, a pod's node is unknown, or
+            a write has failed.
     """
     service = ec.services.indexer.get(key)
     if service is None:
@@ -48,15 +55,34 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
     slices = slices_of(ec, service)
     if ec.written.is_behind(key, slices):
         raise RuntimeError("EndpointSlice informer cache is out of date")
-    pods = pods_of(service, ec.pods.indexer)
-    changed, lost = ec.triggers.of(service, pods), list[str]()
-    for family in service.spec.ip_families or ("IPv4",):
-        wanted, missing = wanted_endpoints(ec, service, pods, family)
+    if errors := await reconcile(ec, service, slices):
+        why = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
+        text = f"Error updating Endpoint Slices for Service {key}: {why}"
+        ec.recorder.event(service, "Warning", "FailedToUpdateEndpointSlices", text)
+        raise RuntimeError(why)
+
+
+async def reconcile(
+    ec: EndpointSliceController, service: Service, slices: list[EndpointSlice]
+) -> list[str]:
+    """Write the slices of each address family of a service, delete others; return the errors."""
+    key, pods = object_key(service), pods_of(service, ec.pods.indexer)
+    changed, families = ec.triggers.of(service, pods), service.spec.ip_families or ("IPv4",)
+    plans, errors = [], []
+    for family in families:
+        wanted, lost = wanted_endpoints(ec, service, pods, family)
+        for name in lost:
+            node = ec.pods.indexer.items[f"{service.metadata.namespace}/{name}"].spec.node_name
+            errors.append(f"skipping Pod {name} for Service {key}: Node {node} Not Found")
         own = [s for s in slices if s.address_type == family]
-        await write(ec, service, plan_writes(service, own, wanted, family, ec.most), changed)
-        lost += missing
-    if lost:
-        raise RuntimeError(f"skipping Pod for Service {key}: Node not found: {', '.join(lost)}")
+        plans.append(plan_writes(service, own, wanted, family, ec.most))
+    plans += [Plan(delete=[s]) for s in slices if s.address_type not in families]
+    for plan in plans:
+        try:
+            await write(ec, service, plan, changed)
+        except ConnectionError as error:
+            errors.append(str(error))
+    return [*dict.fromkeys(errors)]
 
 
 def slices_of(ec: EndpointSliceController, service: Service) -> list[EndpointSlice]:
@@ -102,19 +128,23 @@ def wanted_endpoints(
 async def write(
     ec: EndpointSliceController, service: Service, plan: Plan, changed: datetime | None
 ) -> None:
-    """Carry out a plan, and say since when it was due; tell the service of errors."""
-    plan.create = [_since(found, changed) for found in plan.create]
-    plan.update = [_since(found, changed) for found in plan.update]
-    try:
-        alive = service.metadata.deletion_timestamp is None
-        await carry_out(ec.client, ec.written, plan, create=alive)
-    except StatusError as error:
-        if isinstance(error, Forbidden) and "is being terminated" in error.message:
-            return
-        why = f"Error updating Endpoint Slices for Service {object_key(service)}"
-        ec.recorder.event(service, "Warning", "FailedToUpdateEndpointSlices", f"{why}: {error}")
-        if not isinstance(error, NotFound):
-            raise
+    """Carry out a plan, and say since when it was due.
+
+    Raises:
+        ConnectionError: Names the write that has failed; the rest of the plan was not tried.
+    """
+    steps = [("create", Plan(create=[_since(s, changed)])) for s in plan.create]
+    steps += [(f"update {s.metadata.name}", Plan(update=[_since(s, changed)])) for s in plan.update]
+    steps += [(f"delete {s.metadata.name}", Plan(delete=[s])) for s in plan.delete]
+    alive = service.metadata.deletion_timestamp is None
+    for what, step in steps:
+        try:
+            await carry_out(ec.client, ec.written, step, create=alive)
+        except (StatusError, OSError) as error:
+            if is_namespace_terminating(error):
+                return
+            why = f"failed to {what} EndpointSlice for Service {object_key(service)}: {error}"
+            raise ConnectionError(why) from error
     tell(ec.trace, ec.clock.time(), AGENT, object_key(service), plan)
 
 
@@ -159,5 +189,5 @@ async def run(ec: EndpointSliceController, workers: int = 5) -> None:
     """Start the workers once the caches hold their first lists."""
     for cache in (ec.services, ec.pods, ec.nodes, ec.slices):
         await cache.processor.synced.wait()
-    sync = partial(sync_service, ec)
+    sync = giving_up(partial(sync_service, ec), ec.queue, ec.clock, ec.trace, AGENT)
     start_workers(ec.queue, sync, workers, clock=ec.clock, trace=ec.trace, controller=AGENT)

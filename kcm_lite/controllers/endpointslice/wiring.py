@@ -16,6 +16,10 @@ from kcm_lite.controllers.registry import (
     told,
 )
 
+WORKERS = "concurrent-service-endpoint-syncs"
+MOST = "max-endpoints-per-slice"
+PERIOD = "endpointslice-updates-batch-period"
+
 
 def build(context: ControllerContext) -> Run:
     """Build the EndpointSlice controller."""
@@ -23,11 +27,18 @@ def build(context: ControllerContext) -> Run:
         new_client(context, AGENT),
         context.informers,
         context.clock,
-        most=context.setting("max-endpoints-per-slice", 100),
-        period=context.setting("endpointslice-updates-batch-period", 0.0),
+        most=context.setting(MOST, 100),
+        period=context.setting(PERIOD, 0.0),
         **told(context),
     )
-    return partial(sync.run, controller, context.setting("concurrent-service-endpoint-syncs", 5))
+    return partial(sync.run, controller, context.setting(WORKERS, 5))
 
 
-register_controller("endpointslice-controller", build, agent=AGENT, kind=Service, queue=QUEUE)
+register_controller(
+    "endpointslice-controller",
+    build,
+    agent=AGENT,
+    kind=Service,
+    queue=QUEUE,
+    flags=(WORKERS, MOST, PERIOD),
+)

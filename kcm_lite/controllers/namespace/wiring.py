@@ -10,6 +10,9 @@ from kcm_lite.controllers.namespace import sync
 from kcm_lite.controllers.namespace.types import AGENT, NamespaceGates
 from kcm_lite.controllers.registry import ControllerContext, Run, register_controller, told
 
+WORKERS = "concurrent-namespace-syncs"
+PERIOD = "namespace-sync-period"
+
 
 def build(context: ControllerContext) -> Run:
     """Build the namespace controller, with a client for the many requests that it makes."""
@@ -27,11 +30,18 @@ def build(context: ControllerContext) -> Run:
         context.informers,
         context.clock,
         gates=context.gates.of(NamespaceGates),
-        resync=context.setting("namespace-sync-period", 300.0),
+        resync=context.setting(PERIOD, 300.0),
         kinds=context.kinds,
         **told(context),
     )
-    return partial(sync.run, controller, context.setting("concurrent-namespace-syncs", 10))
+    return partial(sync.run, controller, context.setting(WORKERS, 10))
 
 
-register_controller("namespace-controller", build, agent=AGENT, kind=Namespace, queue=sync.QUEUE)
+register_controller(
+    "namespace-controller",
+    build,
+    agent=AGENT,
+    kind=Namespace,
+    queue=sync.QUEUE,
+    flags=(WORKERS, PERIOD),
+)

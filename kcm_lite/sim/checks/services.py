@@ -5,23 +5,35 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from kcm_lite.api.core import ResourceQuota
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.services import EndpointSlice, Service
+from kcm_lite.api.services import Endpoints, EndpointSlice, Service
+from kcm_lite.controllers.endpoints.sync import AGENT as ENDPOINTS
 from kcm_lite.sim.checks.world import Rule, World
 from kcm_lite.trace import ApiWrite
 
 
 def _reachable(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    service = world.owner(w.new)
-    if not isinstance(w.new, EndpointSlice) or not isinstance(service, Service):
-        return  # somebody wrote it by hand, and it may lead anywhere
-    if service.spec.publish_not_ready_addresses:
+    new = w.new
+    if isinstance(new, EndpointSlice):
+        pods = [e.target_ref for e in new.endpoints if e.conditions.ready]
+    elif isinstance(new, Endpoints) and w.agent == ENDPOINTS:
+        pods = [a.target_ref for subset in new.subsets for a in subset.addresses]
+    else:
         return
-    for endpoint in w.new.endpoints:
-        pod = endpoint.target_ref
-        if pod is not None and endpoint.conditions.ready and pod.uid not in world.served:
+    for pod in pods:
+        if pod is not None and pod.uid not in world.served:
+            service = _service(world, new)  # what is written by hand has none, and leads anywhere
+            if not isinstance(service, Service) or service.spec.publish_not_ready_addresses:
+                return
             yield service, f"sends traffic to {pod.name}, which has never been ready"
+
+
+def _service(world: World, found: EndpointSlice | Endpoints) -> Object | None:
+    if isinstance(found, EndpointSlice):
+        return world.owner(found)
+    services = (o for o in world.objects.values() if isinstance(o, Service))
+    return next((s for s in services if object_key(s) == object_key(found)), None)
 
 
 def _within(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:

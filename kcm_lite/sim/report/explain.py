@@ -27,7 +27,7 @@ rollback     Deployment                  to which revision, or why not
 collision    Deployment                  which try comes next
 clean up     Deployment                  how many old sets there are, how many are kept
 deadline     Deployment, Job             how long without progress; how much time is left
-give up      Deployment                  after how many failures
+give up      Deployment, Endpoints       after how many failures
 index        Job                         which indexes get a pod
 back-off     Job                         after how many failures, and how long
 policy       Job                         which rule a failed pod matches, and what that means
@@ -44,7 +44,7 @@ keep         GC                          how many owners live, how many referenc
 orphan       GC                          how many dependents stay
 unblock      GC                          how many owners need not wait for a circle
 unknown      node lifecycle              for how long the node gave no sign of life
-disruption   node lifecycle              that no node answers, or that some do again
+disruption   node lifecycle              how many nodes are down, and how fast they are emptied
 eviction     taint eviction              how long the pod may stay; why it goes, or stays after all
 collected    pod GC                      why no kubelet will end the pod
 budget       disruption                  how many pods are healthy, and how many must be
@@ -53,6 +53,7 @@ update       StatefulSet, DaemonSet      from which revision; how many may be aw
 claim        StatefulSet                 with whom a claim goes
 place        DaemonSet                   which nodes get no pod, and why
 slice        EndpointSlice               how many endpoints a slice has now, how many of them ready
+addresses    Endpoints                   how many are ready, how many are not
 count        ResourceQuota               what the namespace uses
 pending      scheduler                   what keeps the pod from each node
 ============ =========================== =========================================================
@@ -79,6 +80,7 @@ from kcm_lite.api.scheme import BY_KIND, RESOURCES, Resource
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.services import is_furniture
 from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
 
@@ -177,7 +179,7 @@ def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Expl
 def _hint(trace: Trace, resource: Resource, namespace: str, name: str) -> str:
     """Return which object of the kind was perhaps meant, if there was none of the name."""
     writes = trace.of(ApiWrite, resource=resource.name)
-    there = {(w.namespace, w.name): None for w in writes if w.code < 300}
+    there = {(w.namespace, w.name): None for w in writes if w.code < 300 and w.name}
     if (namespace, name) in there:
         return ""
     kind = resource.kind.lower()
@@ -273,6 +275,9 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
         if _key(w) == key and w.code < 300:
             for thing in happenings(w):
                 yield w.t, thing.what
+            obj = w.new if w.old is None else w.old if w.new is None else None
+            if obj is not None and is_furniture(obj) and w.agent != "user":  # not in timelines
+                yield w.t, f"{'created' if w.old is None else 'deleted'} by {w.agent}"
     for w in trace.of(ApiWrite, resource="events"):
         event = w.new
         if isinstance(event, Event) and event.reason in TOLD_ANYWAY:
@@ -303,7 +308,7 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
                 arrived.clear()
             arrived.append(record)
         elif isinstance(record, QueueOp) and record.queue == queue and record.key == key:
-            if record.op == "add":
+            if record.op == "add" or (record.op == "add_after" and not record.delay):
                 causes[_cause(arrived, record.t, key)] = None
             elif record.op == "add_after":
                 planned[f"a check planned {record.delay:g} s before"] = record.t + record.delay
