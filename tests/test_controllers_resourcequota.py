@@ -183,3 +183,18 @@ def test_a_pod_that_outlives_its_deletion_is_given_back_at_the_next_full_count(
     assert used(cluster) == {"pods": "1"}
     cluster.run_until(due + 1)
     assert used(cluster) == {"pods": "0"}
+
+
+@pytest.mark.parametrize("name", ["secrets", "count/secrets"])
+def test_secrets_stay_counted_until_they_are_deleted(name: str) -> None:
+    cluster = Cluster()
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}
+    cluster.apply([secret, quota({name: "3"})])
+    for seconds in (1, 400):
+        cluster.run_for(seconds)
+        assert used(cluster) == {name: "1"}
+    kind = cluster.server.kinds.find("v1", "Secret")
+    assert kind is not None
+    cluster.server.delete(kind.type, "default", "s")
+    cluster.run_for(1)
+    assert used(cluster) == {name: "0"}

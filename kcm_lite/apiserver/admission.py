@@ -200,7 +200,7 @@ def lives(pod: Pod, now: datetime) -> bool:
 def countable() -> set[str]:
     """Return what a quota can limit by number."""
     counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
-    return {"pods", *COUNTED} | counts
+    return {"pods", "count/secrets", *COUNTED} | counts
 
 
 def usage_names(kind: type[Object]) -> Callable[[str], bool]:

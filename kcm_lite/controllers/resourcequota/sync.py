@@ -13,6 +13,7 @@ from functools import partial
 from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Event, Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.plain import plain
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.admission import counted, usage_names
@@ -49,6 +50,9 @@ class QuotaController:
 
 async def sync_quota(qc: QuotaController, key: str) -> None:
     """Count what the namespace of a quota uses, and write it if it is not what the status says."""
+    for kind, informer in [*qc.informers.informers.items()]:
+        if kind in qc.watched:  # one that has just been added would count as 0
+            await informer.processor.synced.wait()
     quota = qc.informers.informer(ResourceQuota).indexer.get(key)
     if quota is None:
         return
@@ -63,7 +67,8 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
 
 def objects_of(qc: QuotaController, namespace: str) -> Iterator[Object]:
     """Yield all that a quota of a namespace may count, as the caches have it."""
-    for resource in RESOURCES:
+    secret = plain("v1", "Secret")
+    for resource in (*RESOURCES, secret) if secret else RESOURCES:
         if resource.type in qc.watched:
             yield from qc.informers.informer(resource.type).indexer.by_index(
                 NAMESPACE_INDEX, namespace
@@ -95,12 +100,23 @@ def watch_kinds(qc: QuotaController) -> None:
                 informer.add_event_handler(on_delete=partial(on_gone, qc))
 
 
+def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
+    """Hear of Secrets, which are only stored here, as soon as a quota limits them."""
+    secret = plain("v1", "Secret")
+    if secret is None or secret.type in qc.watched:
+        return
+    if any(map(usage_names(secret.type), quota.spec.hard)):
+        qc.watched.add(secret.type)
+        qc.informers.informer(secret.type).add_event_handler(on_delete=partial(on_gone, qc))
+
+
 def on_quota(
     qc: QuotaController, old: ResourceQuota | None, quota: ResourceQuota, initial: bool = False
 ) -> None:
     """Count for a quota that is new or allows something else; its status is our own work."""
     if old is None or old.spec.hard != quota.spec.hard:
         watch_kinds(qc)
+        watch_secrets(qc, quota)
         qc.informers.start()
         qc.queue.add_after(object_key(quota), PAUSE)
 
