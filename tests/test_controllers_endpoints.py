@@ -316,3 +316,17 @@ def test_the_invariants_notice_endpoints_that_lead_to_a_pod_that_was_never_ready
     cluster.server.patch(Endpoints, "default", "web", body, agent="endpoint-controller")
     (found,) = violations(cluster.trace)
     assert "sends traffic to p" in str(found)
+
+
+def test_the_endpoint_of_an_unchanged_pod_follows_its_node_and_its_service() -> None:
+    cluster = Cluster(nodes=1)
+    cluster.apply([service(), replica_set(replicas=1)])
+    cluster.run_for(10)
+    cluster.patch("node/node-1", {"metadata": {"labels": {"topology.kubernetes.io/zone": "b"}}})
+    cluster.scale("rs/web", 2)
+    cluster.run_for(10)
+    assert [e.zone for e in cluster.objects(EndpointSlice)[0].endpoints] == ["b", "b"]
+    cluster.patch("service/web", {"spec": {"ports": [{"port": 81}]}})
+    cluster.run_for(10)
+    assert [s.ports[0].port for s in cluster.objects(EndpointSlice)] == [81]
+    assert [s.ports[0].port for s in cluster.object("endpoints/web").subsets] == [81]

@@ -133,7 +133,7 @@ def prepare_service_for_update(new: Service, old: Service) -> Service:
 # --- where a service leads ----------------------------------------------------------------------
 
 
-class EndpointAddress(Struct, frozen=True, kw_only=True):
+class EndpointAddress(Struct, frozen=True, kw_only=True, cache_hash=True):
     """The address of one pod."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("ip",)
@@ -144,7 +144,7 @@ class EndpointAddress(Struct, frozen=True, kw_only=True):
     target_ref: ObjectReference | None = None
 
 
-class SubsetPort(Struct, frozen=True, kw_only=True):
+class SubsetPort(Struct, frozen=True, kw_only=True, cache_hash=True):
     """A port that all addresses of a subset have."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("port",)
@@ -185,7 +185,7 @@ class EndpointConditions(Struct, frozen=True, kw_only=True):
     terminating: bool | None = None
 
 
-class Endpoint(Struct, frozen=True, kw_only=True):
+class Endpoint(Struct, frozen=True, kw_only=True, cache_hash=True):
     """A pod as a service sees it."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("addresses", "conditions")
@@ -200,7 +200,7 @@ class Endpoint(Struct, frozen=True, kw_only=True):
     hints: Mapping[str, Any] | None = None
 
 
-class EndpointPort(Struct, frozen=True, kw_only=True):
+class EndpointPort(Struct, frozen=True, kw_only=True, cache_hash=True):
     """A port that all endpoints of a slice have."""
 
     name: str | None = None

@@ -234,11 +234,15 @@ def counted(quota: ResourceQuota, objects: Iterable[Object], now: datetime) -> R
     """
     spec, known = quota.spec, countable()
     used = {n: Quantity(0) for n in spec.hard if n in known or is_pod_resource(n) or kind_behind(n)}
+    alike: dict[object, list[Object]] = {}  # pods that share a spec use the same while they live
     for obj in objects:
-        if concerns(quota, obj):
-            for name, amount in amounts_of(obj, now).items():
-                if name in used:
-                    used[name] += amount
+        if not (spec.scopes or spec.scope_selector) or concerns(quota, obj):
+            sort = (id(obj.spec), lives(obj, now)) if isinstance(obj, Pod) else id(obj)
+            alike.setdefault(sort, []).append(obj)
+    for group in alike.values():
+        for name, amount in amounts_of(group[0], now).items():
+            if name in used:
+                used[name] += Quantity(amount.nanos * len(group), amount.style)
     return ResourceQuotaStatus(
         hard={name: spec.hard[name] for name in used},
         used={name: str(amount) for name, amount in used.items()},

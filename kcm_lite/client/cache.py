@@ -264,5 +264,11 @@ class Lister(Generic[T]):
             found = [obj for obj in self._indexer.list() if obj.metadata.namespace == namespace]
         if selector is None:
             return found
-        matches = selector.matches
-        return [obj for obj in found if matches(obj.metadata.labels)]
+        matching, labels, matches = [], None, False
+        for obj in found:
+            if obj.metadata.labels is not labels:  # pods of one template share them
+                labels = obj.metadata.labels
+                matches = selector.matches(labels)
+            if matches:
+                matching.append(obj)
+        return matching

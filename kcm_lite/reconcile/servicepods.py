@@ -5,11 +5,13 @@ See: upstream ``k8s.io/endpointslice/util``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from ipaddress import ip_address
+from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.client.workqueue import RateLimitingQueue
@@ -17,6 +19,8 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
 from kcm_lite.reconcile.worker import Sync, is_panic
 from kcm_lite.trace import Decision, Trace
+
+V = TypeVar("V")
 
 TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
 """Says when that happened which the last change of the endpoints answers."""
@@ -27,15 +31,45 @@ TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
 
 def selects(service: Service, pod: Pod) -> bool:
     """Whether a service means a pod; without a selector it means none."""
-    labels = pod.metadata.labels
     wanted = service.spec.selector
-    return bool(wanted) and all(labels.get(key) == value for key, value in wanted.items())
+    return bool(wanted) and wanted.items() <= pod.metadata.labels.items()
 
 
 def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
     """Return the pods that a service means, oldest first."""
-    found = pods.by_index(NAMESPACE_INDEX, service.metadata.namespace)
-    return [pod for pod in found if selects(service, pod)]
+    found, labels, meant = [], None, False
+    for pod in pods.by_index(NAMESPACE_INDEX, service.metadata.namespace):
+        if pod.metadata.labels is not labels:  # pods of one template share them
+            labels, meant = pod.metadata.labels, selects(service, pod)
+        if meant:
+            found.append(pod)
+    return found
+
+
+class PerPod(Generic[V]):
+    """What each pod is to a service, kept from sync to sync: as a rule only one pod has changed."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, tuple[Service, dict[str, tuple[Pod, V]]]] = {}
+
+    def of(self, service: Service, pods: list[Pod], work_out: Callable[[Pod], V]) -> list[V]:
+        """Return ``work_out`` of each pod; it may depend only on the service and the pod."""
+        key = object_key(service)
+        before, known = self._known.get(key, (None, {}))
+        if before is not service or len(known) > 2 * len(pods):  # or most of those pods are gone
+            known = {}
+        self._known[key] = service, known
+        out = []
+        for pod in pods:
+            found = known.get(pod.metadata.name)
+            if found is None or found[0] is not pod:
+                found = known[pod.metadata.name] = pod, work_out(pod)
+            out.append(found[1])
+        return out
+
+    def forget(self, key: str) -> None:
+        """Forget a service that is gone."""
+        self._known.pop(key, None)
 
 
 def has_endpoints(service: Service) -> bool:

@@ -24,12 +24,13 @@ async def get_expected_scale(
         LookupError: A pod's controller cannot be found, or does not say how many it wants.
     """
     wanted: dict[str, int] = {}
-    unmanaged = []
+    unmanaged, counted = [], set[str]()  # a set that a Deployment speaks for is not in `wanted`
     for pod in pods:
         ref = controller_of(pod)
         if ref is None:
             unmanaged.append(pod.metadata.name)
-        elif ref.uid not in wanted:
+        elif ref.uid not in counted and ref.uid not in wanted:
+            counted.add(ref.uid)
             found = await find_scale(dc, ref, pod.metadata.namespace)
             if found is None:
                 raise LookupError(f"found no controllers for pod {quote(pod.metadata.name)}")

@@ -116,7 +116,7 @@ def build_disrupted_pods(
 ) -> dict[str, datetime]:
     """Return the pods whose eviction was granted and that nobody has deleted yet, with the time."""
     out = {}
-    for pod in pods:
+    for pod in pods if pdb.status.disrupted_pods else ():
         granted = pdb.status.disrupted_pods.get(pod.metadata.name)
         if granted is None or pod.metadata.deletion_timestamp is not None:
             continue

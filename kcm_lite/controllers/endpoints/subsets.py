@@ -6,7 +6,9 @@ See: upstream ``pkg/api/v1/endpoints`` and ``truncateEndpoints``.
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from collections.abc import Iterable
+from functools import partial
 
 from kcm_lite.api.core import ObjectReference, Pod
 from kcm_lite.api.meta import replace
@@ -18,7 +20,13 @@ from kcm_lite.api.services import (
     SubsetPort,
 )
 from kcm_lite.reconcile.podutil import is_pod_ready
-from kcm_lite.reconcile.servicepods import addresses_of, can_be_reached, find_port, has_hostname
+from kcm_lite.reconcile.servicepods import (
+    PerPod,
+    addresses_of,
+    can_be_reached,
+    find_port,
+    has_hostname,
+)
 
 CAPACITY = 1000
 """How many addresses Endpoints hold; the rest is left out."""
@@ -26,21 +34,28 @@ CAPACITY = 1000
 Subsets = tuple[EndpointSubset, ...]
 Behind = dict[SubsetPort | None, dict[EndpointAddress, bool]]
 """The addresses behind each port, and whether they are ready; None: behind no port at all."""
+Entries = list[tuple[SubsetPort | None, EndpointAddress, bool]]
+"""What one pod adds to them."""
 
 
-def subsets_of(service: Service, pods: Iterable[Pod]) -> Subsets:
+def subsets_of(
+    service: Service, pods: Iterable[Pod], known: PerPod[Entries] | None = None
+) -> Subsets:
     """Return the addresses of a service's pods; ports that the same addresses have are together."""
-    late = service.spec.publish_not_ready_addresses
-    family = (service.spec.ip_families or ("IPv4",))[0]
-    behind: Behind = {}
-    for pod in pods:
-        ips = addresses_of(pod, family)
-        if not (can_be_reached(pod, terminating=late) and ips):
-            continue
-        address, ready = _address(service, pod, ips[0]), late or is_pod_ready(pod)
-        for port in _ports(service, pod):
-            behind.setdefault(port, {})[address] = ready
+    behind: Behind = defaultdict(dict)
+    for entries in (known or PerPod()).of(service, [*pods], partial(_entries, service)):
+        for port, address, ready in entries:
+            behind[port][address] = ready
     return grouped(behind)
+
+
+def _entries(service: Service, pod: Pod) -> Entries:
+    late = service.spec.publish_not_ready_addresses
+    ips = addresses_of(pod, (service.spec.ip_families or ("IPv4",))[0])
+    if not (can_be_reached(pod, terminating=late) and ips):
+        return []
+    address, ready = _address(service, pod, ips[0]), late or is_pod_ready(pod)
+    return [(port, address, ready) for port in _ports(service, pod)]
 
 
 def repacked(subsets: Subsets) -> Subsets:
@@ -62,16 +77,17 @@ def repacked(subsets: Subsets) -> Subsets:
 
 def grouped(behind: Behind) -> Subsets:
     """Return a subset for each group of ports that lead to the same addresses."""
-    together: dict[frozenset[tuple[EndpointAddress, bool]], list[SubsetPort]] = {}
+    together: dict[object, tuple[dict[EndpointAddress, bool], list[SubsetPort]]] = {}
     for port, addresses in behind.items():
-        together.setdefault(frozenset(addresses.items()), []).extend([port] if port else [])
+        key = frozenset(addresses.items()) if len(behind) > 1 else None
+        together.setdefault(key, (addresses, []))[1].extend([port] if port else [])
     subsets = [
         EndpointSubset(
-            addresses=_sorted(addresses, ready=True),
-            not_ready_addresses=_sorted(addresses, ready=False),
+            addresses=_sorted(addresses.items(), ready=True),
+            not_ready_addresses=_sorted(addresses.items(), ready=False),
             ports=tuple(ports),
         )
-        for addresses, ports in together.items()
+        for addresses, ports in together.values()
     ]
     return tuple(sorted(subsets, key=lambda s: [(p.name, p.port) for p in s.ports]))
 
@@ -98,7 +114,7 @@ def _address(service: Service, pod: Pod, ip: str) -> EndpointAddress:
 def _sorted(
     found: Iterable[tuple[EndpointAddress, bool]], *, ready: bool
 ) -> tuple[EndpointAddress, ...]:
-    return tuple(sorted((a for a, is_ready in found if is_ready == ready), key=_order))
+    return tuple(sorted([a for a, is_ready in found if is_ready == ready], key=_order))
 
 
 def _order(address: EndpointAddress) -> tuple[str, str]:

@@ -20,9 +20,10 @@ from kcm_lite.client.informer import Cache, SharedInformerFactory
 from kcm_lite.client.metrics import Registry, queue_metrics
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers.endpoints.subsets import Subsets, subsets_of, truncated
+from kcm_lite.controllers.endpoints.subsets import Entries, Subsets, subsets_of, truncated
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import (
+    PerPod,
     TriggerTimes,
     annotated,
     giving_up,
@@ -61,6 +62,7 @@ class EndpointsController:
     trace: Trace | None = None
     stale: dict[str, str] = field(default_factory=dict)
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
+    entries: PerPod[Entries] = field(default_factory=PerPod)
 
 
 async def sync_service(ec: EndpointsController, key: str) -> None:
@@ -78,9 +80,9 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
         return
     pods = pods_of(service, ec.pods.indexer)
     changed = ec.triggers.of(service, pods)
-    whole = subsets_of(service, pods)
     if old is not None and ec.stale.get(key) == old.metadata.resource_version:
         raise RuntimeError(f"endpoints informer cache is out of date, {key}")
+    whole = subsets_of(service, pods, ec.entries)
     if old is not None and is_up_to_date(old, service, whole):
         return
     meta = old.metadata if old is not None else _meta(service)
@@ -155,6 +157,7 @@ async def write(
 async def forget(ec: EndpointsController, key: str) -> None:
     """Delete the Endpoints of a service that is gone, and what is remembered of it."""
     ec.triggers.forget(key)
+    ec.entries.forget(key)
     ec.stale.pop(key, None)
     try:
         await ec.client.delete(Endpoints, *split_key(key))

@@ -27,7 +27,8 @@ Wanted = dict[Identity, Endpoint]
 def identity(endpoint: Endpoint) -> Identity:
     """Return what makes an endpoint the same one after a change."""
     pod = endpoint.target_ref.name if endpoint.target_ref is not None else ""
-    return tuple(sorted(endpoint.addresses)), endpoint.hostname, pod
+    addresses = endpoint.addresses
+    return tuple(addresses if len(addresses) == 1 else sorted(addresses)), endpoint.hostname, pod
 
 
 @dataclass(slots=True)

@@ -10,6 +10,7 @@ from functools import partial
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.frozen import frozen
 from kcm_lite.api.meta import object_key, replace, split_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import NAMESPACE_INDEX
@@ -22,6 +23,7 @@ from kcm_lite.controllers.endpointslice.types import (
     GOING,
     MANAGER,
     EndpointSliceController,
+    Entry,
     Written,
     is_ours,
     service_key,
@@ -49,6 +51,7 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
     if service is None:
         ec.written.forget(key)
         ec.triggers.forget(key)
+        ec.entries.forget(key)
         return
     if not has_endpoints(service):
         return
@@ -110,19 +113,27 @@ def wanted_endpoints(
         The endpoints, and the pods that were left out because their node is not known.
     """
     wanted: dict[Ports, Wanted] = {}
-    lost = []
-    for pod in pods:
-        if not can_be_reached(pod, terminating=True):
+    lost, nodes = [], ec.nodes.indexer.items
+    entries = ec.entries.of(service, pods, partial(_entry, service))
+    for pod, entry in zip(pods, entries, strict=True):
+        if entry is None:
             continue
-        group = wanted.setdefault(ports_of(service, pod), {})
-        node = ec.nodes.indexer.get(pod.spec.node_name)
+        group, node = wanted.setdefault(entry.ports, {}), nodes.get(pod.spec.node_name)
         if node is None and not service.spec.publish_not_ready_addresses:
             lost.append(pod.metadata.name)
             continue
-        endpoint = endpoint_of(pod, node, service, family)
+        if entry.node is not node:  # its zone may have changed
+            entry.node, entry.endpoints = node, {}
+        endpoint = entry.endpoints.get(family)
+        if endpoint is None:
+            endpoint = entry.endpoints[family] = frozen(endpoint_of(pod, node, service, family))
         if endpoint.addresses:
             group[identity(endpoint)] = endpoint
     return wanted, lost
+
+
+def _entry(service: Service, pod: Pod) -> Entry | None:
+    return Entry(ports_of(service, pod)) if can_be_reached(pod, terminating=True) else None
 
 
 async def write(

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from kcm_lite.api.core import Node, Pod
-from kcm_lite.api.services import EndpointSlice, Service
+from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile.servicepods import TriggerTimes
+from kcm_lite.reconcile.servicepods import PerPod, TriggerTimes
 from kcm_lite.trace import Trace
 
 AGENT = "endpointslice-controller"
@@ -22,6 +22,15 @@ IS_HEADLESS = "service.kubernetes.io/headless"
 
 GOING = -1
 """The generation of a slice that the controller has deleted."""
+
+
+@dataclass(slots=True)
+class Entry:
+    """A pod in a service: its ports, and its endpoint on this node for each family of addresses."""
+
+    ports: tuple[EndpointPort, ...]
+    node: Node | None = None
+    endpoints: dict[str, Endpoint] = field(default_factory=dict)
 
 
 def service_key(found: EndpointSlice) -> str:
@@ -98,3 +107,4 @@ class EndpointSliceController:
     trace: Trace | None = None
     written: Written = field(default_factory=Written)
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
+    entries: PerPod[Entry | None] = field(default_factory=PerPod)
