@@ -330,3 +330,25 @@ def test_the_endpoint_of_an_unchanged_pod_follows_its_node_and_its_service() -> 
     cluster.run_for(10)
     assert [s.ports[0].port for s in cluster.objects(EndpointSlice)] == [81]
     assert [s.ports[0].port for s in cluster.object("endpoints/web").subsets] == [81]
+
+
+def test_a_label_that_somebody_gives_a_slice_is_taken_off() -> None:
+    cluster = Cluster()
+    cluster.apply([service(), replica_set(replicas=1)])
+    cluster.run_for(10)
+    ref = f"endpointslice/{cluster.objects(EndpointSlice)[0].metadata.name}"
+    cluster.patch(ref, {"metadata": {"labels": {"mine": "yes"}}})
+    cluster.run_for(10)
+    assert "mine" not in cluster.object(ref).metadata.labels
+
+
+@pytest.mark.parametrize("said", [{"podIP": "10.9.8.7"}, {"podIPs": [{"ip": "10.9.8.7"}]}])
+def test_either_field_gives_a_pod_its_address(said: object) -> None:
+    cluster = Cluster(profile={"neverStart": True})
+    cluster.apply([service(), replica_set(replicas=1)])
+    cluster.run_for(10)
+    name = cluster.objects(Pod)[0].metadata.name
+    stored = cluster.server.patch(Pod, "default", name, {"status": said}, subresource="status")
+    cluster.run_for(10)
+    assert stored.status.pod_ip == "10.9.8.7"
+    assert cluster.objects(EndpointSlice)[0].endpoints[0].addresses == ("10.9.8.7",)

@@ -295,3 +295,23 @@ def test_a_monitor_period_of_zero_notices_at_once() -> None:
     cluster.kubelets.fall_silent("node-1")
     cluster.run_until(100)
     assert 60 < tainted_at(cluster, "node-1") < 61
+
+
+def test_a_bare_pod_under_a_budget_and_without_its_node() -> None:
+    cluster = Cluster(nodes=1)
+    cluster.apply("""
+{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: c, image: i}]}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: all}
+spec: {maxUnavailable: 1, selector: {}}
+""")
+    cluster.run_for(10)
+    warning = next(e for e in cluster.objects(Event) if e.reason == "UnmanagedPods")
+    assert "(selector: &LabelSelector{MatchLabels:map[string]string{}," in warning.message
+    cluster.delete("node/node-1")
+    cluster.run_for(120)
+    failed = next(cluster.trace.of(ApiWrite, agent="pod-garbage-collector")).new
+    assert isinstance(failed, Pod)
+    assert (failed.status.phase, failed.status.observed_generation) == ("Failed", 1)

@@ -205,6 +205,11 @@ BREAKS: list[tuple[str, list[Write]]] = [
           by="cronjob-controller")),
     ("bounds: ReplicaSet/web is scaled to 6 pods, its autoscaler allows 0 to 5",
      [*made(HPA, WEB), ("horizontal-pod-autoscaler", "scale", WEB, rs(6))]),
+    ("vouched: Node/n was declared ready without a word from its kubelet",
+     [("node-controller", "status", TAINTED,
+       obj("Node", "n", status={"conditions": [{"type": "Ready", "status": "True"}]}))]),
+    ("account: ServiceAccount/ci was written by a controller that only adds missing default"
+     " accounts", made(obj("ServiceAccount", "ci"), by="service-account-controller")),
     ("evicted: Pod/loyal was evicted from n, whose taints it tolerates for ever",
      [*made(TAINTED, LOYAL), ("node-controller", "delete", LOYAL, None)]),
     ("forced: Pod/loyal was ended by force, and its node n is there",

@@ -562,3 +562,10 @@ def test_a_described_node_is_meant_by_its_number_or_its_name(which: int | str) -
     assert [m.name for m in done.cluster.machines.by_name.values() if m.frozen] == ["w"]
     (refusal,) = done.refused
     assert 'nodes "no" not found' in refusal.text
+
+
+@pytest.mark.parametrize("flag", ["--max-endpoints-per-slice=0", "--max-endpoints-per-slice=1001"])
+def test_a_value_that_a_manager_would_refuse_is_ignored_with_a_note(flag: str) -> None:
+    parsed = scenario(managerFlags=[flag], until=1)
+    assert not parsed.settings
+    assert "--max-endpoints-per-slice is ignored" in parsed.notes[0]

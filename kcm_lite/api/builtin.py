@@ -31,6 +31,7 @@ from kcm_lite.api.services import (
     ServiceAccount,
     default_service,
     prepare_service_for_update,
+    prepare_slice_for_update,
 )
 from kcm_lite.api.templategeneration import (
     prepare_daemon_set_for_create,
@@ -201,6 +202,8 @@ SERVICE = Rules[Service](
 )
 ENDPOINTS = Rules[Endpoints](generation=False)
 ENDPOINT_SLICE = Rules[EndpointSlice](
-    check=service.check_slice, validate_update=updated(service.check_slice, service.same_type)
+    prepare_for_update=prepare_slice_for_update,
+    check=service.check_slice,
+    validate_update=updated(service.check_slice, service.same_type),
 )
 SERVICE_ACCOUNT = Rules[ServiceAccount](generation=False)

@@ -332,3 +332,19 @@ def _parse_identifiers(parser: _Parser) -> set[str]:
                 return values
             if parser.next != ",":
                 raise SelectorError(f"found '{parser.next}', expected: ',' or ')'")
+
+
+def selector_text(selector: LabelSelector | None) -> str:
+    """Return a selector as upstream prints it in events."""
+    if selector is None:
+        return "nil"
+    labels = "".join(f"{k}: {v}," for k, v in sorted(selector.match_labels.items()))
+    expressions = "".join(
+        f"LabelSelectorRequirement{{Key:{e.key},Operator:{e.operator},"
+        f"Values:[{' '.join(e.values)}],}},"
+        for e in selector.match_expressions
+    )
+    return (
+        f"&LabelSelector{{MatchLabels:map[string]string{{{labels}}},"
+        f"MatchExpressions:[]LabelSelectorRequirement{{{expressions}}},}}"
+    )

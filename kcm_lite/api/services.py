@@ -220,6 +220,14 @@ class EndpointSlice(Object, frozen=True, kw_only=True):
     ports: tuple[EndpointPort, ...] = ()
 
 
+def prepare_slice_for_update(new: EndpointSlice, old: EndpointSlice) -> EndpointSlice:
+    """Raise the generation with the content, and with the labels: they say whose slice it is."""
+    now, was = new.metadata, old.metadata
+    if now.labels == was.labels and replace(new, metadata=was) == old:
+        return new
+    return replace(new, metadata=replace(now, generation=was.generation + 1))
+
+
 # --- accounts -----------------------------------------------------------------------------------
 
 

@@ -25,7 +25,7 @@ from kcm_lite.api.batch import (
     Job,
     JobStatus,
 )
-from kcm_lite.api.core import Namespace, NamespaceStatus, Pod, PodStatus
+from kcm_lite.api.core import Namespace, NamespaceStatus, Pod, PodIP, PodStatus
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
@@ -286,6 +286,9 @@ def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
         changes["qos_class"] = before.qos_class
     if not status.observed_generation and before.observed_generation:
         changes["observed_generation"] = before.observed_generation
+    first = status.pod_ips[0].ip if status.pod_ips else ""
+    if status.pod_ip != first:  # both fields say the same; the older one decides
+        changes |= {"pod_ips": (PodIP(ip=status.pod_ip),)} if status.pod_ip else {"pod_ip": first}
     if seen := _observed(before.conditions):
         changes["conditions"] = _still_observed(status.conditions, seen)
     return replace(new, status=replace(status, **changes)) if changes else new

@@ -62,6 +62,8 @@ async def patch_pod_status(client: Client, pod: Pod, status: PodStatus) -> Pod:
         changes["conditions"] = to_wire(changed)
     if status.phase != old.phase:
         changes["phase"] = status.phase
+    if status.observed_generation != old.observed_generation:
+        changes["observedGeneration"] = status.observed_generation
     patch = {"metadata": {"uid": meta.uid}, "status": changes}
     return await client.patch(
         Pod, meta.namespace, meta.name, patch, patch_type="strategic", subresource="status"

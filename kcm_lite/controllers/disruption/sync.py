@@ -18,7 +18,7 @@ from kcm_lite.api.policy import (
     PodDisruptionBudgetStatus,
     with_condition,
 )
-from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
+from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
 from kcm_lite.controllers.disruption.scale import get_expected_scale
 from kcm_lite.controllers.disruption.types import AGENT, DisruptionController, forget, remind
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
@@ -32,9 +32,10 @@ STALE_AFTER = timedelta(minutes=2)
 """After this time a pod that nobody deletes is no longer marked as the target of a disruption."""
 
 UNMANAGED = (
-    "Pods selected by this PodDisruptionBudget were found to be unmanaged. As a result, the status "
-    "of the PDB cannot be calculated correctly, which may result in undefined behavior. To account "
-    'for these pods please set ".spec.minAvailable" field of the PDB to an integer value.'
+    "Pods selected by this PodDisruptionBudget (selector: {}) were found to be unmanaged. As a "
+    "result, the status of the PDB cannot be calculated correctly, which may result in undefined "
+    'behavior. To account for these pods please set ".spec.minAvailable" field of the PDB to an '
+    "integer value."
 )
 
 
@@ -72,7 +73,8 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
         dc.recorder.event(pdb, "Warning", "CalculateExpectedPodCountFailed", text)
         raise
     if unmanaged:
-        dc.recorder.event(pdb, "Warning", "UnmanagedPods", UNMANAGED)
+        text = UNMANAGED.format(selector_text(pdb.spec.selector))
+        dc.recorder.event(pdb, "Warning", "UnmanagedPods", text)
     now = dc.clock.timestamp()
     disrupted = build_disrupted_pods(dc, pdb, pods, now)
     healthy = count_healthy_pods(pods, disrupted)

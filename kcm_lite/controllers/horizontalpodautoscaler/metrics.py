@@ -20,7 +20,7 @@ from kcm_lite.api.autoscaling import (
 )
 from kcm_lite.api.meta import LabelSelector
 from kcm_lite.api.quantity import Quantity, parse_quantity
-from kcm_lite.api.selectors import Selector, label_selector_as_selector
+from kcm_lite.api.selectors import Selector, label_selector_as_selector, selector_text
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import (
     MAX_INT64,
@@ -265,19 +265,3 @@ SOURCES = {
 
 def _labels(selector: LabelSelector | None) -> Selector:
     return label_selector_as_selector(selector)
-
-
-def selector_text(selector: LabelSelector | None) -> str:
-    """Return a metric's selector as upstream prints it."""
-    if selector is None:
-        return "nil"
-    labels = "".join(f"{k}: {v}," for k, v in sorted(selector.match_labels.items()))
-    expressions = "".join(
-        f"LabelSelectorRequirement{{Key:{e.key},Operator:{e.operator},"
-        f"Values:[{' '.join(e.values)}],}},"
-        for e in selector.match_expressions
-    )
-    return (
-        f"&LabelSelector{{MatchLabels:map[string]string{{{labels}}},"
-        f"MatchExpressions:[]LabelSelectorRequirement{{{expressions}}},}}"
-    )

@@ -168,7 +168,7 @@ async def force(
         gcc.trace.write(Decision(gcc.clock.time(), AGENT, key, "collected", key, why))
     try:
         if status.phase not in TERMINAL:
-            status = replace(status, phase="Failed")
+            status = replace(status, phase="Failed", observed_generation=meta.generation)
             if condition is not None:
                 status = update_pod_condition(status, condition, gcc.clock.timestamp())
             await patch_pod_status(gcc.client, pod, status)

@@ -8,6 +8,8 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
+from kcm_lite.controllers.nodelifecycle.types import AGENT as NODE_LIFECYCLE
+from kcm_lite.controllers.nodelifecycle.types import node_condition
 from kcm_lite.controllers.podgc.sync import AGENT as POD_GC
 from kcm_lite.controllers.podgc.sync import OUT_OF_SERVICE
 from kcm_lite.controllers.tainteviction.sync import AGENT as TAINT_EVICTION
@@ -20,6 +22,17 @@ from kcm_lite.trace import ApiWrite
 def _node(world: World, name: str) -> Node | None:
     found = (o for o in world.objects.values() if isinstance(o, Node))
     return next((node for node in found if node.metadata.name == name), None)
+
+
+def _vouched(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    if w.agent == NODE_LIFECYCLE and _is_ready(w.new) and not _is_ready(w.old):
+        assert w.new is not None
+        yield w.new, "was declared ready without a word from its kubelet"
+
+
+def _is_ready(node: Object | None) -> bool:
+    ready = node_condition(node.status, "Ready") if isinstance(node, Node) else None
+    return ready is not None and ready.status == "True"
 
 
 def _evicted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -65,6 +78,7 @@ def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
+    "vouched": ("the node controller never declares a node ready", _vouched),
     "evicted": ("no pod is evicted for taints that it tolerates for ever", _evicted),
     "forced": ("no pod is ended by force whose node is there and in service", _forced),
     "noted": ("no ready pod is evicted that its disruption budget has not let go", _noted),

@@ -45,9 +45,11 @@ from typing import Any
 from kcm_lite.api.meta import Object
 from kcm_lite.api.yaml import Document
 from kcm_lite.controllers.registry import REGISTERED
+from kcm_lite.manager.checks import CHECKS
 from kcm_lite.manager.featuregates import TODAY, text_of
 from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
+from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -326,4 +328,10 @@ def _flags(
     given = {name: flag.value for name, flag in flags.items() if flag.given and name not in FLAGS}
     settings = {name: value for name, value in given.items() if name in followed}
     idle = ", ".join(f"--{name}" for name in given if name not in followed)
-    return qps, burst, settings, (f"flags that change nothing here: {idle}",) if idle else ()
+    notes = [f"flags that change nothing here: {idle}"] if idle else []
+    values = {name: settings.get(name, f.value) for name, f in flags_of(new_options()).items()}
+    for wrong in find_problems(CHECKS, values, Names((), {})):
+        if wrong.flag in settings:  # no error: files of format 1 may have such values
+            del settings[wrong.flag]
+            notes.append(f"--{wrong.flag} is ignored, a manager would refuse it: {wrong.message}")
+    return qps, burst, settings, tuple(notes)
