@@ -7,8 +7,8 @@ half of the same kind in another namespace: none is concerned. More than a minut
 bookmarks in it that all of them get. Each watch takes an open file on either side, so the system's
 hard limit may allow fewer; the table says how many were open.
 
-On two cores that eight other processes shared, 10,000 watches took 56 kB each; a write took 18 ms
-instead of 7, at worst 0.3 s, and the server ended in good order after 22 s.
+On two quiet cores, 10,000 watches take 56 kB each; a write takes 6.2 ms instead of 3.5, at worst
+28 ms, and the server ends in good order after 6 s.
 """
 
 from __future__ import annotations

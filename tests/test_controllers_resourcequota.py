@@ -10,6 +10,7 @@ from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import ResourceQuota
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import SyncStart
 from tests.sim_support import pod, replica_set, run, service
 
 
@@ -198,3 +199,16 @@ def test_secrets_stay_counted_until_they_are_deleted(name: str) -> None:
     cluster.server.delete(kind.type, "default", "s")
     cluster.run_for(1)
     assert used(cluster) == {name: "0"}
+
+
+def test_periodic_counts_find_an_overdue_pod_and_then_rest() -> None:
+    cluster = Cluster(profile={"terminationGrace": 10**6})
+    cluster.apply([quota({"pods": "1"}), pod("a")])
+    cluster.run_until(1000)
+    cluster.delete("pod/a", grace_period_seconds=500)  # it counts for twice as long
+    cluster.run_until(2099)
+    assert used(cluster) == {"pods": "1"}
+    cluster.run_until(2101)
+    assert used(cluster) == {"pods": "0"}
+    cluster.run_until(86_400)
+    assert max(s.t for s in cluster.trace.of(SyncStart, key="default/q")) == 2400

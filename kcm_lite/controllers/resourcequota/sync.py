@@ -6,6 +6,7 @@ See: upstream ``pkg/controller/resourcequota``.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
@@ -16,7 +17,7 @@ from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.plain import plain
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.services import Service
-from kcm_lite.apiserver.admission import counted, usage_names
+from kcm_lite.apiserver.admission import counted, lives, usage_names
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
@@ -38,6 +39,7 @@ class QuotaController:
 
     Attributes:
         watched: The kinds that it hears of; those that join later are added with the next quota.
+        stirred: Set when the next periodic count may find something that the last one did not.
     """
 
     client: Client
@@ -46,6 +48,7 @@ class QuotaController:
     clock: Clock
     trace: Trace | None = None
     watched: set[type[Object]] = field(default_factory=set)
+    stirred: asyncio.Event = field(default_factory=asyncio.Event)
 
 
 async def sync_quota(qc: QuotaController, key: str) -> None:
@@ -85,6 +88,7 @@ def watch_kinds(qc: QuotaController) -> None:
         if resource.namespaced and kind is not Event and kind not in qc.watched:
             qc.watched.add(kind)
             informer = qc.informers.informer(kind)
+            stir_by(qc, kind)
             if kind is Pod:
                 quotas = qc.informers.informer(ResourceQuota).indexer
                 informer.add_event_handler(
@@ -100,6 +104,16 @@ def watch_kinds(qc: QuotaController) -> None:
                 informer.add_event_handler(on_delete=partial(on_gone, qc))
 
 
+def stir_by(qc: QuotaController, kind: type[Object]) -> None:
+    """Let every event of a kind lead to a periodic count, as long as there are quotas."""
+
+    def stir(*_: object) -> None:
+        qc.stirred.set()
+
+    quotas = qc.informers.informer(ResourceQuota).indexer
+    qc.informers.informer(kind).add_event_handler(stir, stir, stir, resync=0, needs=quotas)
+
+
 def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
     """Hear of Secrets, which are only stored here, as soon as a quota limits them."""
     secret = plain("v1", "Secret")
@@ -107,6 +121,7 @@ def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
         return
     if any(map(usage_names(secret.type), quota.spec.hard)):
         qc.watched.add(secret.type)
+        stir_by(qc, secret.type)
         qc.informers.informer(secret.type).add_event_handler(on_delete=partial(on_gone, qc))
 
 
@@ -188,8 +203,16 @@ async def run(qc: QuotaController, workers: int = 5, resync: float = 0.0) -> Non
 
 
 async def count_all_again(qc: QuotaController, period: float) -> None:
-    """Count for every quota once in a while."""
+    """Count for every quota at each multiple of the period, except while nothing happens."""
+    start = qc.clock.time()
     while True:
-        await qc.clock.sleep(period, background=True)
+        await qc.stirred.wait()
+        left = period - round(qc.clock.time() - start, 6) % period
+        await qc.clock.sleep(left if left > 1e-6 else period, background=True)
+        qc.stirred.clear()
+        now, pods = qc.clock.now(), qc.informers.informer(Pod).lister()
         for quota in qc.informers.informer(ResourceQuota).indexer.list():
             qc.queue.add(object_key(quota))
+            there = pods.list(quota.metadata.namespace)
+            if any(pod.metadata.deletion_timestamp and lives(pod, now) for pod in there):
+                qc.stirred.set()  # such a pod stops counting without an event
