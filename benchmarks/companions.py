@@ -4,7 +4,8 @@
 
 A Deployment is created and rolled with the default limits of clients, so its pods change one by
 one. As upstream, the controllers of the three look at all pods after every change: their part grows
-with the square of the size.
+with the square of the size. At 1,000 pods, a run takes 14 times as long beside a service, 6 times
+beside a budget, and 3 times beside a quota (one run each, Python 3.11).
 """
 
 from __future__ import annotations

@@ -12,9 +12,10 @@ A large cluster, with its time per pod beside that of a tenth of it:
 
     python benchmarks/replicaset.py --sizes 15000 150000 --pods-per-node 30 --repeat 1
 
-150,000 pods on 5,000 nodes take 36 s of CPU and 640 MB with all controllers running, on a busy
-machine with two cores (AMD EPYC, third generation, Python 3.11); a pod takes no longer than in
-the small cluster.
+150,000 pods on 5,000 nodes take 24 s of CPU and 530 MB with all controllers running: the median of
+seven runs from 22 to 30 s, on a virtual machine with two cores (AMD EPYC, third generation,
+Python 3.11). Its speed swings by a third. To compare two commits on such a machine, run both at
+once on one core (``taskset -c 0``).
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from typing import Any
 
 from runs import HEAD, best, costs, finish, parser, tell, web
 
-AIMS = {1_000: (0.5, 400.0), 10_000: (5.0, 400.0), 150_000: (46.0, 800.0)}
+AIMS = {1_000: (0.5, 400.0), 10_000: (5.0, 400.0), 150_000: (30.0, 800.0)}
 GROWTH = 1.2
 """Time per pod at 10,000 pods over that at the size before: no more than this."""
 
