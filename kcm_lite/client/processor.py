@@ -117,7 +117,7 @@ def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None
 
 # %% book/05_informers.ipynb#a7d1e4c0
 class Audience(Generic[T]):
-    """Tells of one batch. Pods of one owner come in a row, and concern the same subscribers."""
+    """The subscribers of a batch, chosen once for all pods of an owner that come in a row."""
 
     __slots__ = ("_chosen", "_of", "_owners", "_processor")
 
