@@ -7,7 +7,7 @@ the run must end like the undisturbed one and stay there, and the promises of th
 hold all the time; what upstream does not keep, either, is explained in ``explained.py``. A failure
 leaves a small scenario file. Exit 1 when something failed, 2 when an argument is wrong.
 
-All 23,700 points take about an hour and a half of processor time, most of it for
+All 23,900 points take about an hour and a half of processor time, most of it for
 ``rs-scale-1100`` and ``case-wq-bucket``.
 """
 
