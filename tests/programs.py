@@ -1,0 +1,59 @@
+"""Find the external programs that some tests need, such as kubectl and etcd.
+
+A test is skipped if its program is missing. CI sets ``KCM_LITE_REQUIRE_PROGRAMS=1``, which turns
+those skips into failures.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+from functools import cache
+from pathlib import Path
+from typing import NoReturn
+
+import pytest
+
+CONDA_PACKAGES = {
+    "etcd": "etcd",
+    "helm": "kubernetes-helm",
+    "kube-apiserver": "kubernetes-server",
+    "kube-controller-manager": "kubernetes-server",
+    "kube-scheduler": "kubernetes-server",
+    "kubectl": "kubernetes-client",
+}
+
+# The oldest usable version, and the arguments that print the version without contacting a cluster.
+MINIMUM_VERSIONS = {
+    "helm": ((3, 7), ["version", "--short"]),  # helm uninstall --wait
+    "kubectl": ((1, 33), ["version", "--client"]),  # kubectl wait --for=create with a selector
+}
+
+
+def require(name: str) -> Path:
+    """Return the path of a program on PATH, or skip the test if it is missing or too old."""
+    hint = f"install the conda-forge package {CONDA_PACKAGES[name]} (see CONTRIBUTING.md)"
+    path = shutil.which(name)
+    if path is None:
+        unavailable(f"{name} is not on PATH; {hint}")
+    if name in MINIMUM_VERSIONS:
+        (major, minor), arguments = MINIMUM_VERSIONS[name]
+        if _version(path, *arguments) < (major, minor):
+            unavailable(f"{path} is not version {major}.{minor} or later; {hint}")
+    return Path(path).absolute()
+
+
+def unavailable(reason: str) -> NoReturn:
+    """Skip the current test, or fail it if programs are required."""
+    if os.environ.get("KCM_LITE_REQUIRE_PROGRAMS") == "1":
+        pytest.fail(reason, pytrace=False)
+    pytest.skip(reason)
+
+
+@cache
+def _version(*command: str) -> tuple[int, int]:
+    # Helm 2 and some kubectl wrappers ask the current cluster for its version.
+    env = {**os.environ, "KUBECONFIG": os.devnull}
+    output = subprocess.run(command, env=env, capture_output=True, timeout=60).stdout
+    match = re.search(rb"v(\d+)\.(\d+)", output)
+    return (int(match[1]), int(match[2])) if match else (0, 0)
