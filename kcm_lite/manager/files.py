@@ -119,12 +119,29 @@ def self_signed(
 
     def begin(subject: str, key: Key, ca: bool) -> CertificateBuilder:
         start = now - timedelta(hours=1)
+        # Strict verification, the default since Python 3.13, requires key usage and identifiers.
+        key_usage = x509.KeyUsage(
+            digital_signature=True,
+            content_commitment=False,
+            key_encipherment=not elliptic,
+            data_encipherment=False,
+            key_agreement=False,
+            key_cert_sign=ca,
+            crl_sign=False,
+            encipher_only=False,
+            decipher_only=False,
+        )
+        key_id = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
+        issuer_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(authority.public_key())
         return (
             x509.CertificateBuilder(named(f"{host}-ca"), named(subject), key.public_key())
             .serial_number(x509.random_serial_number())
             .not_valid_before(start)
             .not_valid_after(start + timedelta(days=365))
             .add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
+            .add_extension(key_usage, critical=True)
+            .add_extension(key_id, critical=False)
+            .add_extension(issuer_id, critical=False)
         )
 
     def new_key() -> Key:

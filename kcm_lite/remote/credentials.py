@@ -171,6 +171,10 @@ def ssl_context(access: Access, identity: Identity) -> ssl.SSLContext | bool:
         return True
     authority = access.authority.decode() or None
     context = ssl.create_default_context(cadata=authority)
+    # Verify as kubectl does, whatever the Python version: accept a CA without key identifiers,
+    # which older clusters have, and trust an intermediate CA that the kubeconfig names.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if not access.verify:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if identity.certificate:
