@@ -1,4 +1,5 @@
 # A GitHub workflow: .github/workflows/rollouts.yml
+# kcm-lite is not on PyPI. This workflow expects a copy or a Git submodule in third_party/kcm-lite.
 name: Rollouts
 on:
   pull_request: {paths: ["deploy/**"]}
@@ -8,10 +9,12 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # the commit that runs now must be there, too
+        with:
+          fetch-depth: 0 # the test also reads the base commit
+          submodules: true
       - uses: actions/setup-python@v5
-        with: {python-version: "3.13"}
-      - run: pip install kcm-lite pytest
+        with: {python-version: "3.14"}
+      - run: pip install ./third_party/kcm-lite pytest
       - run: pytest test_rollouts.py
         env:
           MANIFESTS: deploy

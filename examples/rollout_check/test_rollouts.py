@@ -31,7 +31,8 @@ def running(tmp_path: Path) -> Path:
     command = ["git", "archive", "--format=tar", BASE, MANIFESTS]
     archive = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
-        tar.extractall(tmp_path, filter="data")
+        tar.extraction_filter = getattr(tarfile, "data_filter", None)  # added in Python 3.11.4
+        tar.extractall(tmp_path)
     return tmp_path / MANIFESTS
 
 

@@ -8,6 +8,8 @@ from pathlib import Path
 import kcm_lite
 
 FOLDER = Path(kcm_lite.__file__).with_name("examples")
+if not FOLDER.is_dir():  # in a checkout or an editable install, they are next to the package
+    FOLDER = FOLDER.parent.with_name("examples")
 PREFIX = "example:"
 
 
