@@ -2,23 +2,32 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
-# make test      run the unit tests
+# make test      run the unit tests on all cores
+# make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks
 # make clean     remove what was built; make clean-all removes the environment too
+#
+# PYTHON=python3.14 selects the interpreter when .venv is first created.
 
-PYTHON ?= python3
 VENV := .venv
+ifeq ($(OS),Windows_NT)
+PYTHON ?= python
+BIN := $(VENV)/Scripts
+else
+PYTHON ?= python3
 BIN := $(VENV)/bin
+endif
 
 # Jupyter does not start as root unless it is told to.
 AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 
-.PHONY: book serve lab test export clean clean-all
+.PHONY: book serve lab test lint export clean clean-all
 .DELETE_ON_ERROR:
 
+# Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
 book: $(VENV)/book-ready
-	$(BIN)/jupyter-book build . -W -n --keep-going
-	@echo; echo "The book is ready. Open $(CURDIR)/_build/html/index.html, or run: make serve"
+	@$(BIN)/jupyter-book build . -q -W -n --keep-going || { rm -rf _build/.doctrees; exit 1; }
+	@echo "To serve the book on this machine, run: make serve"
 
 serve: book
 	@echo "Serving on http://127.0.0.1:$(or $(PORT),8000)/ (stop with Ctrl-C)"
@@ -27,8 +36,17 @@ serve: book
 lab: $(VENV)/dev-ready
 	$(BIN)/jupyter lab --notebook-dir=book --port=$(or $(PORT),8888) $(AS_ROOT)
 
+# The tests of a file share fixtures such as servers, so each file stays in one process.
 test: $(VENV)/dev-ready
-	$(BIN)/pytest -q -m "not book"
+	$(BIN)/pytest -q -m "not book" -n logical --dist loadfile
+
+lint: $(VENV)/dev-ready
+	$(BIN)/python tools/tangle.py --check
+	$(BIN)/nbstripout --verify --keep-id --extra-keys metadata.language_info book/*.ipynb
+	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
+	$(BIN)/mypy
+	$(BIN)/lint-imports --no-logo
 
 export: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py
@@ -40,17 +58,18 @@ clean-all: clean
 	rm -rf $(VENV)
 
 # Debian keeps venv in a package of its own; as root, fetch it.
-$(BIN)/python:
-	$(PYTHON) -m venv $(VENV) || { \
+$(VENV)/pyvenv.cfg:
+	@$(PYTHON) tools/check_python.py
+	@echo "Creating $(VENV)"
+	@$(PYTHON) -m venv $(VENV) || { \
 	  test "$$(id -u)" = 0 && apt-get update -qq && apt-get install -y -qq python3-venv && \
 	  $(PYTHON) -m venv --clear $(VENV); }
 
-$(VENV)/book-ready: requirements.txt pyproject.toml | $(BIN)/python
+$(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cfg
 	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements.txt
 	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -e .
 	@touch $@
 
-$(VENV)/dev-ready: requirements-dev.txt requirements-clients.txt $(VENV)/book-ready
+$(VENV)/dev-ready: requirements-dev.txt $(VENV)/book-ready
 	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements-dev.txt
-	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -r requirements-clients.txt
 	@touch $@

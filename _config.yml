@@ -13,7 +13,7 @@ repository:
 execute:
   execute_notebooks: cache
   allow_errors: false
-  timeout: 180
+  timeout: 600 # seconds per cell; notebooks run in parallel and share the cores
   stderr_output: warn
 
 html:

@@ -16,7 +16,7 @@ from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
-from tests.tools_support import INDEX, PAGE, ROOT, build_book, code, lay_book, text
+from tests.tools_support import INDEX, PAGE, ROOT, build_book, code, lay_book, text, write_notebook
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import cells, digest_of, reference, repository, share_navigation
@@ -178,11 +178,10 @@ def test_launch_links_stand_under_the_title(page: str) -> None:
     assert addresses == {
         "Run on Binder": "https://mybinder.org/v2/gh/someone/kcm-lite/main"
         "?urlpath=lab/tree/book/page.ipynb",
-        "Open in Colab": "https://colab.research.google.com/github/someone/kcm-lite/blob/main/"
-        "book/page.ipynb",
         "Download the notebook": "../_sources/book/page.ipynb",
         "Source": f"{base}/blob/main/book/page.ipynb",
     }
+    assert "colab" not in page.lower(), "Colab opens a notebook without the package"
 
 
 def test_the_notebook_to_download_is_there(site: Path) -> None:
@@ -197,7 +196,27 @@ def test_a_failing_cell_fails_the_build(tmp_path: Path) -> None:
     root = lay_book(tmp_path, [*PAGE[:1], code("bad", "raise RuntimeError('planted')")])
     done = build_book(root)
     assert done.returncode != 0
-    assert "planted" in done.stderr + done.stdout
+    assert "book/page.ipynb: ERROR" in done.stderr
+    assert done.stderr.strip().endswith("RuntimeError: planted")
+
+
+def test_a_warning_in_a_cell_fails_the_build(tmp_path):
+    root = lay_book(tmp_path, [PAGE[0], code("bad", "import warnings; warnings.warn('planted')")])
+    done = build_book(root)
+    assert done.returncode != 0
+    assert "page.ipynb" in done.stderr and "stderr" in done.stderr
+
+
+def test_a_build_reports_progress_and_runs_each_notebook_once(tmp_path):
+    count = code("count", "with open('runs.txt', 'a') as runs:\n    runs.write('x')")
+    root = lay_book(tmp_path, [PAGE[0], count])
+    done = build_book(root)
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "1/1] book/page.ipynb" in done.stdout
+    assert len(done.stdout.splitlines()) < 30
+    write_notebook(root / "book/page.ipynb", [PAGE[0], count, text("more", "Only text is new.")])
+    assert build_book(root).returncode == 0
+    assert (root / "book/runs.txt").read_text() == "x"
 
 
 def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_path: Path) -> None:
@@ -210,7 +229,7 @@ def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_
     assert "there is no book/99_missing.ipynb" in done.stderr
     assert "nowhere.md" in done.stderr
     page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")
-    assert "mybinder" not in page and "github.com" not in page and "colab" not in page
+    assert "mybinder" not in page and "github.com" not in page
     assert "run it: make lab in a clone" in re.sub("<.*?>", "", page)
     assert "../_sources/book/page.ipynb" in page
 
@@ -252,12 +271,11 @@ def test_addresses_that_the_public_does_not_reach(address: str) -> None:
     assert repository.parse(address) is None
 
 
-def test_gitlab_has_its_own_addresses_and_no_colab() -> None:
+def test_gitlab_has_its_own_addresses() -> None:
     found = repository.parse("https://gitlab.com/someone/kcm-lite", "dev")
     assert found is not None
     assert found.source("a.py") == "https://gitlab.com/someone/kcm-lite/-/blob/dev/a.py"
     assert found.binder("a.ipynb").startswith("https://mybinder.org/v2/gl/someone%2Fkcm-lite/dev?")
-    assert found.colab("a.ipynb") is None
 
 
 def test_the_environment_wins_then_the_remote_then_the_configuration(
@@ -338,9 +356,18 @@ def test_the_reference_has_every_module() -> None:
     modules = {
         path.relative_to(ROOT).with_suffix("").as_posix().replace("/", ".")
         for path in (ROOT / "kcm_lite").rglob("*.py")
-        if not path.name.startswith("_")
+        if not any(part.startswith("_") for part in path.relative_to(ROOT).parts)
     }
     assert modules <= set(told)
+    assert not [name for name in told if "._" in name]
+
+
+def test_the_reference_documents_the_pytest_fixtures(tmp_path):
+    index = INDEX + "\n```{eval-rst}\n.. package-modules:: testing.plugin\n```\n"
+    build_book(lay_book(tmp_path, PAGE[:1], index))  # warns about links to the other modules
+    page = (tmp_path / "_build/html/book/index.html").read_text(encoding="utf-8")
+    for name in ("kcm_cluster", "kcm_faults", "kcm_served"):
+        assert f'id="kcm_lite.testing.plugin.{name}"' in page
 
 
 def test_a_struct_is_shown_by_its_fields_whatever_they_are_annotated_with() -> None:

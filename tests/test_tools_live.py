@@ -25,8 +25,7 @@ INDEX = "# The start\n\n```{paste-manifest}\nkind: <Deployment>\n```\n\n[A page]
 @pytest.fixture
 def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     lines: list[str] = []
-    log = SimpleNamespace(info=lambda text, *values: lines.append(text % values))
-    monkeypatch.setattr(live, "LOG", log)
+    monkeypatch.setattr(live, "report", lines.append)
     return lines
 
 

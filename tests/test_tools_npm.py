@@ -13,7 +13,6 @@ import threading
 from collections.abc import Iterator
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from sphinx.errors import ExtensionError
@@ -73,8 +72,7 @@ def registry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Regist
 @pytest.fixture
 def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     lines: list[str] = []
-    log = SimpleNamespace(info=lambda text, *values: lines.append(text % values))
-    monkeypatch.setattr(npm, "LOG", log)
+    monkeypatch.setattr(npm, "report", lines.append)
     return lines
 
 
@@ -109,6 +107,7 @@ def test_another_file_than_the_pinned_one_is_refused(registry: Registry, tmp_pat
     assert list((tmp_path / ".npm").iterdir()) == []
 
 
+@pytest.mark.skipif(not hasattr(tarfile, "data_filter"), reason="requires Python 3.11.4")
 def test_a_package_stays_in_its_folder(registry: Registry, tmp_path: Path) -> None:
     package = registry.publish("small", **{"../../outside.js": "let a"})
     with pytest.raises(tarfile.FilterError):

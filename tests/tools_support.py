@@ -100,7 +100,7 @@ def build_book(root: Path, **environment: str) -> subprocess.CompletedProcess[st
     """Build a book as ``make book`` does."""
     command = [
         str(Path(sys.executable).with_name("jupyter-book")),
-        *["build", str(root), "-W", "-n", "--keep-going"],
+        *["build", str(root), "-q", "-W", "-n", "--keep-going"],
     ]
     env = {**os.environ, **environment}
     return subprocess.run(command, capture_output=True, text=True, env=env, check=False)

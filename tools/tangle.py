@@ -148,7 +148,7 @@ class Module:
 def ruff(arguments: list[str], code: str, path: str, root: Path) -> str:
     """What ruff makes of ``code``, by the settings for the file at ``path``."""
     command = [sys.executable, "-m", "ruff", *arguments, "--quiet", "--stdin-filename", path, "-"]
-    done = subprocess.run(command, input=code, text=True, capture_output=True, cwd=root)
+    done = subprocess.run(command, input=code, encoding="utf-8", capture_output=True, cwd=root)
     if done.returncode:
         raise Refused([f"{path}: ruff: {done.stderr.strip()}"])
     return done.stdout
@@ -426,7 +426,7 @@ def main(argv: list[str] | None = None) -> int:
             sys.stdout.writelines(difflib.unified_diff(old, new, path.as_posix(), "the notebooks"))
         else:
             (root / path).parent.mkdir(parents=True, exist_ok=True)
-            (root / path).write_text(text, encoding="utf-8")
+            (root / path).write_text(text, encoding="utf-8", newline="\n")
             print(f"wrote {path}")
     for path in sorted((root / PACKAGE).rglob("*.py")):
         if path.relative_to(root) not in files and is_generated(path):

@@ -1,5 +1,7 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
+- ``execute``: parallel notebook execution
+- ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code stands open, and what the fold says of the rest
 - ``opening``: a chapter's picture at the top of its page
@@ -26,7 +28,20 @@ from sphinx.application import Sphinx
 from sphinx.config import Config
 
 import kcm_lite
-from kcm_book import cells, folding, light, live, mathml, moved, opening, reference, repository
+from kcm_book import (
+    cells,
+    execute,
+    folding,
+    light,
+    live,
+    mathml,
+    moved,
+    opening,
+    progress,
+    reference,
+    repository,
+)
+from kcm_lite.sim.command import examples
 
 HERE = Path(__file__).parent
 PACKAGE = Path(kcm_lite.__file__).parent
@@ -52,7 +67,7 @@ def cache_by_package(app: Sphinx, config: Config) -> None:
     """
     build = Path(app.outdir).parent
     book = Path(app.srcdir) / "book"
-    read = digest_of(PACKAGE, book / "data", book / "cases")
+    read = digest_of(PACKAGE, examples.FOLDER, book / "data", book / "cases")
     current = build / f".jupyter_cache-{read}"
     for old in build.glob(".jupyter_cache-*"):
         if old != current:
@@ -129,6 +144,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_role("launch-links", repository.launch_links)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(reference.StructDocumenter)
+    app.add_autodocumenter(reference.FixtureDocumenter)
     app.add_autodocumenter(reference.ConstantDocumenter, override=True)
     app.connect("autodoc-process-signature", reference.readable)
     app.add_directive("package-modules", reference.PackageModules)
@@ -140,6 +156,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.connect("html-page-context", drop_thebe, priority=900)
     app.connect("html-page-context", share_navigation({}))
     app.add_config_value("kcm_moved", {}, "html", (dict,))
+    app.connect("env-before-read-docs", execute.fill_cache)
+    progress.setup(app)
     live.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there

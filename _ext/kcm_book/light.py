@@ -45,7 +45,9 @@ def lighten(app: Sphinx, exception: Exception | None) -> None:
     for sheet in (site / "_static").rglob("*.css"):
         text = sheet.read_text(encoding="utf-8")
         sheet.write_text(draw_icons(keep_used(text, used), icons), encoding="utf-8")
-    (site / "_static" / ICONS).write_text("// The icons are in the style sheet.\n")
+    (site / "_static" / ICONS).write_text(
+        "// The icons are in the style sheet.\n", encoding="utf-8"
+    )
 
 
 def _add_plotly(site: Path) -> None:

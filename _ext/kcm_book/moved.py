@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 from html import escape
-from os.path import relpath
 from pathlib import Path, PurePosixPath
+from posixpath import relpath
 
 from sphinx.application import Sphinx
 

@@ -15,9 +15,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sphinx.errors import ExtensionError
-from sphinx.util.logging import getLogger
 
-LOG = getLogger(__name__)
+from kcm_book.progress import report
+
 TIMEOUT = 300  # seconds
 
 
@@ -53,7 +53,7 @@ def fetch(package: Package, build: Path) -> Path | None:
     folder.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
         if reason := _pack(package, scratch):
-            LOG.info("%s is not available: %s", package.name, reason)
+            report(f"{package.name} is not available: {reason}")
             return None
         (packed,) = Path(scratch).glob("*.tgz")
         digest = base64.b64encode(hashlib.sha512(packed.read_bytes()).digest()).decode()
@@ -63,7 +63,9 @@ def fetch(package: Package, build: Path) -> Path | None:
                 f"expected {package.integrity}, got sha512-{digest}"
             )
         with tarfile.open(packed) as archive:
-            archive.extractall(scratch, filter="data")
+            # Python before 3.11.4, as in Debian 12, has no filters and relies on the hash alone.
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)
+            archive.extractall(scratch)
         (Path(scratch) / "package").rename(folder)  # whole or not at all
     return folder
 
@@ -81,7 +83,8 @@ def _pack(package: Package, folder: str) -> str:
             return_completed_process=True,
             cwd=folder,
             capture_output=True,
-            text=True,
+            encoding="utf-8",
+            errors="replace",
             timeout=TIMEOUT,
         )
     except (OSError, subprocess.TimeoutExpired) as error:

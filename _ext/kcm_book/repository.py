@@ -56,13 +56,6 @@ class Repository:
         kind = FORGES[self.forge]
         return f"https://mybinder.org/v2/{kind}/{project}/{self.branch}?urlpath=lab/tree/{path}"
 
-    def colab(self, path: str) -> str | None:
-        """Where Colab opens a notebook; it knows GitHub only."""
-        if self.forge != "github.com":
-            return None
-        project = f"{self.owner}/{self.name}"
-        return f"https://colab.research.google.com/github/{project}/blob/{self.branch}/{path}"
-
 
 def parse(address: str, branch: str = "main") -> Repository | None:
     """The repository that an address names, as a browser or git writes it; no credentials.
@@ -95,7 +88,7 @@ def remote(root: Path) -> str:
     """The address of git's ``origin``, empty if there is none."""
     try:
         command = ["git", "-C", str(root), "remote", "get-url", "origin"]
-        return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
+        return subprocess.run(command, capture_output=True, encoding="utf-8").stdout.strip()
     except FileNotFoundError:  # no git: a downloaded archive
         return ""
 
@@ -133,10 +126,8 @@ def launch_links(
     depth = env.docname.count("/")
     links = [("Download the notebook", "../" * depth + f"_sources/{path}")]
     if repository:
-        colab = repository.colab(path)
         links = [
             ("Run on Binder", repository.binder(path)),
-            *([("Open in Colab", colab)] if colab else []),
             *links,
             ("Source", repository.source(path)),
         ]

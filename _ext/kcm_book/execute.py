@@ -1,0 +1,111 @@
+"""Execute notebooks in parallel and store the results in the cache that MyST-NB reads.
+
+MyST-NB alone executes one notebook at a time and has no way to configure the kernel's transport.
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+import threading
+import time
+from concurrent.futures import CancelledError, ThreadPoolExecutor, as_completed
+from contextlib import suppress
+from pathlib import Path
+
+import nbformat
+from jupyter_cache import get_cache
+from jupyter_cache.base import CacheBundleIn
+from jupyter_client.manager import AsyncKernelManager
+from jupyter_core.utils import run_sync
+from nbclient import NotebookClient
+from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
+from sphinx.application import Sphinx
+from sphinx.environment import BuildEnvironment
+from sphinx.util.console import strip_escape_sequences
+
+from kcm_book.progress import report
+from kcm_lite.viz.sweep import cores
+
+MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
+
+
+class Execution:
+    """One run of a notebook, which another thread can cancel."""
+
+    def __init__(self, path: Path, timeout: int) -> None:
+        self.path = path
+        self.notebook = nbformat.read(path, as_version=4)
+        self._timeout = timeout
+        self._kernel = AsyncKernelManager()
+        self._cancelled = threading.Event()
+
+    def run(self) -> float:
+        """Fill in the notebook's outputs, and return the duration in seconds."""
+        start = time.monotonic()
+        client = NotebookClient(
+            self.notebook,
+            self._kernel,
+            timeout=self._timeout,
+            record_timing=False,
+            on_cell_start=self._check_cancelled,
+        )
+        with tempfile.TemporaryDirectory() as sockets:
+            # ipykernel warns about unencrypted TCP. Unix sockets also rule out port collisions
+            # between kernels that start concurrently.
+            if sys.platform == "win32":
+                self._kernel.transport_encryption = "auto"
+            else:
+                self._kernel.transport = "ipc"
+                self._kernel.ip = str(Path(sockets, "kernel"))
+            client.execute(cwd=str(self.path.parent), cleanup_kc=True)
+        return time.monotonic() - start
+
+    def cancel(self) -> None:
+        """Interrupt the current cell and skip the remaining ones."""
+        self._cancelled.set()
+        if self._kernel.has_kernel:
+            with suppress(RuntimeError):  # the kernel has just exited
+                run_sync(self._kernel.interrupt_kernel)()
+
+    def _check_cancelled(self, **_: object) -> None:
+        if self._cancelled.is_set():
+            raise CancelledError
+
+
+def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
+    """Execute the notebooks that are not cached, and stop the build at the first failure."""
+    if app.config.nb_execution_mode != "cache":
+        return
+    cache = get_cache(app.config.nb_execution_cache_path)
+    pending = []
+    for path in sorted(Path(env.doc2path(name)) for name in docnames):
+        if path.suffix == ".ipynb":
+            execution = Execution(path, app.config.nb_execution_timeout)
+            try:
+                cache.match_cache_notebook(execution.notebook)
+            except KeyError:
+                pending.append(execution)
+    if not pending:
+        return
+
+    report("Running notebooks")
+    with ThreadPoolExecutor(min(cores(), MAX_KERNELS)) as pool:
+        futures = {pool.submit(execution.run): execution for execution in pending}
+        try:
+            for count, future in enumerate(as_completed(futures), 1):
+                execution = futures[future]
+                name = execution.path.relative_to(app.srcdir).as_posix()
+                try:
+                    seconds = future.result()
+                except (CellExecutionError, CellTimeoutError, DeadKernelError) as error:
+                    # Jupyter Book would bury an ordinary exception under its own tracebacks.
+                    sys.exit(f"\n{name}: ERROR: {strip_escape_sequences(str(error))}")
+                bundle = CacheBundleIn(execution.notebook, str(execution.path))
+                cache.cache_notebook_bundle(bundle, check_validity=False, overwrite=True)
+                report(f"  [{count:2}/{len(pending)}] {name} ({seconds:.0f} s)")
+        finally:
+            # Kernels run in their own process groups, so Ctrl-C does not reach them.
+            pool.shutdown(wait=False, cancel_futures=True)
+            for execution in pending:
+                execution.cancel()
