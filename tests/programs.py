@@ -16,12 +16,15 @@ import pytest
 
 CONDA_PACKAGES = {
     "etcd": "etcd",
+    "git": "git",
     "helm": "kubernetes-helm",
     "kube-apiserver": "kubernetes-server",
     "kube-controller-manager": "kubernetes-server",
     "kube-scheduler": "kubernetes-server",
     "kubectl": "kubernetes-client",
 }
+
+CHROMIUM_NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"]
 
 # The oldest usable version, and the arguments that print the version without contacting a cluster.
 MINIMUM_VERSIONS = {
@@ -41,6 +44,18 @@ def require(name: str) -> Path:
         if _version(path, *arguments) < (major, minor):
             unavailable(f"{path} is not version {major}.{minor} or later; {hint}")
     return Path(path).absolute()
+
+
+def chromium() -> Path:
+    """Return the browser that ``KCM_LITE_CHROMIUM`` names, or else Chromium or Chrome on PATH."""
+    if setting := os.environ.get("KCM_LITE_CHROMIUM"):
+        if path := shutil.which(setting):
+            return Path(path).absolute()
+        pytest.fail(f"KCM_LITE_CHROMIUM={setting} is not an executable file", pytrace=False)
+    for name in CHROMIUM_NAMES:
+        if path := shutil.which(name):
+            return Path(path).absolute()
+    unavailable("Chromium is not on PATH; install it, or set KCM_LITE_CHROMIUM to its path")
 
 
 def unavailable(reason: str) -> NoReturn:

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import Locator, Page
 
 from tests.browser.conftest import Watched
+from tests.programs import unavailable
 
 pytestmark = pytest.mark.book
 
@@ -47,7 +48,7 @@ spec:
 @pytest.fixture(autouse=True)
 def built_with_python(site: Path) -> None:
     if not (site / "_static/live").exists():
-        pytest.skip("the site was built without Python for the browser: no package registry")
+        unavailable("the site was built without Python for the browser: no package registry")
 
 
 def run(page: Page) -> None:
