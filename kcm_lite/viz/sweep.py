@@ -307,10 +307,12 @@ def _started(fn: Callable[..., Any], point: Point) -> Executor:
             f"the function or its point cannot be sent to another one ({error})"
         ) from None
     method = _start_method(needs_main=b"__main__" in pickled)
+    # On Windows, ProcessPoolExecutor rejects more than 61 workers.
+    workers = min(cores(), 61) if sys.platform == "win32" else cores()
     try:
         from concurrent.futures.process import ProcessPoolExecutor
 
-        pool = ProcessPoolExecutor(cores(), multiprocessing.get_context(method))
+        pool = ProcessPoolExecutor(workers, multiprocessing.get_context(method))
         pool.submit(os.getpid).result()
     except BrokenExecutor:
         hint = 'a script that is started anew needs if __name__ == "__main__":'
