@@ -1,0 +1,95 @@
+"""The repository can be installed and built as the documentation describes."""
+
+import json
+import re
+import runpy
+import sys
+import tomllib
+
+import pytest
+from packaging.specifiers import SpecifierSet
+
+from tests.tools_support import ROOT
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+
+# Listed explicitly, because a ZIP download has no Git index and a checkout may hold other files.
+DIRECTORIES = [".ci", ".github", "_ext", "benchmarks", "book", "examples", "kcm_lite", "tools"]
+
+NAME = r"(?<![\w/.=-])kcm[-_]lite"
+INSTALLER = r"\b(?:pip[3x]?\s+(?:install|run)|uvx?|poetry|pdm|\w*dependencies)\b"
+BARE_NAME = re.compile(
+    rf"""
+    {NAME}\[[^]]+\](?!\s*@)  # with extras, unless a URL follows
+    | {INSTALLER} (?:(?!\ in\ )[^`;&|\#\n])*? {NAME} (?![\w/.[-]|\s*@)  # later in the same command
+    """,
+    re.VERBOSE,
+)
+
+
+def paths(directories):
+    found = [path for path in ROOT.iterdir() if path.is_file()]
+    found += [path for name in directories for path in (ROOT / name).rglob("*")]
+    return [path for path in found if not {"__pycache__", ".ipynb_checkpoints"} & {*path.parts}]
+
+
+def lines(path):
+    text = path.read_text(encoding="utf-8", errors="replace")
+    if path.suffix == ".ipynb":
+        text = "\n".join("".join(cell["source"]) for cell in json.loads(text)["cells"])
+    return text.replace("\\\n", " ").splitlines()
+
+
+@pytest.mark.parametrize(
+    ("hint", "bare"),
+    [
+        ("pip install kcm-lite pytest", True),
+        ("%pip install -q pytest kcm_lite==0.1", True),
+        ('pip install "kcm-lite[serve]"', True),
+        ('"kcm-lite[remote,viz]",', True),
+        ("additional_dependencies: [kcm-lite, pytest]", True),
+        ("uvx kcm-lite simulate", True),
+        ('pip install ".[serve]" in a checkout of kcm-lite', False),
+        ('pip install "../kcm-lite[serve]"', False),
+        ("pip install kcm_lite-0.1.0-py3-none-any.whl", False),
+        ('pip install "kcm-lite[serve] @ git+https://example.com/kcm-lite"', False),
+        ("pip install . && kcm-lite examples", False),
+    ],
+)
+def test_the_scan_recognizes_installs_by_name(hint, bare):
+    assert bool(BARE_NAME.search(hint)) is bare
+
+
+def test_nothing_installs_the_project_by_name():
+    """The project is not on PyPI, so its name could resolve to someone else's package."""
+    found = [
+        f"{path.relative_to(ROOT)}: {line.strip()}"
+        for path in paths(DIRECTORIES)
+        if path.is_file()
+        for line in lines(path)
+        if BARE_NAME.search(line)
+    ]
+    assert found == []
+
+
+def test_there_are_no_symlinks():
+    """ZIP downloads and Git on Windows turn them into text files."""
+    assert [path for path in paths([*DIRECTORIES, "tests"]) if path.is_symlink()] == []
+
+
+def test_the_dev_extra_includes_the_other_extras():
+    extras = PROJECT["optional-dependencies"]
+    assert {requirement for extra in extras.values() for requirement in extra} == {*extras["dev"]}
+
+
+@pytest.mark.parametrize("minor", range(9, 17))
+def test_make_accepts_the_same_python_versions_as_the_package(minor, monkeypatch):
+    supported = f"3.{minor}" in SpecifierSet(PROJECT["requires-python"])
+    script = str(ROOT / "tools/check_python.py")
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "version_info", (3, minor, 1))
+        if supported:
+            runpy.run_path(script)
+        else:
+            with pytest.raises(SystemExit, match="PYTHON="):
+                runpy.run_path(script)
