@@ -6,11 +6,11 @@ Exit codes: 0 all went well, 1 an expectation did not hold, 2 the input is wrong
 from __future__ import annotations
 
 import argparse
-import json
 import logging
 import os
 import shutil
 import sys
+import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import fields
 from datetime import UTC, datetime
@@ -19,8 +19,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kcm_lite import __version__
+from kcm_lite._extras import install_hint
 from kcm_lite.serve.options import add_options
 from kcm_lite.sim.command import arguments
+from kcm_lite.sim.command._escape import EscapingFormatter, EscapingParser, escape
 from kcm_lite.sim.command.texts import EPILOG, START
 
 if TYPE_CHECKING:  # it takes time to import
@@ -34,8 +36,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     if isinstance(sys.stdout, TextIOWrapper) and sys.stdout.errors in ("strict", "surrogateescape"):
         sys.stdout.reconfigure(errors="replace")  # a title may have what its encoding lacks
     managing = words[:1] == ["controller-manager"]  # its flags are Go's, not argparse's
-    args = None if managing else parser().parse_args(words)
+    if logging.lastResort is not None:
+        logging.lastResort.setFormatter(EscapingFormatter())
     try:
+        args = None if managing else parser().parse_args(words)
         code: int = _controller_manager(words[1:]) if args is None else args.run(args)
         if sys.stdout is not None:  # it is None if the caller closed it
             sys.stdout.flush()
@@ -49,7 +53,10 @@ def main(argv: Sequence[str] | None = None) -> int:
         _forget_output()
         return _complain(f"standard output: {error.strerror}")
     except KeyboardInterrupt:
-        logging.disable()  # asyncio would complain of the task that was interrupted
+        # The run's tasks are abandoned midway, and Python would report each as it collects them.
+        logging.disable()
+        warnings.filterwarnings("ignore", "coroutine .* was never awaited", RuntimeWarning)
+        sys.unraisablehook = lambda _: None
         return 130
 
 
@@ -60,7 +67,7 @@ def _forget_output() -> None:
 
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
-    top = argparse.ArgumentParser(
+    top = EscapingParser(
         prog="kcm-lite",
         description="Kubernetes' controller manager, rebuilt in Python and run in virtual time.",
         epilog=START,
@@ -134,7 +141,7 @@ def parser() -> argparse.ArgumentParser:
         "--json",
         "FILE",
         "also write timeline, objects, outcomes as JSON; - is standard output, "
-        "and the report then goes to standard error",
+        "and the report then goes to standard error; only an earlier report is overwritten",
     )
     _add(sim, "--html", "FILE", "also write one page with plots; - likewise")
     group = sim.add_argument_group("nodes (manifests of Nodes describe them in full)")
@@ -242,7 +249,7 @@ def _examples(args: argparse.Namespace) -> int:
         written = examples.write(Path(args.write))
     except OSError as error:
         return _complain(f"--write: {error.filename}: {error.strerror}")
-    print(*written, sep="\n")
+    _say("\n".join(map(str, written)))
     return 0
 
 
@@ -261,7 +268,7 @@ def options_of(args: argparse.Namespace) -> reading.Options:
 
 def _simulate(args: argparse.Namespace) -> int:
     from kcm_lite.api.yaml import ManifestError
-    from kcm_lite.sim.command.files import as_json, check_target, write_file
+    from kcm_lite.sim.command._outputs import check_outputs, write_outputs
     from kcm_lite.sim.command.look import look_of
     from kcm_lite.sim.command.reading import read_input
     from kcm_lite.sim.command.report import LONGEST, report
@@ -270,14 +277,9 @@ def _simulate(args: argparse.Namespace) -> int:
     from kcm_lite.sim.report.explain import in_short
 
     options = options_of(args)
-    targets = [t for t in (args.json, args.html) if t is not None]
-    if len({*targets}) < len(targets):
-        return _complain(f"--json and --html: only one of them can go to {targets[0]}")
     try:
-        html = _page_writer() if args.html is not None else None
-        for target in targets:
-            if target != "-":
-                check_target(target)
+        targets = check_outputs(args.json, args.html)
+        page = _page_writer() if args.html is not None else None
         run = simulate(read_input(options))
     except BadInput as error:
         return _complain(*error.lines())
@@ -285,7 +287,7 @@ def _simulate(args: argparse.Namespace) -> int:
         return _complain(str(error))
     except OSError as error:
         return _complain(f"{error.filename}: {error.strerror}")
-    out = sys.stderr if "-" in targets else sys.stdout
+    out = sys.stderr if "-" in targets.values() else sys.stdout
     look = look_of(out, os.environ)
     print("\n".join(report(run, every_line=args.all, look=look)), file=out)
     if args.explain is not None:
@@ -295,21 +297,12 @@ def _simulate(args: argparse.Namespace) -> int:
             told = run.cluster.explain(ref, namespace=told.home)
         lines = str(told).splitlines() if args.all else in_short(told, LONGEST)
         print("", *(part for line in lines for part in look.wrapped(line, 12)), sep="\n", file=out)
-    texts = {}
-    if args.json is not None:
-        texts[args.json] = json.dumps(as_json(run), indent=1, ensure_ascii=False) + "\n"
-    if html is not None:
-        texts[args.html] = html(run)
-    for target, text in texts.items():
-        if target == "-":
-            if isinstance(sys.stdout, TextIOWrapper):
-                sys.stdout.reconfigure(encoding="utf-8")  # as in a file
-            print(text, end="")
-            continue
-        try:
-            write_file(target, text)
-        except OSError as error:
-            return _complain(f"{error.filename}: {error.strerror}")
+    try:
+        write_outputs(run, targets, page)
+    except OSError as error:
+        if error.filename is None:  # standard output, which main handles
+            raise
+        return _complain(f"{error.filename}: {error.strerror}")
     return 0 if run.ok else 1
 
 
@@ -338,7 +331,7 @@ def _controller_manager(words: list[str]) -> int:
     except Refused as error:
         return _complain(*map(str, error.lines), code=1)
     for line in lines:
-        print(line)
+        print(escape(line))
     return 0 if ok else 1
 
 
@@ -349,13 +342,13 @@ def _remote(completed: CompletedConfig, **more: Any) -> tuple[int, str]:
     try:
         from kcm_lite.remote.manager import run_manager
     except ImportError as error:
-        extra = 'a real API server needs the remote extra: pip install "kcm-lite[remote]"'
-        raise InvalidOptions([Problem(f"{extra} ({error.name})")]) from None
+        text = f"a real API server needs the remote extra ({error.name}): {install_hint('remote')}"
+        raise InvalidOptions([Problem(text)]) from None
     return run_manager(completed, **more)
 
 
 def _say(line: str) -> None:
-    print(line, flush=True)
+    print(escape(line), flush=True)
 
 
 def _page_writer() -> Callable[..., str]:
@@ -369,14 +362,14 @@ def _page_writer() -> Callable[..., str]:
     try:
         from kcm_lite.viz.report import page
     except ImportError as error:
-        text = f'--html needs the viz extra ({error.name}): pip install "kcm-lite[viz]"'
+        text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
         raise BadInput([Problem("", text)]) from None
     return page
 
 
 def _complain(*lines: str, code: int = 2) -> int:
     for line in lines:
-        print(f"kcm-lite: {line}", file=sys.stderr)
+        print(f"kcm-lite: {escape(line)}", file=sys.stderr)
     return code
 
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 import kcm_lite
+from kcm_lite._extras import install_hint
 from kcm_lite.api.yaml import dump
 from kcm_lite.cli import main
 from kcm_lite.sim.command.files import write_file
@@ -255,11 +256,11 @@ def test_a_target_that_cannot_be_written_is_told_before_the_run(
 def test_a_file_that_fails_half_way_leaves_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def full(self: Path, text: str, **_: Any) -> None:
+    def full(self: Path, data: bytes) -> None:
         self.touch()
         raise OSError(28, "No space left on device", str(self))
 
-    monkeypatch.setattr(Path, "write_text", full)
+    monkeypatch.setattr(Path, "write_bytes", full)
     with pytest.raises(OSError, match=r"o\.json") as caught:
         write_file(str(tmp_path / "o.json"), "text")
     assert caught.value.filename == str(tmp_path / "o.json")
@@ -386,7 +387,7 @@ def test_html_without_the_extra_says_what_to_install(
     page = tmp_path / "o.html"
     code, out, err = call(capsys, write(tmp_path / "web.yaml", pod()), "--html", str(page))
     assert (code, out) == (2, "") and not page.exists()
-    assert "--html needs the viz extra" in err and 'pip install "kcm-lite[viz]"' in err
+    assert "--html needs the viz extra" in err and install_hint("viz") in err
 
 
 def test_long_reports_are_shortened_unless_all_is_asked_for(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -113,3 +114,48 @@ def test_a_long_explanation_keeps_decisions_and_leaves_out_routine(show: Show) -
     assert any("user sets spec.template" in line for line in told)
     assert not any("sync by worker" in line for line in told)
     assert "sync by worker" in "".join(show([deployment(30)], *args, "--all"))
+
+
+UNSAFE = "x\x1b[31m\r\x07\x9by"
+ESCAPED = r"x^[[31m\r\x07\x9by"
+CONTROL = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+SCENARIO = {
+    "id": "unsafe",
+    "until": 5,
+    "objects": [deployment(1)],
+    **dict.fromkeys(("title", "lesson", "reference"), UNSAFE),
+}
+
+
+def test_control_characters_are_escaped_but_our_colors_are_not(show):
+    lines = show([SCENARIO], NO_COLOR="")
+    assert lines[0].startswith(f"\x1b[1munsafe: {ESCAPED}")
+    assert lines[-1] == f"reported: {ESCAPED}"
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["simulate", "scenario.json", "--json=-"],
+        ["simulate", "scenario.json", "--html=-"],
+        ["simulate", "web.json", f"--set-image={UNSAFE}", "--explain=deploy/web"],
+        ["simulate", "web.json", f"--explain=deploy/{UNSAFE}"],
+        ["simulate", "web.json", f"--seed={UNSAFE}"],
+        ["simulate", "field.json"],
+        ["serve", "field.json"],
+        ["controller-manager", "--secure-port=0", "--cluster=scenario.json"],
+        ["examples", f"--write={UNSAFE}"],
+    ],
+)
+def test_no_command_prints_control_characters(words, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    files = {"scenario": SCENARIO, "web": deployment(1), "field": {**deployment(1), UNSAFE: 1}}
+    for name, content in files.items():
+        Path(f"{name}.json").write_text(json.dumps(content))
+    with suppress(SystemExit):
+        main(words)
+    out, err = capsys.readouterr()
+    assert "[31m" in out + err
+    assert not CONTROL.findall(out.partition("<script>")[0] + err)
+    if "--json=-" in words:
+        assert json.loads(out)["title"] == UNSAFE

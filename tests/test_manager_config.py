@@ -417,6 +417,15 @@ def test_a_directory_keeps_the_certificate(tmp_path: Path) -> None:
     assert (first.certificate, first.key) == (second.certificate, second.key)
 
 
+@pytest.mark.parametrize("suffix", ["crt", "key"])
+def test_half_of_a_certificate_pair_is_not_overwritten(tmp_path, suffix):
+    file = tmp_path / f"kube-controller-manager.{suffix}"
+    file.write_text("mine")
+    with pytest.raises(InvalidOptions, match="must be supplied as a pair"):
+        new_config(_with_port(f"--cert-dir={tmp_path}"), now=NOW)
+    assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
+
+
 def test_a_directory_that_cannot_be_made(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(InvalidOptions, match="error creating self-signed certificates: "):
@@ -441,7 +450,7 @@ def test_files_for_the_certificate(tmp_path: Path) -> None:
 
 def test_without_the_extra_the_error_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cryptography", None)
-    with pytest.raises(InvalidOptions, match=r'pip install "kcm-lite\[tls\]".*--secure-port=0'):
+    with pytest.raises(InvalidOptions, match=r"pip install .*\[tls\].*--secure-port=0"):
         new_config(_with_port(), now=NOW)
     assert config().secure_serving is None
 
@@ -785,3 +794,10 @@ def test_an_interrupt_ends_the_command_quietly(words: list[str]) -> None:
     run = [sys.executable, "-c", INTERRUPTED, *words]
     done = subprocess.run(run, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout, done.stderr) == (130, "", "")
+
+
+def test_an_interrupt_does_not_report_abandoned_tasks():
+    later = "    cluster.clock.spawn(interrupted(), name='later')\n    cluster.clock.run_for"
+    program = INTERRUPTED.replace("    cluster.clock.run_for", later)
+    done = subprocess.run([sys.executable, "-c", program, "simulate", WEB], capture_output=True)
+    assert (done.returncode, done.stderr) == (130, b"")

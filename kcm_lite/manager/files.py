@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, NoReturn
 
 import msgspec
 
+from kcm_lite._extras import install_hint
 from kcm_lite.api.golang import quote
 from kcm_lite.api.yaml import ManifestError, load_documents
 from kcm_lite.manager.checks import os_error
@@ -80,14 +81,19 @@ def serving_certificate(serving: SecureServingOptions, now: datetime) -> tuple[b
     if files and all(file.exists() for file in files):
         return read(str(files[0]), "cert-dir"), read(str(files[1]), "cert-dir")
     problem = "error creating self-signed certificates"
+    for present, missing in zip(files, reversed(files), strict=True):
+        if present.exists() and present.stat().st_size:
+            text = f"error reading {missing}, certificate and key must be supplied as a pair"
+            refuse(f"{problem}: {text}; add that file, or move {present}", "cert-dir")
     anywhere = serving.bind_address in ("0.0.0.0", "::")
     try:
         made = self_signed("localhost", ["127.0.0.1", *[serving.bind_address][anywhere:]], now)
         for file, content in zip(files, made, strict=False):
             file.parent.mkdir(parents=True, exist_ok=True)
+            file.touch(0o600 if file.suffix == ".key" else 0o644)
             file.write_bytes(content)
     except ImportError:
-        text = 'they need the tls extra: pip install "kcm-lite[tls]", or give --tls-cert-file and'
+        text = f"they need the tls extra: {install_hint('tls')}, or give --tls-cert-file and"
         refuse(f"{problem}: {text} --tls-private-key-file, or --secure-port=0", "secure-port")
     except OSError as error:
         refuse(f"{problem}: {os_error(error)}", "cert-dir")

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from hashlib import sha256
 from typing import Any
 
+from kcm_lite._extras import install_hint
 from kcm_lite.controllers.registry import Sign
 from kcm_lite.manager.config import Config
 from kcm_lite.manager.files import refuse
@@ -32,7 +33,7 @@ def token_signer(config: Config) -> Sign | None:
     try:
         return _signer(blocks)
     except ImportError:
-        refuse('signing tokens needs the tls extra: pip install "kcm-lite[tls]"', FLAG)
+        refuse(f"signing tokens needs the tls extra: {install_hint('tls')}", FLAG)
     except ValueError as error:
         refuse(f"error reading private key file {path}: {error}", FLAG)
 

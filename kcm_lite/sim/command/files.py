@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
+import tempfile
 from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.serial import encode
+from kcm_lite.sim.command._outputpaths import is_stream, open_stream
 from kcm_lite.sim.command.assumed import assumed
 from kcm_lite.sim.command.claims import shared_claims
 from kcm_lite.sim.command.drains import drain_reports
@@ -94,14 +97,19 @@ def write_file(path: str, text: str) -> None:
     Raises:
         OSError: It cannot be written.
     """
-    target = Path(path).resolve()
-    if target.exists() and not target.is_file():  # a device or a pipe: not to be replaced
-        target.write_text(text, encoding="utf-8")
-        return
-    part = target.with_name(f".{target.name}.part")
+    data = text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
     try:
-        part.write_text(text, encoding="utf-8")
-        part.replace(target)
+        if is_stream(Path(path)):
+            with open_stream(Path(path)) as stream:
+                stream.write(data)
+            return
+        target = Path(path).resolve()
+        # In a new directory, the partial file cannot collide with one of the user's.
+        with tempfile.TemporaryDirectory(prefix=".kcm-lite-", dir=target.parent) as directory:
+            part = Path(directory, target.name)
+            part.write_bytes(data)
+            if target.exists():
+                shutil.copymode(target, part)
+            part.replace(target)
     except OSError as error:
-        part.unlink(missing_ok=True)
         raise OSError(error.errno, error.strerror, path) from None

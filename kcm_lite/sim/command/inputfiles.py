@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from kcm_lite.api.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
+from kcm_lite.sim.command._reportfiles import is_report
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.foreign import folder_to_render, foreign
 from kcm_lite.sim.scenario.parse import is_scenario
@@ -52,6 +53,8 @@ def _folder(folder: Path) -> tuple[list[Document], list[str]]:
     inside = sorted(folder.iterdir())
     for file in inside:
         if file.suffix not in SUFFIXES or not file.is_file():
+            continue
+        if is_report(file):  # without a note, so that a repeated run prints the same
             continue
         try:
             found = load_documents(read_text(str(file)), str(file))

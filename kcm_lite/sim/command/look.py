@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from textwrap import wrap
 from typing import TextIO
 
+from kcm_lite.sim.command._escape import Styled, escape
 from kcm_lite.sim.report.chart import encodable
 
 WIDEST = 80
@@ -36,7 +37,7 @@ class Look:
 
     def paint(self, text: str, code: int) -> str:
         """Give a text a colour, if there are any."""
-        return f"\x1b[{code}m{text}\x1b[0m" if self.colours else text
+        return Styled(f"\x1b[{code}m{escape(text)}\x1b[0m") if self.colours else text
 
     def bold(self, text: str) -> str:
         """Make a heading of a text."""
@@ -44,6 +45,7 @@ class Look:
 
     def wrapped(self, line: str, indent: int = 4) -> list[str]:
         """Break a line where the terminal ends; what follows is indented."""
+        line = escape(line)
         if not self.terminal or len(line) <= self.columns:
             return [line]
         return wrap(

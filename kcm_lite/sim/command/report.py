@@ -7,6 +7,7 @@ from textwrap import wrap
 
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.command._escape import escape
 from kcm_lite.sim.command.assumed import told
 from kcm_lite.sim.command.claims import shared_claims
 from kcm_lite.sim.command.drains import drain_lines
@@ -74,7 +75,9 @@ def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str
     state = ["", look.bold(f"after {stamp(scenario.until)}")]
     tables = final_state(cluster)
     for name, table in tables if every_line else tables[:TABLES]:
-        state += ["", name, *shortened(str(fitted(table, look)).splitlines(), every_line)]
+        # Escaping changes the width of a cell, so it must precede the layout.
+        escaped = Table(table.columns, tuple(tuple(map(escape, row)) for row in table.rows))
+        state += ["", name, *shortened(str(fitted(escaped, look)).splitlines(), every_line)]
     if len(tables) > TABLES and not every_line:
         state += ["", f"... {len(tables) - TABLES} tables left out; --all prints them"]
     answer = [line for part in (ending, expected) if part for line in ("", *part)]
@@ -87,7 +90,7 @@ def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str
         out += ["", *wrap(scenario.lesson, 80)]
     if scenario.reference:
         out += ["", f"reported: {scenario.reference}"]
-    return out
+    return [escape(line) for line in out]
 
 
 def places(cluster: Cluster, found: Iterable[Answer]) -> list[str]:
