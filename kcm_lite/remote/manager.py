@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import random
 import secrets
-import signal
 import socket
 import threading
 from collections.abc import Callable
@@ -36,6 +35,7 @@ from kcm_lite.manager.validation import InvalidOptions, Problem
 from kcm_lite.remote.kubeconfig import Access, BadKubeconfig, read_access
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
+from kcm_lite.sim.manager._signals import shutdown_event
 from kcm_lite.sim.manager.realtime import listen, running
 
 
@@ -180,12 +180,13 @@ async def _run(
         endpoints = _endpoints(completed, manager, metrics, token)
         server = listen(endpoints, config.secure_serving)
         address = transport.access.server
-        say(f"kcm-lite's controllers run on {address} ({version}): for test clusters only.")
-        if server is not None:
-            say(f"https://127.0.0.1:{server.port}, token {token}")
         try:
-            start(manager)
-            return await _until_the_end(manager, ended, seconds)
+            with shutdown_event() as stop:
+                say(f"kcm-lite's controllers run on {address} ({version}): for test clusters only.")
+                if server is not None:
+                    say(f"https://127.0.0.1:{server.port}, token {token}")
+                start(manager)
+                return await _until_the_end(manager, ended, stop, seconds)
         finally:
             await _close(server)
     finally:
@@ -235,12 +236,12 @@ def _endpoints(
 
 
 async def _until_the_end(
-    manager: Manager, ended: asyncio.Future[tuple[int, str]], seconds: float | None
+    manager: Manager,
+    ended: asyncio.Future[tuple[int, str]],
+    stop: asyncio.Event,
+    seconds: float | None,
 ) -> tuple[int, str]:
     """Wait for the manager's end, a signal, or the time; then let it end in good order."""
-    loop, stop = asyncio.get_running_loop(), asyncio.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, stop.set)
     stopped = asyncio.ensure_future(stop.wait())
     either: list[asyncio.Future[Any]] = [stopped, ended]
     await asyncio.wait(either, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)

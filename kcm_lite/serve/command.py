@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import signal
+import shlex
 import ssl
 import sys
 import tempfile
 from asyncio import sslproto
 from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -20,6 +21,7 @@ from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.manager.files import self_signed
+from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve.app import Face
 from kcm_lite.serve.garbage import collect
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
@@ -27,6 +29,7 @@ from kcm_lite.serve.live import NO_LATENCY, Live
 from kcm_lite.serve.nodeaddresses import NodeAddresses
 from kcm_lite.serve.podevents import PodEvents
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manager._signals import interruptible, shutdown_event
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
@@ -37,6 +40,8 @@ MOST_RECORDS = 100_000
 """So much of the trace is kept; it grows as long as the cluster runs."""
 
 MOST_FILES = 1 << 16
+
+_MAX_HEADER_BYTES = 1 << 20  # as in kube-apiserver; long selectors exceed aiohttp's 8 kB
 
 MANAGER = "kube-controller-manager"
 LEASE_SECONDS = 2**31 - 1
@@ -49,7 +54,7 @@ class Settings:
     Attributes:
         port: 0: any that is free.
         speed: How many seconds of the cluster pass in one; 0: as fast as clients allow.
-        kubeconfig: Where to write it; None: into a new folder for temporary files.
+        kubeconfig: Where to write it; None: to a temporary file, which is removed at exit.
         controllers: Which run, by name; None: all that there are.
     """
 
@@ -59,10 +64,14 @@ class Settings:
     controllers: Sequence[str] | None = None
 
 
-def begin(scenario: Scenario, controllers: Sequence[str] | None = None) -> Cluster:
+def begin(
+    scenario: Scenario, controllers: Sequence[str] | None = None, *, root_ca: bytes = b""
+) -> Cluster:
     """Return the cluster of a scenario, now; what is to be done to it later is on its agenda."""
     now = datetime.now(UTC).replace(microsecond=0)
-    cluster = cluster_of(scenario, detail=False, start=now, controllers=controllers)
+    cluster = cluster_of(
+        scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
+    )
     populate(cluster, scenario)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(own_service())
@@ -116,46 +125,51 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     """Serve a cluster until SIGINT or SIGTERM.
 
     Raises:
-        OSError: The port is taken.
+        OSError: The port is taken, or the kubeconfig cannot be written without losing data.
     """
     make_room()
-    cluster = begin(scenario, settings.controllers)
-    live = Live(
-        cluster.clock,
-        cluster.transport.another(NO_LATENCY),
-        cluster.extensions,
-        speed=settings.speed,
-    )
-    token = token_urlsafe()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
-    face = Face(live, token)
-    runner = web.AppRunner(
-        face.application(), access_log=None, shutdown_timeout=1.0, handler_cancellation=True
-    )
-    await runner.setup()
-    collecting = asyncio.create_task(collect())
-    try:
+    root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
+    with interruptible():  # a large scenario takes long to load
+        cluster = begin(scenario, settings.controllers, root_ca=root_ca)
+    async with AsyncExitStack() as cleanup:
+        # Whoever waits for our first line of output may send a signal right after it.
+        stop = cleanup.enter_context(shutdown_event())
+        cleanup.callback(asyncio.create_task(collect()).cancel)
+        cleanup.callback(cluster.close)
+        live = Live(
+            cluster.clock,
+            cluster.transport.another(NO_LATENCY),
+            cluster.extensions,
+            speed=settings.speed,
+        )
+        token = token_urlsafe()
+        face = Face(live, token)
+        runner = web.AppRunner(
+            face.application(),
+            access_log=None,
+            shutdown_timeout=1.0,
+            handler_cancellation=True,
+            max_line_size=_MAX_HEADER_BYTES,
+            max_field_size=_MAX_HEADER_BYTES,
+        )
+        await runner.setup()
+        cleanup.push_async_callback(runner.cleanup)
         site = web.TCPSite(runner, HOST, settings.port, ssl_context=_context(chain, key))
         await site.start()
         port = runner.addresses[0][1]
         face.address = f"{HOST}:{port}"
-        text = kubeconfig(f"https://{face.address}", chain, token, cluster.namespace)
-        path = settings.kubeconfig or Path(tempfile.mkdtemp(prefix="kcm-lite-"), "kubeconfig")
-        write_private(path, text)
+        text = kubeconfig(f"https://{face.address}", root_ca, token, cluster.namespace)
+        path = settings.kubeconfig or cleanup.enter_context(temporary_path(say))
+        check_path(path)
+        with interruptible():  # a named pipe blocks until it has a reader
+            write_private(path, text)
         say(f"Serving a simulated cluster on https://{face.address}; stop it with Ctrl-C.")
-        say(f"export KUBECONFIG={path}")
-        await _until_signal(live, cluster)
-    finally:
-        await runner.cleanup()
-        cluster.close()
-        collecting.cancel()
+        say(f"export KUBECONFIG={shlex.quote(str(path))}")
+        await _until_signal(live, cluster, stop)
 
 
-async def _until_signal(live: Live, cluster: Cluster) -> None:
-    stop = asyncio.Event()
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, stop.set)
+async def _until_signal(live: Live, cluster: Cluster, stop: asyncio.Event) -> None:
     moving = asyncio.create_task(live.run())
     forgetting = asyncio.create_task(_forget(cluster))
     stopped = asyncio.create_task(stop.wait())

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.yaml import dump
+from kcm_lite.sim.command._outputpaths import is_stream, open_stream
 
 NAME = "kcm-lite"
 
@@ -35,8 +36,12 @@ def kubeconfig(url: str, authority: bytes, token: str, namespace: str = "default
 
 
 def write_private(path: Path, text: str) -> None:
-    """Write a file that only its owner can read."""
+    """Write a file that only its owner can read. A device or pipe keeps its permissions."""
+    if is_stream(path):
+        with open_stream(path) as stream:
+            stream.write(text.encode())
+        return
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "w", encoding="utf-8") as file:
+        path.chmod(0o600)  # an existing file may be readable by others
         file.write(text)
-    path.chmod(0o600)

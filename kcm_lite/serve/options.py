@@ -12,10 +12,13 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from kcm_lite._extras import install_hint
+from kcm_lite.sim.command._escape import escape
+
 if TYPE_CHECKING:  # the command line is read often, and a cluster takes time to import
     from kcm_lite.sim.scenario.parse import Scenario
 
-EXTRA = 'kcm-lite serve needs the serve extra: pip install "kcm-lite[serve]"'
+EXTRA = "kcm-lite serve needs the serve extra"
 
 FASTEST = 1000.0
 
@@ -51,7 +54,13 @@ def add_options(command: argparse.ArgumentParser) -> None:
         help="how many seconds of the cluster pass in one; max: what nobody has to wait for "
         "happens at once, as fast as clients follow (default 1)",
     )
-    add("--kubeconfig", metavar="FILE", type=Path, help="write the kubeconfig there")
+    add(
+        "--kubeconfig",
+        metavar="FILE",
+        type=Path,
+        help="where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
+        "wrote it (default: a temporary file)",
+    )
     add(
         "--controllers",
         metavar="LIST",
@@ -142,17 +151,22 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
     Raises:
         BadInput: The command line, or a file that it names, is wrong.
     """
+    from kcm_lite.serve._kubeconfigfile import check_path
     from kcm_lite.sim.input.check import BadInput, Problem
 
     try:
+        import cryptography.x509  # noqa: F401 - otherwise not imported until the server starts
+
         from kcm_lite.serve.command import Settings, run
     except ImportError as error:
-        raise BadInput([Problem("", f"{EXTRA} ({error.name})")]) from None
-    scenario, controllers = scenario_of(args), controllers_of(args.controllers)
-    for note in scenario.notes:
-        sys.stderr.write(f"kcm-lite: {note}\n")
-    settings = Settings(args.port, args.speed, args.kubeconfig, controllers)
+        raise BadInput([Problem("", f"{EXTRA} ({error.name}): {install_hint('serve')}")]) from None
     try:
+        if args.kubeconfig is not None:
+            check_path(args.kubeconfig)
+        scenario, controllers = scenario_of(args), controllers_of(args.controllers)
+        for note in scenario.notes:
+            sys.stderr.write(f"kcm-lite: {escape(note)}\n")
+        settings = Settings(args.port, args.speed, args.kubeconfig, controllers)
         asyncio.run(run(scenario, settings, say))
     except OSError as error:
         where = f"--port {args.port}" if args.port and error.filename is None else error.filename

@@ -91,6 +91,7 @@ class Cluster:
         load: What the pods have to do, see `kcm_lite.sim.nodes.load`; by default it is unknown.
         heartbeat: Seconds between two signs of life of a node.
         settings: What the controllers' flags say, such as ``{"node-monitor-period": 1.0}``.
+        root_ca: The PEM bundle to publish as ``kube-root-ca.crt`` in every namespace, if any.
 
     Raises:
         BadInput: The profile or a controller's name makes no sense.
@@ -130,6 +131,7 @@ class Cluster:
         load: Iterable[Load | Mapping[str, Any]] = (),
         heartbeat: float = INTERVAL,
         settings: Mapping[str, Any] = NO_SETTINGS,
+        root_ca: bytes = b"",
     ) -> None:
         if not isinstance(profile, Profile):
             profile = parse_profile(profile)
@@ -171,7 +173,7 @@ class Cluster:
         self._seed, self._gates, self._controllers = seed, gates, wanted
         loads = parse_load(load)
         self.load = SimulatedMetrics(self.server, self.clock, loads) if loads else None
-        self._qps, self._burst, self._settings = qps, burst, settings
+        self._qps, self._burst, self._settings, self._root_ca = qps, burst, settings, root_ca
         self.manager = ManagerProcess(self.transport, self.trace, self._build)
         self.manager.start()
         self.clock.settle(until=0.0)  # it fills its caches, which takes no time
@@ -210,6 +212,7 @@ class Cluster:
             self._settings,
             resource_metrics=self.load or NO_METRICS,
             kinds=self.server.kinds,
+            root_ca=lambda: self._root_ca,
         )
         runs = {name: CONTROLLERS[name](context) for name in self._controllers}
         self._controllers = [name for name, run in runs.items() if not isinstance(run, Idle)]
@@ -380,9 +383,7 @@ class Cluster:
     def objects(self, kind: type[T], *, namespace: str | None = None) -> tuple[T, ...]:
         """Return all objects of a type in a namespace (by default the cluster's; "" means all)."""
         where = self.namespace if namespace is None else namespace
-        if not resource_of(kind).namespaced:
-            where = ""
-        return self.server.list(kind, where).items
+        return self.server.list(kind, where if resource_of(kind).namespaced else "").items
 
     def get(self, kind: str, *, namespace: str | None = None, wide: bool = False) -> Table:
         """Return the table of a kind's objects, as ``kubectl get`` prints it."""
@@ -396,5 +397,4 @@ class Cluster:
 
     def explain(self, ref: str, *, namespace: str = "") -> Explanation:
         """Say why things happened to an object: why chosen, why retried, what held it up."""
-        resource, where, name = self.locate(ref, namespace)
-        return explain(self.trace, resource, where, name)
+        return explain(self.trace, *self.locate(ref, namespace))

@@ -9,7 +9,6 @@ import copy
 import errno
 import logging
 import secrets
-import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -23,6 +22,7 @@ from kcm_lite.manager.config import CompletedConfig, SecureServingInfo
 from kcm_lite.manager.endpoints import Endpoints, Server
 from kcm_lite.manager.leading import terminate
 from kcm_lite.manager.validation import InvalidOptions, Problem
+from kcm_lite.sim.manager._signals import on_shutdown
 from kcm_lite.sim.manager.cluster import ManagedCluster
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import play
@@ -70,13 +70,8 @@ class LiveCluster(ManagedCluster):
 @contextmanager
 def signals(stop: threading.Event) -> Iterator[None]:
     """Set ``stop`` on SIGINT and SIGTERM."""
-    numbers = (signal.SIGINT, signal.SIGTERM)
-    before = [signal.signal(number, lambda *_: stop.set()) for number in numbers]
-    try:
+    with on_shutdown(stop.set):
         yield
-    finally:
-        for number, handler in zip(numbers, before, strict=True):
-            signal.signal(number, handler)
 
 
 def live(

@@ -65,12 +65,14 @@ def cluster_of(
     detail: bool = True,
     start: datetime | None = None,
     controllers: Iterable[str] | None = None,
+    root_ca: bytes = b"",
 ) -> Cluster:
     """Return the cluster of a scenario before anything happens; see `run_scenario`.
 
     Args:
         start: The date at t=0, if not that of all scenarios.
         controllers: Which run, by name; by default all that there are.
+        root_ca: See `Cluster`.
     """
     gates = FeatureGates.for_release(scenario.release)
     return Cluster(
@@ -90,6 +92,7 @@ def cluster_of(
         load=scenario.load,
         heartbeat=scenario.heartbeat,
         settings=scenario.settings,
+        root_ca=root_ca,
     )
 
 
