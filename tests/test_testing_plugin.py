@@ -125,3 +125,12 @@ def test_bad(kcm_served): pass
     assert code == 1
     assert "1 passed, 1 error" in said, said
     assert "RuntimeError: kcm-lite serve did not start: kcm-lite: nowhere.yaml" in said
+
+
+def test_a_test_fails_if_its_server_dies(tmp_path):
+    (tmp_path / "test_it.py").write_text(
+        "def test_it(kcm_served):\n    kcm_served.process.kill()\n    kcm_served.process.wait()\n"
+    )
+    code, said = run_pytest(tmp_path)
+    assert code == 1 and "1 failed in" in said, said
+    assert "kcm-lite serve died" in said and "Serving a simulated cluster" in said

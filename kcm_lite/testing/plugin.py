@@ -21,8 +21,30 @@ Fixtures:
     a list of them, with the keys of scenario files (`kcm_lite.sim.faults.types`).
 ``kcm_served``
     A cluster behind the Kubernetes API, for kubectl and operators, see `kcm_lite.testing.served`.
-    ``KUBECONFIG`` leads to it while the test runs, so that no client goes anywhere else. The marker
-    of the same name holds manifests and options: ``kcm_served("deploy/", speed=10)``.
+    The marker of the same name holds manifests and options: ``kcm_served("deploy/", speed=10)``.
+    If the server dies, the test fails and shows the server's output.
+
+A test that uses ``kcm_served`` is isolated from your own clusters, starting with its first fixture:
+
+- ``KUBECONFIG`` points to the served cluster. ``KUBERNETES_SERVICE_HOST``,
+  ``KUBERNETES_SERVICE_PORT``, ``KUBERNETES_MASTER`` and ``HELM_KUBE*`` are unset.
+- The ``kubernetes`` and ``kubernetes_asyncio`` clients use the served cluster by default. A request
+  to anything but a served cluster raises `RuntimeError`, even if the client was created earlier.
+- Other Python code cannot open a connection to a server that your kubeconfig names.
+- A wider-scoped fixture that uses one of those two clients during its setup, or changes one of
+  those variables, is torn down with the test and set up again for the next one. The test's other
+  wider-scoped fixtures stay cached, and their teardown can reach no cluster.
+
+The plugin cannot guard against:
+
+- requests sent before or after the test: at import time, by a fixture that another test set up,
+  before a call to ``request.getfixturevalue("kcm_served")``, or by a thread that outlives the test;
+- a subprocess that was started earlier, or that is given another cluster explicitly:
+  ``--kubeconfig``, ``--server``, an ``env`` without our ``KUBECONFIG``, or a ``KUBECONFIG`` that
+  you set or unset yourself;
+- a program that ignores ``KUBECONFIG``;
+- a client of another library that was configured for another cluster, if it is already connected,
+  uses a proxy, bypasses Python's ``socket`` module, or that cluster is not in your kubeconfig.
 """
 
 from __future__ import annotations
@@ -31,6 +53,8 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 import pytest
+
+from kcm_lite.testing._hooks import ServedHooks
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
@@ -43,9 +67,12 @@ MARKERS = (
     "kcm_faults(**plans): run the test once for each plan, with these faults in kcm_cluster",
 )
 
+_HOOKS = "kcm-lite-served"
+
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Make the markers known."""
+    """Register the markers and hooks."""
+    config.pluginmanager.register(ServedHooks(), _HOOKS)
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 
@@ -92,10 +119,8 @@ def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -
 @pytest.fixture
 def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Served]:
     """A simulated cluster behind the Kubernetes API; it needs the serve extra."""
-    from kcm_lite.testing.served import served
-
-    marker = request.node.get_closest_marker("kcm_served")
-    paths, options = ((), {}) if marker is None else (marker.args, marker.kwargs)
-    with served(*paths, **options) as cluster:
-        monkeypatch.setenv("KUBECONFIG", str(cluster.kubeconfig))
-        yield cluster
+    del monkeypatch  # part of the released signature; the hooks change the environment
+    hooks = request.config.pluginmanager.get_plugin(_HOOKS)
+    if not isinstance(hooks, ServedHooks):  # a conftest.py imported the fixture without the plugin
+        request.config.pluginmanager.register(hooks := ServedHooks(), _HOOKS)
+    yield hooks.begin(request.node, request).cluster()

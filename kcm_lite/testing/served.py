@@ -7,12 +7,13 @@
 from __future__ import annotations
 
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+
+from kcm_lite.testing._server import ServerProcess
 
 PATIENCE = 10.0
 """Seconds that the process gets to end in good order."""
@@ -24,7 +25,7 @@ class Served:
 
     Attributes:
         kubeconfig: The file that leads to it.
-        process: The server.
+        process: The server. ``terminate()`` stops it early; ``kill()`` counts as a crash.
     """
 
     kubeconfig: Path
@@ -35,37 +36,24 @@ class Served:
 def served(*paths: str | Path, speed: float | str = 1.0, **options: object) -> Iterator[Served]:
     """Serve a cluster on this machine until the block ends.
 
+    Unlike the ``kcm_served`` fixture, this redirects no client: pass the kubeconfig to each one.
+
     Args:
         paths: Manifests, folders, or a scenario, to begin with.
         speed: How many of the cluster's seconds pass in one; ``max``: as clients follow.
         options: The other options of ``kcm-lite serve``, such as ``nodes=5``.
 
     Raises:
-        RuntimeError: The server did not start; the message is what it says.
+        RuntimeError: The server did not start, or died. The message includes its output.
     """
     with tempfile.TemporaryDirectory(prefix="kcm-lite-") as folder:
-        config = Path(folder, "kubeconfig")
-        flags = {"speed": speed, "kubeconfig": config, **options}
+        config = Path(str(options.get("kubeconfig", Path(folder, "kubeconfig")))).absolute()
+        flags = {"speed": speed, **options, "kubeconfig": config}
         words = [f"--{name.replace('_', '-')}={value}" for name, value in flags.items()]
-        process = subprocess.Popen(
-            [sys.executable, "-m", "kcm_lite", "serve", *map(str, paths), *words],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-        )
-        assert process.stdout is not None
-        with process, process.stdout:
-            said = ""
-            while "export KUBECONFIG=" not in said:
-                if not (line := process.stdout.readline()):
-                    raise RuntimeError(f"kcm-lite serve did not start: {said.strip()}")
-                said += line
+        with ServerProcess([*map(str, paths), *words]) as process:
             try:
+                process.wait_until_serving()
                 yield Served(config, process)
             finally:
-                process.terminate()
-                try:
-                    process.wait(PATIENCE)
-                except subprocess.TimeoutExpired:
-                    process.kill()
+                process.stop(PATIENCE)
+                process.raise_if_died()

@@ -1,0 +1,96 @@
+"""Point the Kubernetes clients of this process and its children at a served cluster, or at none."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from kcm_lite.remote.kubeconfig import read_access
+from kcm_lite.testing._clients import MODULES, ClientPatcher
+from kcm_lite.testing._imports import when_imported
+from kcm_lite.testing._network import block_configured_servers
+
+_VARIABLES = (
+    "KUBECONFIG",
+    "KUBERNETES_MASTER",
+    "KUBERNETES_SERVICE_HOST",
+    "KUBERNETES_SERVICE_PORT",
+)
+
+# Invalid on purpose: with a missing or empty kubeconfig, kubectl connects to localhost:8080.
+# Go clients quote the kind in their error, and Python clients the context.
+_NO_CLUSTER = """\
+apiVersion: v1
+kind: TheKcmServedClusterIsNotRunning
+current-context: the-kcm_served-cluster-is-not-running
+clusters: []
+contexts: []
+users: []
+"""
+
+_our_kubeconfigs: set[str] = set()
+
+
+def cluster_variables() -> dict[str, str]:
+    """Return the environment variables that select a cluster."""
+    return {k: v for k, v in os.environ.items() if k in _VARIABLES or k.startswith("HELM_KUBE")}
+
+
+def set_cluster_variables(variables: Mapping[str, str]) -> None:
+    """Replace the environment variables that select a cluster."""
+    os.environ.update(variables)
+    for name in cluster_variables().keys() - variables.keys():
+        del os.environ[name]
+
+
+@contextmanager
+def isolated(kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None) -> Iterator[None]:
+    """Keep clients away from the user's clusters until the block ends.
+
+    Args:
+        kubeconfig: That of the served cluster. With None, clients fail before they send anything.
+        on_use: Called whenever the official Python client is used.
+    """
+    saved = cluster_variables()
+    own = saved.get("KUBECONFIG", os.path.expanduser("~/.kube/config"))
+    with (
+        tempfile.TemporaryDirectory(prefix="kcm-lite-") as directory,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        ca_file, access = Path(directory, "ca.crt"), None
+        if kubeconfig is None:
+            kubeconfig = Path(directory, "kubeconfig")
+            kubeconfig.write_text(_NO_CLUSTER, encoding="utf-8")
+        else:
+            access = read_access(kubeconfig)
+            ca_file.write_bytes(access.authority)
+        _our_kubeconfigs.add(path := str(kubeconfig))
+        block_configured_servers(patch)
+        set_cluster_variables({"KUBECONFIG": path})
+        try:
+            with when_imported(MODULES, ClientPatcher(patch, path, own, access, ca_file, on_use)):
+                yield
+        finally:
+            set_cluster_variables(saved)
+
+
+@contextmanager
+def isolated_teardown() -> Iterator[None]:
+    """Isolate the teardown of a fixture that outlives the served cluster.
+
+    Its changes to the environment are kept, because they usually undo those of its setup.
+    """
+    saved = cluster_variables()
+    with isolated(None):
+        # Emptied instead of removed, so that the fixture can still delete them.
+        os.environ.update(dict.fromkeys(saved.keys() - {"KUBECONFIG"}, ""))
+        yield
+        after = cluster_variables()
+    ours = {name for name, value in after.items() if not value or value in _our_kubeconfigs}
+    restored = {name: saved[name] for name in ours if name in saved}
+    set_cluster_variables({name: after[name] for name in after.keys() - ours} | restored)

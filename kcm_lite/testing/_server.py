@@ -1,0 +1,94 @@
+"""The ``kcm-lite serve`` subprocess: its start, its output, and how it exited."""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+from collections import deque
+from collections.abc import Sequence
+from contextlib import suppress
+
+_KEPT_LINES = 500
+_MAX_LINE_LENGTH = 4096
+
+served_ports: set[int] = set()
+"""The ports of the servers that this process has started and not yet stopped."""
+
+
+class ServerProcess(subprocess.Popen[str]):
+    """A server whose output is read continuously, because a full pipe would block it."""
+
+    def __init__(self, arguments: Sequence[str]) -> None:
+        super().__init__(
+            [sys.executable, "-m", "kcm_lite", "serve", *arguments],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env={**os.environ, "PYTHONIOENCODING": "utf-8"},
+            encoding="utf-8",
+            errors="replace",
+        )
+        self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
+        self._port = 0
+        self._exit_expected = False
+        self._startup_over = threading.Event()
+        self._reader = threading.Thread(target=self._drain, name="kcm-lite-output", daemon=True)
+        self._reader.start()
+
+    def _drain(self) -> None:
+        assert self.stdout is not None
+        with suppress(ValueError, OSError):  # the caller closed the pipe, as communicate() does
+            while line := self.stdout.readline(_MAX_LINE_LENGTH):
+                self._lines.append(line)
+                if match := re.match(r"Serving .* on https://127\.0\.0\.1:(\d+)", line):
+                    self._port = int(match[1])
+                elif self._port and line.startswith("export KUBECONFIG="):
+                    self._startup_over.set()
+        self._startup_over.set()
+
+    def _final_output(self) -> str:
+        self._reader.join()
+        return "".join(self._lines).strip()
+
+    def wait_until_serving(self) -> None:
+        """Wait until the kubeconfig works.
+
+        Raises:
+            RuntimeError: The server exited instead.
+        """
+        self._startup_over.wait()
+        if not self._port:
+            self._exit_expected = True
+            raise RuntimeError(f"kcm-lite serve did not start: {self._final_output()}")
+        served_ports.add(self._port)
+
+    def terminate(self) -> None:
+        """Stop the server deliberately."""
+        if sys.platform == "win32" and self.poll() is None:
+            self._exit_expected = True  # the status will be 1, the same as after a crash
+        super().terminate()
+
+    def raise_if_died(self) -> None:
+        """Raise `RuntimeError`, once, if the server has exited without being asked to."""
+        if self._exit_expected or self.poll() in (None, 0, -signal.SIGINT, -signal.SIGTERM):
+            return
+        self._exit_expected = True
+        raise RuntimeError(
+            f"kcm-lite serve died with exit status {self.returncode}. "
+            f"Its last output:\n{self._final_output()}"
+        )
+
+    def stop(self, timeout: float) -> None:
+        """Terminate the server, and kill it if it is still running after ``timeout`` seconds."""
+        served_ports.discard(self._port)
+        self.terminate()
+        try:
+            self.wait(timeout)
+        except subprocess.TimeoutExpired:
+            self._exit_expected = True
+            self.kill()
+        self._reader.join()
