@@ -477,3 +477,7 @@ def test_a_patch_of_what_is_going_keeps_the_mark() -> None:
     done = server.patch(ConfigMap, "default", "a", {"metadata": {"deletionTimestamp": None}})
     assert done is marked
     assert with_meta(done, labels={}) == marked
+
+
+def test_a_json_pointer_is_unescaped_only_once():
+    assert json_patch({"~1": 1, "/": 2}, [{"op": "remove", "path": "/~01"}]) == {"/": 2}

@@ -7,6 +7,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.core import Event, Pod
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.request import Request
 from kcm_lite.api.serial import decode
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError
@@ -81,3 +83,29 @@ def test_a_mark_without_a_deletion_is_taken_off_after_two_minutes() -> None:
     cluster.run_for(121)
     (found,) = (c for c in cluster.object("pod/lone").status.conditions if c.type == mark["type"])
     assert (found.status, found.observed_generation) == ("False", 1)
+
+
+@pytest.mark.parametrize(("field", "desired"), [("minAvailable", 3), ("maxUnavailable", 4)])
+def test_a_percentage_is_rounded_up(field, desired):
+    cluster = Cluster()
+    cluster.apply([deployment(7), {**BUDGET, "spec": {field: "30%", "selector": {}}}])
+    cluster.run_for(10)
+    found = cluster.object("pdb/few").status
+    assert (found.desired_healthy, found.disruptions_allowed) == (desired, 7 - desired)
+
+
+def test_evictions_wait_until_the_status_reflects_a_changed_budget():
+    cluster = Cluster()
+    cluster.apply(deployment(3))
+    assert status(cluster).disruptions_allowed == 1
+    name = cluster.objects(Pod)[0].metadata.name
+    eviction = Request(
+        verb="create", type=Pod, namespace="default", name=name, subresource="eviction"
+    )
+    cluster.patch("pdb/few", {"spec": {"maxUnavailable": 2}})
+    with pytest.raises(StatusError, match="disruption budget") as caught:
+        cluster.server.handle(eviction)
+    assert caught.value.code == 429
+    cluster.run_for(1)
+    cluster.server.handle(eviction)
+    assert cluster.object(f"pod/{name}").metadata.deletion_timestamp is not None

@@ -8,11 +8,12 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.apps import ControllerRevision
+from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Pod
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
+from kcm_lite.reconcile.owners import owner_of
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
 from tests.test_controllers_metrics import Lab
@@ -307,3 +308,14 @@ def test_unavailable_pods_are_measured_only_with_the_gate(gate: bool) -> None:
     for name, value in (("max_unavailable", 2), ("unavailable_replicas", 3)):
         found = lab.values(f"statefulset_controller_statefulset_{name}")
         assert [*found.values()] == ([value] if gate else [])
+
+
+def test_a_recreated_set_does_not_own_the_pods_of_its_predecessor():
+    with running(manifest(1), controllers=["statefulset"]) as cluster:
+        pod, cache = cluster.object("pod/db-0"), cluster.informers.informer(StatefulSet)
+        assert owner_of(pod, StatefulSet, cache) == cluster.object("sts/db")
+        cluster.delete("sts/db")
+        cluster.apply(manifest(1))
+        cluster.run_for(1)
+        assert cache.indexer.get("default/db") is not None
+        assert owner_of(pod, StatefulSet, cache) is None
