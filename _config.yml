@@ -52,7 +52,8 @@ sphinx:
     viewcode_follow_imported_members: false
     napoleon_use_ivar: true
     # Our own names must resolve; those of Python and of libraries have no page here, nor do type
-    # variables (a capital letter, perhaps with its variance).
+    # variables (a capital letter, perhaps with its variance) and private names.
     nitpick_ignore_regex:
       - ["py:.*", "(?!kcm_lite\\.).*"]
       - ["py:.*", "kcm_lite\\..*\\.[A-Z](_contra|_co)?"]
+      - ["py:.*", "kcm_lite.*\\._.*"]

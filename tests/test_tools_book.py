@@ -196,8 +196,23 @@ def test_a_failing_cell_fails_the_build(tmp_path: Path) -> None:
     root = lay_book(tmp_path, [*PAGE[:1], code("bad", "raise RuntimeError('planted')")])
     done = build_book(root)
     assert done.returncode != 0
-    assert "book/page.ipynb: ERROR" in done.stderr
+    assert "book/page.ipynb: ERROR" in done.stderr and "\x1b" not in done.stderr
     assert done.stderr.strip().endswith("RuntimeError: planted")
+
+
+def test_a_failing_notebook_stops_the_others(tmp_path):
+    root = lay_book(tmp_path, [PAGE[0], code("bad", "import time; time.sleep(3); 1 / 0")])
+    slow = (
+        "import pathlib, signal, time\n"
+        "signal.signal(signal.SIGINT, signal.SIG_IGN)\n"
+        "time.sleep(120)\n"
+        "pathlib.Path('finished').touch()"
+    )
+    write_notebook(root / "book/slow.ipynb", [text("t", "# Slow"), code("slow", slow)])
+    with (root / "_toc.yml").open("a") as toc:
+        toc.write("- file: book/slow\n")
+    assert "ZeroDivisionError" in build_book(root).stderr
+    assert not (root / "book/finished").exists()
 
 
 def test_a_warning_in_a_cell_fails_the_build(tmp_path):

@@ -5,6 +5,8 @@ MyST-NB alone executes one notebook at a time and has no way to configure the ke
 
 from __future__ import annotations
 
+import re
+import signal
 import sys
 import tempfile
 import threading
@@ -22,11 +24,11 @@ from nbclient import NotebookClient
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
-from sphinx.util.console import strip_escape_sequences
 
 from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
 
+ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
 
 
@@ -62,11 +64,11 @@ class Execution:
         return time.monotonic() - start
 
     def cancel(self) -> None:
-        """Interrupt the current cell and skip the remaining ones."""
+        """Terminate the kernel and its children. An interrupt does not stop every kind of cell."""
         self._cancelled.set()
         if self._kernel.has_kernel:
             with suppress(RuntimeError):  # the kernel has just exited
-                run_sync(self._kernel.interrupt_kernel)()
+                run_sync(self._kernel.signal_kernel)(signal.SIGTERM)
 
     def _check_cancelled(self, **_: object) -> None:
         if self._cancelled.is_set():
@@ -100,7 +102,7 @@ def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
                     seconds = future.result()
                 except (CellExecutionError, CellTimeoutError, DeadKernelError) as error:
                     # Jupyter Book would bury an ordinary exception under its own tracebacks.
-                    sys.exit(f"\n{name}: ERROR: {strip_escape_sequences(str(error))}")
+                    sys.exit(f"\n{name}: ERROR: {ANSI_COLOR.sub('', str(error))}")
                 bundle = CacheBundleIn(execution.notebook, str(execution.path))
                 cache.cache_notebook_bundle(bundle, check_validity=False, overwrite=True)
                 report(f"  [{count:2}/{len(pending)}] {name} ({seconds:.0f} s)")

@@ -13,4 +13,8 @@ def report(message: str) -> None:
 def setup(app: Sphinx) -> None:
     """Announce the two long phases that follow notebook execution."""
     app.connect("env-before-read-docs", lambda *_: report("Reading pages"), priority=900)
-    app.connect("env-updated", lambda *_: report("Writing the site"), priority=100)
+    app.connect(
+        "env-updated",
+        lambda *_: report("Writing the site; this can take a few minutes"),
+        priority=100,
+    )
