@@ -144,7 +144,6 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_role("launch-links", repository.launch_links)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(reference.StructDocumenter)
-    app.add_autodocumenter(reference.FixtureDocumenter)
     app.add_autodocumenter(reference.ConstantDocumenter, override=True)
     app.connect("autodoc-process-signature", reference.readable)
     app.add_directive("package-modules", reference.PackageModules)

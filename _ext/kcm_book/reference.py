@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import inspect
 import pkgutil
 import re
 from typing import Any
 
 import msgspec
-import pytest
 from docutils import nodes
 from docutils.statemachine import StringList
-from sphinx.ext.autodoc import ClassDocumenter, DataDocumenter, FunctionDocumenter
+from sphinx.ext.autodoc import ClassDocumenter, DataDocumenter
 from sphinx.util.docutils import SphinxDirective
 from sphinx.util.nodes import nested_parse_with_titles
 
@@ -83,24 +81,6 @@ class StructDocumenter(ClassDocumenter):
         required = len(names) - len(defaults)
         shown = [*names[:required], *map(with_default, names[required:], defaults)]
         return f"({', '.join(shown)})"
-
-
-class FixtureDocumenter(FunctionDocumenter):
-    """Documents a pytest fixture as the function that it wraps."""
-
-    objtype = "fixture"
-    directivetype = "function"
-
-    @classmethod
-    def can_document_member(cls, member: Any, membername: str, isattr: bool, parent: Any) -> bool:
-        """Whether a member is a fixture."""
-        return isinstance(member, type(pytest.fixture(lambda: None)))
-
-    def import_object(self, raiseerror: bool = False) -> bool:
-        """Import the fixture and unwrap it."""
-        found = super().import_object(raiseerror)
-        self.object = inspect.unwrap(self.object)
-        return found
 
 
 class ConstantDocumenter(DataDocumenter):
