@@ -48,18 +48,10 @@ def test_an_unknown_name_is_an_error() -> None:
 
 
 def test_an_import_loads_nothing_but_the_package_itself() -> None:
-    program = f"import sys; sys.path.insert(0, {str(ROOT)!r}); old = {{*sys.modules}}"
-    loaded = python(
-        f"{program}; import kcm_lite; print(*{{*sys.modules}} - old)", "-I", "-S"
-    ).split()
-    assert "kcm_lite" in loaded
-    assert {name.split(".")[0] for name in loaded} <= {
-        "__future__",
-        "importlib",
-        "kcm_lite",
-        "warnings",
-    }
-    assert not [name for name in loaded if name.startswith("kcm_lite.")]
+    allowed = "import __future__, importlib.machinery, sys, warnings"
+    program = f"{allowed}; sys.path.insert(0, {str(ROOT)!r}); old = {{*sys.modules}}"
+    loaded = python(f"{program}; import kcm_lite; print(*{{*sys.modules}} - old)", "-I", "-S")
+    assert loaded.split() == ["kcm_lite"]
 
 
 def test_the_first_name_loads_only_what_it_needs() -> None:

@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import nbformat
 import pytest
+from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page
 from playwright.sync_api import TimeoutError as StillWaiting
 
@@ -195,7 +195,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     page: Page, run_all: Callable[[str], None], site: Path, name: str
 ) -> None:
     run_all(name)
-    built = nbformat.read(site.parent / "jupyter_execute/book" / name, as_version=4)
+    (cache,) = site.parent.glob(".jupyter_cache-*")
+    _, built = get_cache(cache).merge_match_into_file(str(ROOT / "book" / name))
     in_the_book = [cell.outputs for cell in built.cells if cell.cell_type == "code"]
     for cell, outputs in enumerate(zip(in_the_book, page.evaluate(OUTPUTS), strict=True)):
         first, second = map(shown, outputs)
