@@ -267,6 +267,7 @@ def options_of(args: argparse.Namespace) -> reading.Options:
 
 
 def _simulate(args: argparse.Namespace) -> int:
+    from kcm_lite.api._patterns import PatternSkippedWarning
     from kcm_lite.api.yaml import ManifestError
     from kcm_lite.sim.command._outputs import check_outputs, write_outputs
     from kcm_lite.sim.command.look import look_of
@@ -280,7 +281,9 @@ def _simulate(args: argparse.Namespace) -> int:
     try:
         targets = check_outputs(args.json, args.html)
         page = _page_writer() if args.html is not None else None
-        run = simulate(read_input(options))
+        # The report has a note about skipped patterns.
+        with warnings.catch_warnings(action="ignore", category=PatternSkippedWarning):
+            run = simulate(read_input(options))
     except BadInput as error:
         return _complain(*error.lines())
     except ManifestError as error:

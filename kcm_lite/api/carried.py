@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import msgspec
 
-from kcm_lite.api import claims, coordination, core, services
+from kcm_lite.api import claims, coordination, core, meta, services
 from kcm_lite.api.fields import names_of
 
 TYPES: dict[type[msgspec.Struct], str] = {
@@ -28,6 +28,10 @@ TYPES: dict[type[msgspec.Struct], str] = {
         )
     },
     services.ServiceSpec: "core.v1.ServiceSpec",
+    services.ServiceStatus: "core.v1.ServiceStatus",
+    services.Endpoint: "discovery.v1.Endpoint",
+    meta.ObjectMeta: "meta.v1.ObjectMeta",
+    claims.PersistentVolumeClaimSpec: "core.v1.PersistentVolumeClaimSpec",
     claims.PersistentVolumeClaimStatus: "core.v1.PersistentVolumeClaimStatus",
     coordination.LeaseSpec: "coordination.v1.LeaseSpec",  # what it does not name is dropped
 }

@@ -11,13 +11,17 @@ from typing import Any
 from kcm_lite.api.definitions import define
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.api.schemas import check, defaulted, pruned
+from kcm_lite.api.schemas import HEAD, check, defaulted, pruned
 from kcm_lite.api.scheme import Resource, Rules, Scaling
+from kcm_lite.api.serial import to_wire
+from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import invalid, required
 from kcm_lite.api.validation.meta import validate_generic_meta
 
 JSON = Mapping[str, Any]
+
+_MAX_REPLICAS = 2**31 - 1
 
 
 def default_definition(obj: OpenObject) -> OpenObject:
@@ -32,7 +36,7 @@ def default_definition(obj: OpenObject) -> OpenObject:
     status = dict(obj.status or {})
     if not status.get("storedVersions"):
         status["storedVersions"] = [
-            v["name"] for v in spec.get("versions") or () if v.get("storage")
+            v.get("name", "") for v in spec.get("versions") or () if v.get("storage")
         ]
     extra = {**obj.extra, "spec": spec}
     same = extra == obj.extra and status == obj.status
@@ -46,9 +50,7 @@ def check_definition(obj: OpenObject) -> list[Cause]:
     for name in ("group", "scope"):
         if not spec.get(name):
             causes.append(required(f"spec.{name}"))
-    for name in ("plural", "kind"):
-        if not names.get(name):
-            causes.append(required(f"spec.names.{name}"))
+    causes += validate_crd_spec(spec, "spec")
     wanted = f"{names.get('plural')}.{spec.get('group')}"
     if obj.metadata.name != wanted:
         text = 'must be spec.names.plural+"."+spec.group'
@@ -126,6 +128,7 @@ def _default(schema: JSON) -> Any:
     def default(obj: OpenObject) -> OpenObject:
         was = _wire(obj)
         now = defaulted(pruned(was, schema), schema)
+        now = {key: value for key, value in now.items() if key not in HEAD}
         if now == was:
             return obj
         status = now.pop("status", None)
@@ -136,14 +139,20 @@ def _default(schema: JSON) -> Any:
 
 def _check(schema: JSON, scaling: Scaling | None) -> Any:
     def check_object(obj: OpenObject) -> list[Cause]:
-        wire = _wire(obj)
+        head = {"apiVersion": obj.API_VERSION, "kind": obj.KIND, "metadata": to_wire(obj.metadata)}
+        wire = {**_wire(obj), **head}
         causes = list(check(wire, schema))
         for path in (scaling.wanted, scaling.actual) if scaling else ():
             value: Any = wire
             for step in path.split("."):
                 value = value.get(step) if isinstance(value, Mapping) else None
-            if isinstance(value, int) and value < 0:
+            if value is None:
+                continue
+            if type(value) not in (int, float) or value % 1 or value < 0:
                 causes.append(invalid(f".{path}", value, "should be a non-negative integer"))
+            elif value > _MAX_REPLICAS:
+                detail = f"should be less than or equal to {_MAX_REPLICAS}"
+                causes.append(invalid(f".{path}", value, detail))
         return causes
 
     return check_object

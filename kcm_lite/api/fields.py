@@ -67,6 +67,11 @@ TODAY = Reading()
 MISSING = {"pathType": "Required value: pathType must be specified"}
 """What upstream says of a missing field, where that is more than the usual."""
 
+_SCHEMA = "apiextensions.v1.JSONSchemaProps"
+_UNION_FIELDS = {"items": "schema-or-list", "additionalProperties": "schema-or-bool"}
+"""Fields of a CRD schema that accept two types. OpenAPI, and so the table, leaves them untyped."""
+_SCHEMA_UNIONS = frozenset(_UNION_FIELDS.values())
+
 
 class Field(NamedTuple):
     """A field of a type."""
@@ -115,8 +120,14 @@ def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[D
     """
     if not FIRST <= reading.release <= LAST:
         reading = reading._replace(release=LAST)
-    name, _ = kinds().get((raw["apiVersion"], raw["kind"]), ("", None))
-    return _checker(name, reading)(raw) if name in _table()["types"] else ()
+    name = _type_of_kind(raw["apiVersion"], raw["kind"])
+    return _checker(name, reading)(raw) if name else ()
+
+
+def _type_of_kind(api_version: str, kind: str) -> str:
+    """Return a kind's type name, or an empty string if the table does not list its fields."""
+    name, _ = kinds().get((api_version, kind), ("", None))
+    return name if name in _table()["types"] else ""
 
 
 def checks_of(name: str, reading: Reading) -> dict[str, Check]:
@@ -146,7 +157,7 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
     """
     here, _ = kinds().get((api_version, kind), ("any", None))
     for step in steps:
-        if here in ("any", "object"):
+        if here in ("any", "object", *_SCHEMA_UNIONS):
             return "any"
         if not isinstance(step, str):
             if here[:2] != "[]":
@@ -158,7 +169,7 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
             here = here[2:]
         else:
             here = _field_of(here, step)
-    return here
+    return "any" if here in _SCHEMA_UNIONS else here
 
 
 def _field_of(name: str, field: str) -> str:
@@ -180,6 +191,8 @@ def _fields(name: str) -> tuple[Field, ...]:
     for word in _table()["types"][name].split():
         rest, _, life = word.partition("@")
         field, _, kind = rest.partition(":")
+        if name == _SCHEMA:
+            kind = _UNION_FIELDS.get(field, kind)
         inner = kind.lstrip("[]{}")
         if inner[:1].isupper() and "|" not in inner:
             kind = f"{kind[: len(kind) - len(inner)]}{home}.{inner}"
@@ -247,15 +260,28 @@ def _check_of(kind: str, reading: Reading) -> Check:
         return _one_of(kind.split("|")) if reading.complete else _PLAIN["string"]
     if kind in _PLAIN:
         return _PLAIN[kind]
+    if kind in _SCHEMA_UNIONS:
+        return _schema_union(kind, reading)
     return lambda raw: _checker(kind, reading)(raw)  # late: types may be recursive
 
 
+def _schema_union(kind: str, reading: Reading) -> Check:
+    # Go decodes these fields with a custom unmarshaler, which ignores unknown fields.
+    schema = _check_of(_SCHEMA, reading._replace(strict=False, complete=False))
+    other = _each(schema, f"[]{_SCHEMA}") if kind == "schema-or-list" else _PLAIN["bool"]
+    return lambda raw: schema(raw) if isinstance(raw, Mapping) else other(raw)
+
+
 def _each(item: Check, kind: str) -> Check:
+    # A null item is an empty struct, which may lack required fields.
+    empty: Any = {} if kind[2:] in _table()["types"] else None
+
     def check(raw: Any) -> Sequence[DecodeError]:
         if not isinstance(raw, list | tuple):
             return (mismatch("list", raw, kind),)
         found: list[DecodeError] = []
         for i, value in enumerate(raw):
+            value = empty if value is None else value
             if value is not None and (errors := item(value)):
                 found += [error.inside(f"[{i}]") for error in errors]
         return found

@@ -6,10 +6,10 @@ See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema`` and ``validation``.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._patterns import matches
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.validation.field import invalid, not_supported, required, too_long, too_many
 
@@ -42,7 +42,7 @@ def _below(value: Any, schema: Schema) -> Iterator[tuple[str, Any, Schema]]:
 
 
 def _join(at: str, step: str) -> str:
-    return f"{at}{step}" if not at or step[0] == "[" else f"{at}.{step}"
+    return f"{at}{step}" if not at or step.startswith("[") else f"{at}.{step}"
 
 
 def unknown(value: Any, schema: Schema, at: str = "") -> Iterator[str]:
@@ -96,7 +96,8 @@ def defaulted(value: Any, schema: Schema) -> Any:
                 out[key] = defaulted(one, inner)
         return out
     if isinstance(value, list | tuple) and isinstance(items := schema.get("items"), Mapping):
-        return [defaulted(one, items) for one in value]
+        default = None if items.get("nullable") else items.get("default")
+        return [defaulted(default if one is None else one, items) for one in value]
     return value
 
 
@@ -108,9 +109,8 @@ def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
     if schema.get("x-kubernetes-int-or-string"):
         if not isinstance(value, int | str) or isinstance(value, bool):
             yield _wrong_type(at, value, "integer,string")
-        return
-    kind = schema.get("type")
-    if kind and not _has_type(value, kind):
+            return
+    elif (kind := schema.get("type")) and not _has_type(value, kind):
         yield _wrong_type(at, value, kind)
         return
     if isinstance(value, Mapping):
@@ -133,8 +133,7 @@ def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
     if (allowed := schema.get("enum")) is not None and value not in allowed:
         yield not_supported(at, value, [str(one) for one in allowed])
     for step, one, inner in _below(value, schema):
-        if at or step not in HEAD:
-            yield from check(one, inner, _join(at, step))
+        yield from check(one, inner, _join(at, step))
 
 
 def _has_type(value: Any, kind: str) -> bool:
@@ -158,7 +157,7 @@ def _check_text(value: str, schema: Schema, at: str) -> Iterator[Cause]:
     if len(value) < (least := schema.get("minLength", 0)):
         yield invalid(at, value, f"{at} in body should be at least {least} chars long")
     pattern = schema.get("pattern")
-    if pattern and not re.search(pattern, value):
+    if pattern and not matches(pattern, value):
         yield invalid(at, value, f"{at} in body should match '{pattern}'")
 
 

@@ -17,10 +17,11 @@ from typing import Any, Literal, TypeVar, Union, overload
 
 import msgspec
 
+from kcm_lite.api._normalize import field_types, normalize
 from kcm_lite.api.carried import CARRIED as CARRIED
 from kcm_lite.api.carried import TYPES
 from kcm_lite.api.errors import BadRequest
-from kcm_lite.api.fields import Check, Reading, checks_of
+from kcm_lite.api.fields import Check, Reading, _type_of_kind, checks_of
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import MICROSECONDS, QUANTITY, Object, OpenObject, OpenStruct
@@ -107,14 +108,15 @@ def convert(raw: Any, kind: type[T]) -> T:
 @cache
 def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
     is_open, strict, keep = issubclass(cls, OPEN), unknown == "refuse", unknown == "keep"
-    checked = cls in TYPES and not keep  # a server that is to be kept up with may know more
-    carried = checks_of(TYPES[cls], Reading(strict=strict)) if checked else {}
-    plan = {key: ("", _checked(check)) for key, check in carried.items()}
+    type_name = "" if keep else _type_name(cls)  # another release's server may know more fields
+    carried = checks_of(type_name, Reading(strict=strict)) if type_name else {}
+    known_types = field_types(type_name) if type_name else {}
+    plan = {key: ("", _checked(check, known_types[key])) for key, check in carried.items()}
     for field in msgspec.structs.fields(cls):
         if field.name != UNKNOWN and (field.name != "extra" or not is_open):
             read = _decoder(field.type, unknown)
             if "Any" in repr(field.type) and field.encode_name in carried:
-                read = _checked(carried[field.encode_name], read)
+                read = _checked(carried[field.encode_name], known_types[field.encode_name], read)
             plan[field.encode_name] = (field.name, read)
     if issubclass(cls, Object):
         plan |= {"apiVersion": ("", str), "kind": ("", str)}
@@ -154,18 +156,25 @@ def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
     return decode_struct
 
 
+def _type_name(cls: type[msgspec.Struct]) -> str:
+    """Return the name in the table of fields of a built-in type that keeps some fields as JSON."""
+    if issubclass(cls, OpenObject) and not _has_nulls(cls):
+        return _type_of_kind(cls.API_VERSION, cls.KIND)
+    return TYPES.get(cls, "")
+
+
 def _has_nulls(cls: type[msgspec.Struct]) -> bool:
     """Whether null is a value of its own: the schema of a custom resource may allow it."""
     return issubclass(cls, OpenObject) and cls in BY_TYPE and bool(BY_TYPE[cls].schema)
 
 
-def _checked(check: Check, read: Decoder = lambda raw: raw) -> Decoder:
+def _checked(check: Check, type_name: str, read: Decoder = lambda raw: raw) -> Decoder:
     """Return a reader that refuses what the table of all fields does not allow."""
 
     def read_checked(raw: Any) -> Any:
         for error in check(raw):
             raise error
-        return read(raw)
+        return read(normalize(raw, type_name))
 
     return read_checked
 
@@ -202,7 +211,9 @@ def _decoder(annotation: Any, unknown: Unknown) -> Decoder:
 def _zero(annotation: Any) -> Any:
     """Return what null stands for inside a list or a map."""
     if typing.get_origin(annotation) is typing.Annotated:
-        annotation = typing.get_args(annotation)[0]
+        annotation, *marks = typing.get_args(annotation)
+        if QUANTITY in marks:
+            return "0"
     return annotation() if annotation in (str, int, bool, float) else None
 
 
@@ -227,6 +238,8 @@ def _map_decoder(item: Decoder, annotation: Any) -> Decoder:
     zero = _zero(annotation)
 
     def decode_map(raw: Any) -> dict[str, Any]:
+        if raw is None:  # a null item in a list of maps
+            return {}
         if type(raw) is not dict and not isinstance(raw, Mapping):
             raise mismatch("map", raw, "map")
         out = {}

@@ -14,13 +14,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, TextIO
 
+from kcm_lite.api._json import sanitize
 from kcm_lite.api.documents import Document, Node, Part, parts
 from kcm_lite.api.encodings import NotText, text_of
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode, to_wire
 from kcm_lite.api.templates import explained
-from kcm_lite.api.yamlreader import DEEPEST, TAG, TOO_DEEP, Unreadable, read_value
+from kcm_lite.api.yamlreader import DEEPEST as DEEPEST  # released under this module too
+from kcm_lite.api.yamlreader import TAG, Unreadable, read_value
+from kcm_lite.api.yamlreader import TOO_DEEP as TOO_DEEP
 from kcm_lite.api.yamlscalars import means_itself
 
 __all__ = ["Document", "ManifestError", "NoMap", "dump", "load_documents", "read_path", "read_text"]
@@ -154,9 +157,10 @@ def _load_json(part: Part) -> list[_Value]:
         except (ValueError, RecursionError):
             return []  # read again as YAML, which knows the lines
         line = text.count("\n", 0, start) + 1
-        if _depth(raw) > DEEPEST:
-            raise Unreadable(TOO_DEEP, line)
-        values.append(_Value(raw, line, {}))
+        try:
+            values.append(_Value(sanitize(raw), line, {}))
+        except ValueError as error:
+            raise Unreadable(str(error), line) from None
     return values
 
 
@@ -169,15 +173,6 @@ def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 def _refuse(word: str) -> float:
     raise ValueError(f"{word} is not JSON")
-
-
-def _depth(value: Any) -> int:
-    """Return how many levels of maps and lists are inside each other."""
-    level, depth = [value], 0
-    while level := [v for v in level if isinstance(v, dict | list)]:
-        level = [x for v in level for x in (v.values() if isinstance(v, dict) else v)]
-        depth += 1
-    return depth
 
 
 def _as_map(raw: Any, line: int) -> Mapping[str, Any]:

@@ -9,8 +9,9 @@ Each plugin is a row of `ADMISSION`. See: chapter *Admission and the wire*; upst
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import (
     Event,
@@ -193,7 +194,7 @@ def lives(pod: Pod, now: datetime) -> bool:
     grace = meta.deletion_grace_period_seconds
     if meta.deletion_timestamp is None or grace is None:
         return True
-    return now <= meta.deletion_timestamp + timedelta(seconds=grace)
+    return now <= add_seconds(meta.deletion_timestamp, grace)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#c2b6d3ce

@@ -7,9 +7,10 @@ See: chapter *Deletion*; upstream ``pkg/registry/rest/delete.go``.
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import Forbidden, Invalid
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, Preconditions, replace
@@ -83,7 +84,7 @@ def begin(
         return meta, False, False
     if meta.deletion_timestamp is None:
         grace = strategy.grace_period(old, wanted)
-        due = reg.clock.timestamp() + timedelta(seconds=grace)
+        due = add_seconds(reg.clock.timestamp(), grace)
         generation = meta.generation + 1 if meta.generation else 0
         return deleting(replace(meta, generation=generation), due, grace), True, False
     left = meta.deletion_grace_period_seconds
@@ -91,7 +92,7 @@ def begin(
         return meta, False, False
     if wanted is None or wanted >= left:
         return meta, False, True
-    due = meta.deletion_timestamp + timedelta(seconds=wanted - left)
+    due = add_seconds(add_seconds(meta.deletion_timestamp, -left), wanted)
     if due < reg.clock.now():
         due, wanted = reg.clock.timestamp(), min(wanted, 1)
     return deleting(meta, due, wanted), True, False

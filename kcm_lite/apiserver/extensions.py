@@ -5,11 +5,9 @@ See: k8s.io/apiextensions-apiserver ``pkg/controller`` (status, establish, final
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Any
 
 from kcm_lite.api.customresources import resource_of_definition
-from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.plain import plain
 from kcm_lite.api.request import Request, WatchEvent
@@ -18,7 +16,7 @@ from kcm_lite.api.serial import format_time
 from kcm_lite.api.strategy import STRATEGIES, strategy_of
 from kcm_lite.apiserver.deletion import check_preconditions
 from kcm_lite.apiserver.quiet import quiet
-from kcm_lite.apiserver.registry import find, record
+from kcm_lite.apiserver.registry import Registry, find, record
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import commit
 
@@ -28,6 +26,10 @@ FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
 _DEFINITIONS = plain("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 assert _DEFINITIONS is not None
 DEFINITIONS: Resource = _DEFINITIONS
+
+
+def _conditions(definition: OpenObject) -> Any:
+    return (definition.status or {}).get("conditions") or ()
 
 
 class Extensions:
@@ -62,7 +64,7 @@ class Extensions:
                 self._change(before[0], made)
             self.server.kinds.add(made)
             self.by_name[name] = made, spec
-        if not any(c.get("type") == "Established" for c in obj.status.get("conditions") or ()):
+        if not any(c.get("type") == "Established" for c in _conditions(obj)):
             self.server.registry.clock.call_soon(self._establish, name)
 
     def _change(self, old: Resource, new: Resource) -> None:
@@ -74,7 +76,10 @@ class Extensions:
 
     def delete(self, request: Request) -> Object:
         """Begin to delete a definition: its objects go first, in the next instant."""
-        reg, table = self.server.registry, self.server.store.tables[DEFINITIONS.type]
+        return self._delete(self.server.registry, request)
+
+    def _delete(self, reg: Registry, request: Request) -> Object:
+        table = reg.store.tables[DEFINITIONS.type]
         old = find(table, "", request.name)
         check_preconditions(old, request.options.preconditions if request.options else None)
         assert isinstance(old, OpenObject)
@@ -83,12 +88,12 @@ class Extensions:
         text = (
             "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon"
         )
-        conditions = [c for c in old.status.get("conditions") or () if c["type"] != "Terminating"]
+        conditions = [c for c in _conditions(old) if c.get("type") != "Terminating"]
         conditions.append(self._condition("Terminating", "InstanceDeletionPending", text))
         marked = replace(
             old,
             metadata=replace(old.metadata, deletion_timestamp=reg.clock.timestamp()),
-            status={**old.status, "conditions": conditions},
+            status={**(old.status or {}), "conditions": conditions},
         )
         new = commit(reg.store, table, request.name, old, marked)
         record(reg, request, request.name, old, new)
@@ -107,12 +112,13 @@ class Extensions:
 
     def _empty(self, resource: Resource) -> None:
         """Delete all objects of a kind; finalizers of their own no longer hold them."""
-        for obj in list(self.server.store.tables[resource.type].objects.values()):
+        reg, table = self.server.registry, self.server.store.tables[resource.type]
+        # Not through an update, which would reject an object that no longer fits its schema.
+        for key, obj in list(table.objects.items()):
             meta = obj.metadata
-            if meta.finalizers:
-                self.server.update(replace(obj, metadata=replace(meta, finalizers=())), agent=AGENT)
-            with suppress(NotFound):
-                self.server.delete(type(obj), meta.namespace, meta.name, agent=AGENT)
+            request = Request(verb="delete", type=type(obj), namespace=meta.namespace, agent=AGENT)
+            commit(reg.store, table, key, obj, None)
+            record(reg, request, meta.name, obj, None)
 
     def _condition(self, kind: str, reason: str, message: str) -> dict[str, str]:
         now = format_time(self.server.registry.clock.timestamp())
@@ -133,7 +139,7 @@ class Extensions:
             ),
         ]
         accepted = obj.extra["spec"]["names"]
-        status = {**obj.status, "conditions": conditions, "acceptedNames": accepted}
+        status = {**(obj.status or {}), "conditions": conditions, "acceptedNames": accepted}
         meta = replace(obj.metadata, finalizers=(*obj.metadata.finalizers, FINALIZER))
         with quiet(self.server):
             obj = self.server.update(replace(obj, metadata=meta), agent=AGENT)

@@ -6,6 +6,7 @@ See: upstream ``plugin/pkg/admission/limitranger``.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
 from typing import Any
 
 from kcm_lite.api.core import Container, LimitRange, Pod, PodSpec
@@ -133,4 +134,5 @@ def _apart(
     elif not limit:
         yield f"{head}, but no limit is specified or limit is 0"
     elif limit.nanos * 10**9 > ratio.nanos * request.nanos:
-        yield f"{head}, but provided ratio is {limit.nanos / request.nanos:f}"
+        provided = Decimal(limit.nanos) / request.nanos  # a quantity can exceed a float
+        yield f"{head}, but provided ratio is {provided:.6f}"

@@ -231,6 +231,7 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
     A field that is not there counts as null, as it does for Kubernetes: the API leaves out what
     is zero, and a patch may test and replace that, too.
     """
+    copied = 0
     for step in operations:
         op, path, value = step.get("op"), pointer(step.get("path")), step.get("value")
         match op:
@@ -240,6 +241,9 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
                 document = cut(document, path)
             case "copy":
                 found = look(document, pointer(step.get("from")))
+                copied += len(repr(found))
+                if copied > 3 << 20:  # each copy can double the document
+                    raise JSONPatchError("the patch copies more than 3 MB")
                 document = put(document, path, found, insert=True)
             case "move":
                 source = pointer(step.get("from"))

@@ -8,8 +8,9 @@ See: appendix *Pods for controllers*; upstream ``pkg/api/v1/pod`` and ``controll
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import datetime
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Object, OwnerReference, controller_of
 from kcm_lite.api.selectors import Selector
@@ -60,7 +61,7 @@ def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:
     if min_ready_seconds == 0:
         return True
     since = condition.last_transition_time
-    return since is not None and since + timedelta(seconds=min_ready_seconds) <= now
+    return since is not None and (now - since).total_seconds() >= min_ready_seconds
 
 
 # %% book/91_pods.ipynb#97279d59
@@ -70,7 +71,7 @@ def next_availability_check(
     """Return in how many seconds a ready pod becomes available; None if it is, or never will."""
     if ready_since is None or min_ready_seconds <= 0:
         return None
-    due = (ready_since + timedelta(seconds=min_ready_seconds) - now).total_seconds()
+    due = (add_seconds(ready_since, min_ready_seconds) - now).total_seconds()
     return due if due > 0 else None
 
 

@@ -203,6 +203,10 @@ def check_quota_spec(quota: ResourceQuota) -> Causes:
             if is_standard_quota_resource(name) and not _scope_fits(scope, name):
                 detail = "unsupported scope applied to resource"
                 causes.append(invalid("spec.scopes", spec.scopes, detail))
+    for expression in (spec.scope_selector or {}).get("matchExpressions") or ():
+        if (scope := expression.get("scopeName", "")) not in SCOPES:
+            path = "spec.scopeSelector.matchExpressions.scopeName"
+            causes.append(invalid(path, scope, "unsupported scope"))
     for pair in _CONFLICTING:
         if pair <= set(spec.scopes):
             causes.append(invalid("spec.scopes", spec.scopes, "conflicting scopes"))

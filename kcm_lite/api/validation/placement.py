@@ -119,6 +119,8 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
         if action not in UNSATISFIABLE:
             causes.append(not_supported(f"{at}.whenUnsatisfiable", action, UNSATISFIABLE))
         causes += _validate_spread_options(constraint, at, action)
+        for j, label in enumerate(constraint.get("matchLabelKeys") or ()):
+            causes += all_invalid(f"{at}.matchLabelKeys[{j}]", label, is_qualified_name(label))
         if (key, action) in kinds[i + 1 :]:
             where = f"{at}.{{topologyKey, whenUnsatisfiable}}"
             causes.append(duplicate(where, f"{{{key}, {action}}}"))

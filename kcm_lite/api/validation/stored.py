@@ -10,11 +10,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._normalize import normalize
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.defaults import default_pod_template
-from kcm_lite.api.fields import kinds
+from kcm_lite.api.fields import _type_of_kind, kinds
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.serial import DecodeError, convert
+from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,
@@ -60,6 +62,7 @@ def validate_stored(raw: Raw) -> Causes:
     kind = (raw["apiVersion"], raw["kind"])
     if kind not in kinds():  # a custom resource: its finalizers may have any name
         return validate_generic_meta(meta, False, is_dns1123_subdomain)
+    raw = normalize(raw, _type_of_kind(*kind))
     return validate_meta(meta, namespaced=False, rule=name_rule(*kind)) + validate_rest(raw, meta)
 
 
@@ -155,6 +158,8 @@ def _validate_network_policy(spec: Raw, path: str) -> Causes:
         for i, rule in enumerate(spec.get(direction) or ()):
             for j, peer in enumerate(rule.get(side) or ()):
                 at = f"{path}.{direction}[{i}].{side}[{j}].ipBlock"
+                if not peer:
+                    causes.append(required(at.removesuffix(".ipBlock"), "must specify a peer"))
                 if block := peer.get("ipBlock"):
                     causes += validate_network(block.get("cidr") or "", f"{at}.cidr")
                     causes += each(block.get("except") or (), validate_network, f"{at}.except")
@@ -252,6 +257,7 @@ NAMES: dict[tuple[str, str], NameRule] = {
 """The rules for names of kinds whose names are not DNS names."""
 
 RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
+    ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress,
     ("networking.k8s.io/v1", "NetworkPolicy"): _validate_network_policy,
     ("v1", "PersistentVolume"): _validate_volume,

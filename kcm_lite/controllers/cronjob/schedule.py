@@ -5,7 +5,7 @@ See: chapter *CronJob*; upstream ``pkg/controller/cronjob/utils.go``.
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from kcm_lite.api.batch import CronJob
@@ -19,6 +19,9 @@ LONGEST_DEADLINE = 10**9
 
 PADDING = timedelta(milliseconds=100)
 """The controller looks so much after a run is due, because clocks differ a little."""
+
+# Any client can write lastScheduleTime, and the search for the next run needs room on both sides.
+_EARLIEST, _LATEST = datetime(1000, 1, 1, tzinfo=UTC), datetime(9000, 1, 1, tzinfo=UTC)
 
 
 class Due(NamedTuple):
@@ -65,6 +68,7 @@ def most_recent_schedule_time(
         ValueError: The schedule names a day that no year has.
     """
     since = cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp or now
+    since = min(max(since, _EARLIEST), _LATEST)
     lateness = allowed_lateness(cron_job)
     if with_deadline and lateness is not None:
         since = max(since, now - lateness)

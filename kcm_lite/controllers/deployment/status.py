@@ -8,7 +8,7 @@ See: chapter *Deployment*; upstream ``progress.go`` and ``calculateStatus``.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from kcm_lite.api.apps import REPLICA_FAILURE, Deployment, DeploymentStatus, ReplicaSet
 from kcm_lite.api.golang import quote
@@ -130,7 +130,7 @@ def deployment_timed_out(d: Deployment, status: DeploymentStatus, now: datetime)
         return False
     if current.reason in (DONE, TIMED_OUT):
         return current.reason == TIMED_OUT
-    return (current.last_update_time or EPOCH) + timedelta(seconds=deadline) < now
+    return (now - (current.last_update_time or EPOCH)).total_seconds() > deadline
 
 
 # %% book/09a_sets_and_status.ipynb#9b7f6aa9

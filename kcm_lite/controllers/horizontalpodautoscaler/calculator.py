@@ -99,10 +99,10 @@ def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) 
     since = ready.last_transition_time
     if since is None:  # counts as long ago
         return ready.status == "False"
-    if started + timedelta(seconds=start_up.cpu_initialization) > now:
+    if now - started < timedelta(seconds=start_up.cpu_initialization):
         window = timedelta(seconds=metric.window)
-        return ready.status == "False" or metric.timestamp < since + window
-    early = started + timedelta(seconds=start_up.initial_readiness) > since
+        return ready.status == "False" or metric.timestamp - since < window
+    early = since - started < timedelta(seconds=start_up.initial_readiness)
     return ready.status == "False" and early
 
 

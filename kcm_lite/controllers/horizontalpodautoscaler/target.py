@@ -125,6 +125,6 @@ def tolerances_of(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Tol
 
 def _as_float(amount: str | int | float) -> float:
     """Convert as Go does, digits times unit: the last bit decides at the edge of a tolerance."""
-    nanos = parse_quantity(amount).nanos
+    nanos = min(parse_quantity(amount).nanos, 10**308)  # a quantity can exceed a float
     unit = next(unit for unit in (10**9, 10**6, 10**3, 1) if nanos % unit == 0)
     return (nanos // unit) * (unit / 10**9)

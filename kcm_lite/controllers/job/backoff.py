@@ -12,8 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.batch import INDEX_FAILURE_COUNT, INDEX_IGNORED_FAILURE_COUNT
 from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.controllers.job.indexes import number_in
@@ -62,8 +63,7 @@ def finished_time(pod: Pod) -> datetime:
         return ready.last_transition_time
     meta = pod.metadata
     if meta.deletion_timestamp is not None:
-        grace = timedelta(seconds=meta.deletion_grace_period_seconds or 0)
-        return meta.deletion_timestamp - grace
+        return add_seconds(meta.deletion_timestamp, -(meta.deletion_grace_period_seconds or 0))
     return meta.creation_timestamp or LONG_AGO
 
 

@@ -8,6 +8,7 @@ See: upstream ``stateful_set_control.go``.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
+from itertools import islice
 
 from kcm_lite.api.apps import StatefulSet, StatefulSetStatus
 from kcm_lite.api.core import Pod
@@ -45,6 +46,10 @@ from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_sta
 Step = Callable[[Pod], Awaitable[bool]]
 """Does what a pod needs; says whether a set that goes in order has to stop there."""
 
+# Upstream builds every missing pod in one sync. Here that would block the API server, which shares
+# the thread, so a scale-up by more than _LARGE_SCALE_UP pods proceeds in syncs of _BURST pods.
+_LARGE_SCALE_UP, _BURST = 5000, 500
+
 
 async def manage_replicas(
     ssc: StatefulSetController, view: View, pods: Sequence[Pod]
@@ -58,10 +63,12 @@ async def manage_replicas(
     if sts.metadata.deletion_timestamp is not None:
         return calculate_status(view, pods), None
     there = {ordinal(pod): pod for pod in pods}
-    missing = [number for number in wanted if number not in there]
-    for number in missing[:1] if is_ordered(sts) else missing:  # in order, the first ends the sync
+    missing = len(wanted) - sum(number in wanted for number in there)
+    burst = _BURST if missing > _LARGE_SCALE_UP else missing
+    creating = 1 if is_ordered(sts) else burst  # in order, the first new pod ends the sync
+    for number in islice((n for n in wanted if n not in there), creating):
         there[number] = new_pod(view, number)
-    replicas = [there[number] for number in wanted if number in there]
+    replicas = [there[number] for number in sorted(there) if number in wanted]
     condemned = [there[n] for n in sorted(there, reverse=True) if n not in wanted and n >= 0]
     unwell = [pod for pod in [*replicas, *reversed(condemned)] if is_unavailable(view, pod)]
 
@@ -87,7 +94,7 @@ async def manage_replicas(
         if stop:
             return calculate_status(view, [*replicas, *condemned]), error
     status = calculate_status(view, [*replicas, *condemned])
-    if sts.spec.update_strategy.type == "OnDelete":
+    if sts.spec.update_strategy.type == "OnDelete" or creating < missing:
         return status, None
     return await update_replicas(ssc, view, replicas, status)
 

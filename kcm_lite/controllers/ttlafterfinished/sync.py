@@ -8,9 +8,10 @@ See: chapter *Job*; upstream ``pkg/controller/ttlafterfinished``.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from functools import partial
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Preconditions, object_key
@@ -66,7 +67,7 @@ def expires_at(job: Job) -> datetime:
         if end.type in ("Complete", "Failed") and end.status == "True":
             if end.last_transition_time is None:
                 break
-            return end.last_transition_time + timedelta(seconds=ttl)
+            return add_seconds(end.last_transition_time, ttl)
     raise ValueError(f"unable to find the time when the Job {name} finished")
 
 

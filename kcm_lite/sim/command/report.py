@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from textwrap import wrap
 
 from kcm_lite.api.core import Namespace, Node
+from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.command._escape import escape
 from kcm_lite.sim.command.assumed import told
@@ -109,6 +110,8 @@ def notes(run: Run) -> list[Sequence[str]]:
     if cluster.inert:
         names = ", ".join(dict.fromkeys(map(str, cluster.inert)))
         out.append([f"stored, not simulated: {names}"])
+    if skipped := {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}:
+        out.append(sorted(skipped))
     if assumptions := told(cluster):
         out.append(assumptions)
     if said := (*scenario.notes, *api_note(scenario.release)):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._normalize import normalize
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.fields import kinds
@@ -50,7 +51,8 @@ def _lost(ingress: Inert, cluster: Cluster) -> Iterator[str]:
     """Yield a line for each backend whose service has another name, or not this port."""
     services = cluster.objects(Service, namespace=ingress.namespace)
     there = {service.metadata.name: service for service in services}
-    for name, port in dict.fromkeys(_backends(ingress.raw.get("spec") or {})):
+    spec = normalize(ingress.raw.get("spec"), "networking.v1.IngressSpec")
+    for name, port in dict.fromkeys(_backends(spec)):
         if name not in there:
             if hint := nearest(name, there):  # otherwise it may well be in other manifests
                 yield f"{ingress} leads to the service {name}, which is not there{hint}"

@@ -155,7 +155,8 @@ class Kubelets:
         meta = seen.pod.metadata
         index = meta.annotations.get(COMPLETION_INDEX)
         if index is not None:
-            return int(index)
+            with suppress(ValueError):  # any pod can have this annotation
+                return int(index)
         if any(ref.kind == "DaemonSet" for ref in meta.owner_references):
             machine = self.machines.by_name.get(seen.pod.spec.node_name)
             return machine.ordinal if machine else 0
@@ -170,6 +171,15 @@ class Kubelets:
             self._timer = self.clock.call_at(due + self._call, self._work)
 
     def _work(self) -> None:
+        try:
+            self._run_due()
+        finally:  # a served cluster outlives an exception, and the other pods still need the timer
+            self._armed = math.inf
+            self._arm(self._agenda.first)
+            if self._queue:
+                self._arm(round(self._last + self.profile.gap, 9))
+
+    def _run_due(self) -> None:
         """Do everything that is due; of what is on the grid, one thing if its time has come."""
         agenda, queue, gap = self._agenda, self._queue, self.profile.gap
         now = self.clock.time() - self._call + 1e-9
@@ -185,10 +195,6 @@ class Kubelets:
             if is_able(seen, kind):
                 self._last = slot
                 self._do(kind, seen, slot)
-        self._armed = math.inf
-        self._arm(agenda.first)
-        if queue:
-            self._arm(round(self._last + gap, 9))
 
     def _do(self, kind: str, seen: Seen, due: float) -> None:
         """Make one transition, if the pod is still there and its node can."""

@@ -265,7 +265,7 @@ class SimulatedMetrics(MetricsClient):
 def _is_measured(pod: Pod, at: datetime) -> bool:
     """Whether a pod has run for a whole window before a look of the metrics server."""
     start = pod.status.start_time
-    return start is not None and start + timedelta(seconds=SCRAPE) <= at
+    return start is not None and at - start >= timedelta(seconds=SCRAPE)
 
 
 def _limit(pod: Pod, metric: str, default: int) -> int:
