@@ -36,8 +36,8 @@ def test_idle_watches_get_bookmarks_only_and_end_with_their_clients(
 ) -> None:
     begin, begun = command.begin, list[Cluster]()
 
-    def keep(scenario: Scenario, controllers: Sequence[str] | None) -> Cluster:
-        begun.append(begin(scenario, controllers))
+    def keep(scenario: Scenario, controllers: Sequence[str] | None, **more) -> Cluster:
+        begun.append(begin(scenario, controllers, **more))
         return begun[0]
 
     monkeypatch.setattr(command, "begin", keep)

@@ -11,6 +11,7 @@ from typing import Any
 
 from aiohttp import web
 
+from kcm_lite.api._json import sanitize
 from kcm_lite.api.errors import (
     InternalError,
     MethodNotSupported,
@@ -22,6 +23,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.yaml import dump
 from kcm_lite.serve import discovery, openapi
+from kcm_lite.serve._query import boolean
 from kcm_lite.serve.answers import (
     JSON,
     NOT_ALLOWED,
@@ -90,17 +92,21 @@ class Face:
         except OSError as error:  # a fault: the client hears nothing
             log.info("%s %s: %s", request.method, request.path, error)
             return _cut(request)
+        except Exception as error:
+            failure = self.live._errors.report(error, f"{request.method} {request.raw_path!r:.200}")
+            # A watch has already sent its status line.
+            return _cut(request) if request.writer.output_size else self._refuse(failure)
 
     def _refuse(self, error: StatusError) -> web.Response:
         headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
-        return web.json_response(status_of(error), status=error.code, headers=headers)
+        return _json_response(status_of(error), status=error.code, headers=headers)
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
         path = request.path
         if path in HEALTH:
             return web.Response(text="ok")
         given = request.headers.get("Authorization", "")
-        if not hmac.compare_digest(given.encode(), f"Bearer {self.token}".encode()):
+        if not hmac.compare_digest(given.encode(errors="replace"), f"Bearer {self.token}".encode()):
             raise Unauthorized("Unauthorized")
         accept = request.headers.get("Accept", "")
         if path == "/openapi/v2" and "proto-openapi.spec.v2" in accept.partition(",")[0]:
@@ -115,14 +121,17 @@ class Face:
         if not parts:
             if (listed := discovery.resource_list(self.served, version)) is None:
                 raise NotFound(NOT_FOUND)
-            return web.json_response(listed)
-        place = place_of(self.served, version, parts)
+            return _json_response(listed)
+        legacy_watch = parts[0] == "watch" and len(parts) > 1
+        place = place_of(self.served, version, parts[1:] if legacy_watch else parts)
         verb = verb_of(request.method, place)
-        agent = request.headers.get("User-Agent", "user").partition("/")[0] or "user"
+        agent = sanitize(request.headers.get("User-Agent", "")).partition("/")[0] or "user"
         query = {key: request.query[key] for key in request.query}
         media = request.headers.get("Content-Type", "")
         call = Call(place, verb, query, b"", media, agent, self.token)
-        if verb == "list" and query.get("watch") in ("true", "1"):
+        if legacy_watch:
+            return await self._watch(request, _legacy_watch(call), form)
+        if verb == "list" and boolean(query, "watch"):
             return await self._watch(request, call, form)
         if request.can_read_body:
             call = replace(call, body=await request.read())
@@ -132,7 +141,7 @@ class Face:
         """Return a page about the server itself."""
         trimmed = path.rstrip("/")
         if trimmed == "/version":
-            return web.json_response(discovery.VERSION)
+            return _json_response(discovery.VERSION)
         if trimmed in ("/api", "/apis"):
             core = trimmed == "/api"
             if form.shape == "APIGroupDiscoveryList" and form.params.get("v") == "v2":
@@ -141,7 +150,7 @@ class Face:
                     body=body.encode(), headers={"Content-Type": discovery.AGGREGATED}
                 )
             listed = discovery.versions(self.address) if core else discovery.group_list(self.served)
-            return web.json_response(listed)
+            return _json_response(listed)
         if trimmed.startswith("/openapi/"):
             return self._schemas(trimmed)
         head, _, group = trimmed.rpartition("/")
@@ -149,7 +158,7 @@ class Face:
             if group not in (known := self.served.groups()):
                 raise NoSuchPage
             about = discovery.group_of(group, known[group])
-            return web.json_response({"kind": "APIGroup", "apiVersion": "v1", **about})
+            return _json_response({"kind": "APIGroup", "apiVersion": "v1", **about})
         return None
 
     def _schemas(self, path: str) -> web.Response:
@@ -166,13 +175,14 @@ class Face:
             for version in dict.fromkeys(entry.api_version for entry in entries)
         }
         if path == "/openapi/v2":
-            return web.Response(text=openapi.version_two(texts.values()), content_type=JSON)
+            merged = openapi.version_two(texts.values())
+            return web.Response(body=merged.encode(), content_type=JSON)
         if path == "/openapi/v3":
-            return web.json_response(openapi.index(texts))
+            return _json_response(openapi.index(texts))
         text = texts.get(path.removeprefix("/openapi/v3/").partition("/")[2])
         if text is None:
             raise NoSuchPage
-        return web.Response(text=text, content_type=JSON)
+        return web.Response(body=text.encode(), content_type=JSON)
 
     # ---- answers
 
@@ -183,11 +193,8 @@ class Face:
             return web.Response(text=found)
         headers = _warnings(call, reply.warnings)
         document = self._document(found, call, form)
-        if form.media == JSON:
-            body = json.dumps(document, separators=(",", ":"), ensure_ascii=False)
-        else:
-            body = dump(document)
-        response = web.Response(status=reply.code, body=body.encode(), content_type=form.media)
+        body = _json_line(document) if form.media == JSON else dump(document).encode()
+        response = web.Response(status=reply.code, body=body, content_type=form.media)
         for key, value in headers:
             response.headers.add(key, value)
         return response
@@ -247,8 +254,7 @@ class Face:
             if (known := self._lines.get(key)) is None:
                 if len(self._lines) >= MOST_LINES:
                     self._lines.clear()
-                text = json.dumps(line(event), separators=(",", ":"), ensure_ascii=False)
-                known = self._lines[key] = event.object, text.encode() + b"\n"
+                known = self._lines[key] = event.object, _json_line(line(event))
             return known[1]
 
         def line(event: WatchEvent) -> Mapping[str, Any]:
@@ -264,6 +270,30 @@ class Face:
         await stream(self.live, watch, call, show, response.write)
         await response.write_eof()
         return response
+
+
+def _legacy_watch(call: Call) -> Call:
+    """Translate a request to a deprecated ``/watch/`` path, which may name a single object."""
+    if call.place.subresource:
+        raise NotFound(NOT_FOUND)
+    if call.verb not in ("get", "list"):
+        raise MethodNotSupported(NOT_ALLOWED)
+    if not call.place.name:
+        return call
+    return replace(call, query={**call.query, "fieldSelector": f"metadata.name={call.place.name}"})
+
+
+def _json_line(document: Any) -> bytes:
+    text = json.dumps(document, separators=(",", ":"), ensure_ascii=False)
+    return text.encode(errors="replace") + b"\n"
+
+
+def _json_response(
+    document: Any, status: int = 200, headers: Mapping[str, str] | None = None
+) -> web.Response:
+    # No charset parameter: some clients recognize a Status only by the exact media type.
+    body = _json_line(document)
+    return web.Response(status=status, headers=headers, body=body, content_type=JSON)
 
 
 def _warnings(call: Call, texts: Iterable[str] = ()) -> list[tuple[str, str]]:

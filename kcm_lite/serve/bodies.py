@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest, Cause, Invalid
 from kcm_lite.api.fields import Reading, check_fields, kinds
 from kcm_lite.api.golang import quote, to_json
@@ -53,10 +54,9 @@ def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
         raise UnsupportedMediaType(UNREADABLE + FORMATS)
     about = f"the object provided is unrecognized (must be of type {kind.KIND}): couldn't get"
     try:
-        text = body.decode()
         if media == JSON:
-            return json.loads(text)
-        documents = load_documents(text, "body")
+            return loads(body)
+        documents = load_documents(body.decode(), "body")
         return documents[0].raw if documents else None
     except json.JSONDecodeError as error:
         start = body[:40].decode(errors="replace")
@@ -160,13 +160,13 @@ def check_write(kind: str, query: Mapping[str, str], *, applies: bool = False) -
         Invalid: Some of it makes no sense.
     """
     causes = []
-    if (dry := query.get("dryRun", "")) not in ("", "All"):
+    if (dry := query.get("dryRun", "All")) != "All":
         shown = not_supported("dryRun", "", ("All",))
         text = shown.message.replace('""', to_json([dry]), 1)
         causes.append(Cause(reason=shown.reason, message=text, field="dryRun"))
     if applies and not query.get("fieldManager"):
         causes.append(required("fieldManager", "is required for apply patch"))
-    if kind == "PatchOptions" and not applies and query.get("force"):
+    if kind == "PatchOptions" and not applies and "force" in query:
         causes.append(forbidden("force", "may not be specified for non-apply patch"))
     words = ("", "Ignore", "Strict", "Warn")
     if (asked := query.get("fieldValidation", "")) not in words:

@@ -22,10 +22,11 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.manager.files import self_signed
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
+from kcm_lite.serve._safeguards import GuardedLive
 from kcm_lite.serve.app import Face
 from kcm_lite.serve.garbage import collect
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
-from kcm_lite.serve.live import NO_LATENCY, Live
+from kcm_lite.serve.live import Live
 from kcm_lite.serve.nodeaddresses import NodeAddresses
 from kcm_lite.serve.podevents import PodEvents
 from kcm_lite.sim.cluster import Cluster
@@ -137,12 +138,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         stop = cleanup.enter_context(shutdown_event())
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
-        live = Live(
-            cluster.clock,
-            cluster.transport.another(NO_LATENCY),
-            cluster.extensions,
-            speed=settings.speed,
-        )
+        live = GuardedLive(cluster, settings.speed)
         token = token_urlsafe()
         face = Face(live, token)
         runner = web.AppRunner(

@@ -7,8 +7,9 @@ from collections import deque
 from dataclasses import replace as changed
 from typing import Any
 
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
+from kcm_lite.apiserver.registry import Registry
 from kcm_lite.apiserver.server import APIServer, serve
 from kcm_lite.apiserver.store import Store, Table
 
@@ -27,15 +28,24 @@ class _Copies(dict[type[Object], Table]):
 
 def dry_run(server: APIServer, request: Request) -> Any:
     """Return what a write would return; it keeps the version that the object has, if any."""
+    return _with_stored_version(server, request, serve(_scratch_registry(server), request))
+
+
+def _scratch_registry(server: APIServer) -> Registry:
+    """Return a copy of the server's state that has no watchers and no trace."""
     reg = server.registry
     rng = random.Random()
     rng.setstate(reg.rng.getstate())
     store = Store(_Copies(reg.store.tables), reg.store.revision)
-    done = serve(changed(reg, store=store, trace=None, rng=rng, chains={}), request)
+    return changed(reg, store=store, trace=None, rng=rng, chains={})
+
+
+def _with_stored_version(server: APIServer, request: Request, done: Any) -> Any:
+    """Replace the resourceVersions in the result of a dry run, which exist only in the copy."""
+    if isinstance(done, tuple):
+        return tuple(_with_stored_version(server, request, item) for item in done)
     if not isinstance(done, Object) or not done.metadata.name:
         return done
-    meta = done.metadata
-    key = f"{meta.namespace}/{meta.name}" if meta.namespace else meta.name
-    old = reg.store.tables[request.type].objects.get(key)
+    old = server.store.tables[request.type].objects.get(object_key(done))
     version = old.metadata.resource_version if old is not None else ""
-    return replace(done, metadata=replace(meta, resource_version=version))
+    return replace(done, metadata=replace(done.metadata, resource_version=version))

@@ -19,6 +19,7 @@ from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.validation.field import forbidden, not_supported
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Table, selects
+from kcm_lite.serve._query import integer
 from kcm_lite.serve.answers import VersionTooLarge
 from kcm_lite.serve.bodies import refuse_options
 
@@ -63,11 +64,14 @@ def check_list(query: Mapping[str, str], *, watch: bool) -> None:
 
     Raises:
         Invalid: It makes no sense.
+        BadRequest: A numeric parameter is not a number.
     """
+    for name in ("limit", "timeoutSeconds"):
+        integer(query, name)
     field, match = "resourceVersionMatch", query.get("resourceVersionMatch", "")
     version = query.get("resourceVersion", "")
     causes: list[Cause] = []
-    initial = query.get("sendInitialEvents", "")
+    initial = "sendInitialEvents" in query
     if watch:
         if initial and match != "NotOlderThan":
             text = "sendInitialEvents requires setting resourceVersionMatch to NotOlderThan"
@@ -93,6 +97,16 @@ def check_list(query: Mapping[str, str], *, watch: bool) -> None:
     refuse_options("ListOptions", causes)
 
 
+def _version_error(text: str) -> str:
+    """Return why a resourceVersion parameter is malformed, or an empty string."""
+    digits = text.isascii() and text.isdigit()
+    if not text or (digits and len(text) <= 20 and int(text) < 2**64):
+        return ""
+    why = "value out of range" if digits else "invalid syntax"
+    shown = quote(text)
+    return f"resourceVersion: Invalid value: {shown}: strconv.ParseUint: parsing {shown}: {why}"
+
+
 def check_version(server: APIServer, text: str) -> int:
     """Return a version that a client names.
 
@@ -102,9 +116,8 @@ def check_version(server: APIServer, text: str) -> int:
     """
     if not text:
         return 0
-    if not (text.isascii() and text.isdigit()):
-        why = f"strconv.ParseUint: parsing {quote(text)}: invalid syntax"
-        raise BadRequest(f"resourceVersion: Invalid value: {quote(text)}: {why}")
+    if problem := _version_error(text):
+        raise BadRequest(problem)
     version, newest = int(text), server.store.revision
     if version > newest:
         message = f"Timeout: Too large resource version: {version}, current: {newest}"
@@ -140,7 +153,7 @@ def page(server: APIServer, request: Request, query: Mapping[str, str]) -> Page:
         for key in sorted(objects)
         if key > start and selects(request.namespace, labels, fields, objects[key])
     ]
-    limit = int(text) if (text := query.get("limit", "")).isdigit() else 0
+    limit = max(integer(query, "limit") or 0, 0)
     if not limit or len(keys) <= limit:
         return Page(tuple(objects[key] for key in keys), str(version))
     items = tuple(objects[key] for key in keys[:limit])
@@ -191,7 +204,7 @@ def read_token(token: str) -> tuple[int, str]:
     try:
         found = json.loads(raw)
         return int(found["rv"]), str(found["start"]).rstrip("\0")
-    except (ValueError, KeyError, TypeError):
+    except (ValueError, KeyError, TypeError, OverflowError, RecursionError):
         first = f"\\x{raw[0]:02x}" if raw and raw[0] >= 0x80 else chr(raw[0]) if raw else ""
         text = f"{problem}invalid character '{first}' looking for beginning of value"
         raise BadRequest(text) from None

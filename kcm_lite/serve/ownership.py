@@ -81,6 +81,8 @@ def steps(value: Any, part: Part) -> dict[str, tuple[Any, Part]] | None:
     inner = item_of(part)
     if part.keys == ("set",):
         return {f"v:{_dumped(one)}": (one, Part(inner.type, ATOMIC)) for one in value}
+    if not all(isinstance(one, Mapping) for one in value):
+        return None  # validation comes later, and rejects the list
     return {f"k:{_dumped(key_of(one, part.keys))}": (one, inner) for one in value}
 
 
@@ -149,7 +151,7 @@ def from_fields(fields: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:
     for step, inner in fields.items():
         if step == ".":
             yield at
-        elif not inner:
+        elif not inner or not isinstance(inner, Mapping):
             yield (*at, step)
         else:
             yield from from_fields(inner, (*at, step))

@@ -16,6 +16,7 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.serial import decode
 from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver.patch import PATCHES, JSONPatchError, plain
+from kcm_lite.serve.answers import TooLarge
 from kcm_lite.serve.bodies import problems_of
 from kcm_lite.serve.misfits import misfit
 from kcm_lite.serve.wireform import wire_form
@@ -24,14 +25,24 @@ FOUND = {str: "string", bool: "bool", int: "int64", float: "float64", list: "sli
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
 """Which values Go could convert, and JSON may not."""
 
+_MAX_OPERATIONS = 10_000
+
 
 def check_form(how: str, body: Any) -> None:
     """Check that a patch is a list of operations (json) or a map (the others).
 
     Raises:
         BadRequest: It is something else.
+        TooLarge: It has too many operations.
     """
-    if isinstance(body, list if how == "json" else Mapping):
+    if how == "json" and isinstance(body, list):
+        if len(body) > _MAX_OPERATIONS:
+            limit = f"The allowed maximum operations in a JSON patch is {_MAX_OPERATIONS}"
+            raise TooLarge(f"Request entity too large: {limit}, got {len(body)}")
+        if not all(isinstance(operation, Mapping) for operation in body):
+            raise BadRequest("error decoding patch: each operation must be a JSON object")
+        return
+    if how != "json" and isinstance(body, Mapping):
         return
     found = {dict: "object", list: "array", str: "string", bool: "bool"}.get(type(body), "number")
     wanted = "[]handlers.jsonPatchOp" if how == "json" else "map[string]interface {}"
@@ -57,11 +68,7 @@ def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
     schema = resource_of(old).schema
     if how != "json" and not problems_of({**plain(body), **head}, schema)[1]:
         return []  # the usual case, without the whole object
-    try:
-        result = PATCHES[how](wire_form(old), body, "")
-    except (JSONPatchError, StatusError):  # the server says what is wrong
-        return []
-    if not isinstance(result, Mapping):
+    if (result := _preview(old, how, body)) is None:
         return []
     unknown = problems_of({**result, **head}, schema)[1]
     if unknown and validation == "Strict":
@@ -69,11 +76,21 @@ def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
     return unknown
 
 
+def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
+    """Return the result of a patch, or None if it has none; the server then reports why."""
+    try:
+        result = PATCHES[how](wire_form(old), body, "")
+    except (JSONPatchError, StatusError):
+        return None
+    return result if isinstance(result, Mapping) else None
+
+
 def refused_patch(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     """Return the refusal of a patch whose result is no object of its kind, in Go's words."""
     if [cause.field for cause in refusal.causes] != ["patch"]:
         return refusal
-    result = PATCHES[how](wire_form(old), body, "")
+    if (result := _preview(old, how, body)) is None:
+        return refusal
     try:
         decode(result, type(old))
     except DecodeError as error:

@@ -5,13 +5,13 @@ See: k8s.io/apimachinery ``pkg/runtime/serializer/protobuf``.
 
 from __future__ import annotations
 
-import json
 import struct
 from base64 import b64encode
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
+from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.structs import canonical, items_of, type_of
 
@@ -19,6 +19,17 @@ MEDIA = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\x00"
 
 VARINT, FIXED64, BYTES, FIXED32 = 0, 1, 2, 5
+
+_MALFORMED = (
+    AttributeError,
+    IndexError,
+    OSError,  # a timestamp out of range, like OverflowError
+    OverflowError,
+    RecursionError,
+    TypeError,
+    ValueError,
+    struct.error,
+)
 
 
 def read(body: bytes, expected: tuple[str, str]) -> dict[str, Any]:
@@ -41,7 +52,7 @@ def read(body: bytes, expected: tuple[str, str]) -> dict[str, Any]:
         if not name:
             raise BadRequest(f'no kind "{kind}" is registered for version "{version}"')
         found = canonical(message(about.get(2, b""), name), name)
-    except (IndexError, ValueError, AttributeError, TypeError, struct.error) as error:
+    except _MALFORMED as error:
         raise BadRequest(f"the body is no protobuf message of Kubernetes: {error}") from None
     return {"apiVersion": version, "kind": kind, **found}
 
@@ -123,7 +134,7 @@ def scalar(value: Any, kind: str) -> Any:
             return parts.get(3, b"").decode() if parts.get(1) else scalar(parts.get(2, 0), "int32")
         case "raw":
             raw = dict(fields(value)).get(1, b"")
-            return json.loads(raw) if raw else None
+            return loads(raw) if raw else None
         case _:  # a quantity is a message with one text
             return dict(fields(value)).get(1, b"").decode()
 

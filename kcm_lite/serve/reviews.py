@@ -6,9 +6,9 @@ Whoever knows the server's token may do everything.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import timedelta
 from typing import Any
 
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.serial import format_time
 from kcm_lite.serve.live import Live
 
@@ -45,7 +45,7 @@ def answered(live: Live, kind: str, raw: Mapping[str, Any], token: str) -> dict[
             status = {"authenticated": True, "user": USER} if known else {"user": {}}
         case "TokenRequest":
             seconds = int(spec.get("expirationSeconds") or 3600)
-            end = live.clock.timestamp() + timedelta(seconds=seconds)
+            end = add_seconds(live.clock.timestamp(), seconds)
             status = {"token": token, "expirationTimestamp": format_time(end)}
         case "SelfSubjectReview":
             status = {"userInfo": USER}

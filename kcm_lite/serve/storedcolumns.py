@@ -110,7 +110,8 @@ def _claim_state(row: Row) -> Cells:
 
 def _flow_schema(row: Row) -> Cells:
     spec = row.spec
-    dangling = [c["status"] for c in row.status.get("conditions") or () if c["type"] == "Dangling"]
+    conditions = row.status.get("conditions") or ()
+    dangling = [c.get("status", "") for c in conditions if c.get("type") == "Dangling"]
     return (
         (spec.get("priorityLevelConfiguration") or {}).get("name", ""),
         spec.get("matchingPrecedence", 0),

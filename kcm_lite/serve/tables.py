@@ -9,6 +9,7 @@ from typing import Any
 
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.meta import Object
+from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.serve.columns import NONE, VIEWS, Cells, Row, View, workload
 from kcm_lite.serve.jsonpath import look
@@ -105,7 +106,10 @@ def _cell(row: Row, column: Mapping[str, Any]) -> Any:
         return None
     value, kind = found[0], column["type"]
     if kind == "date":
-        return row.since(value)
+        try:
+            return row.since(value) if isinstance(value, str) else None
+        except DecodeError:
+            return "<invalid>"
     if kind in ("integer", "number", "boolean"):
         return value if isinstance(value, int | float) else None
     if len(found) > 1 or not isinstance(value, str):

@@ -2,24 +2,26 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from dataclasses import replace as changed
-from functools import partial
 from typing import Any
 
+from kcm_lite.api._json import loads
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Binding, Node
 from kcm_lite.api.errors import BadRequest, Invalid, MethodNotSupported, NotFound
+from kcm_lite.api.fields import Reading, _checker, _type_of_kind
 from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.serial import DecodeError, convert
+from kcm_lite.api.serial import convert
+from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.registry import find, not_found
-from kcm_lite.apiserver.server import APIServer, serves
+from kcm_lite.apiserver.server import APIServer, serve, serves
+from kcm_lite.serve._query import boolean, integer
 from kcm_lite.serve.advice import advice
-from kcm_lite.serve.answers import NOT_FOUND, UnsupportedMediaType, success
+from kcm_lite.serve.answers import NOT_ALLOWED, NOT_FOUND, UnsupportedMediaType, success
 from kcm_lite.serve.apply import Manager
 from kcm_lite.serve.bodies import (
     PATCHES,
@@ -29,7 +31,7 @@ from kcm_lite.serve.bodies import (
     read_body,
     read_object,
 )
-from kcm_lite.serve.dryrun import dry_run
+from kcm_lite.serve.dryrun import _scratch_registry, _with_stored_version
 from kcm_lite.serve.lists import Page, check_list, check_version, page, selectors
 from kcm_lite.serve.live import Live
 from kcm_lite.serve.patches import check_form, refused_patch, unknown_in
@@ -52,6 +54,10 @@ PRESERVED = (
     " to remove them or set propagationPolicy=Orphan to suppress this warning"
 )
 
+_DRY_RUN_IGNORED = (
+    "this was not a dry run: like a real API server, kcm-lite ignores the dryRun parameter of a"
+    ' DELETE request that has a body; set dryRun: ["All"] in the DeleteOptions instead'
+)
 
 SIGNING = "CertificateSigningRequest"
 
@@ -101,9 +107,12 @@ async def answer(live: Live, call: Call) -> Reply:
         StatusError: The server refuses.
     """
     place = call.place
-    if place.subresource == "log":
+    if place.subresource == "log" and place.resource.kind == "Pod":
+        if call.verb != "get":
+            raise MethodNotSupported(NOT_ALLOWED)
         return await _log(live, call)
     if place.subresource == "token" and place.resource.kind == "ServiceAccount":
+        find(live.server.store.tables[place.resource.type], place.namespace, place.name)
         return await _create(live, call)
     if place.subresource == "approval" and place.resource.kind == SIGNING:
         place = changed(place, subresource="status")  # of which it is a part
@@ -114,6 +123,8 @@ async def answer(live: Live, call: Call) -> Reply:
     reply = await VERBS[call.verb](live, call)
     if call.verb in ("create", "update", "patch") and not place.subresource:
         reply.warnings += advice(reply.found, old) if isinstance(reply.found, Object) else ()
+    if call.verb in ("create", "update", "patch"):
+        reply.warnings += skipped_checks(place.resource.schema)
     return reply
 
 
@@ -149,17 +160,21 @@ def _begin(live: Live, call: Call) -> None:
 
 def _doer(live: Live, call: Call, *, applies: bool = False) -> Callable[[Request], Any]:
     """Return who does a write: the server, or a copy of it."""
-    write = partial(dry_run, live.server) if call.query.get("dryRun") else live.server.handle
-    if call.verb == "delete" and call.place.resource is DEFINITIONS:
-        return live.extensions.delete
-    managers = live.managers
+    server, managers = live.server, live.managers
+    deletes_crd = call.verb == "delete" and call.place.resource is DEFINITIONS
+    perform = live.extensions._delete if deletes_crd else serve
+
+    def write(request: Request) -> Any:
+        if not call.query.get("dryRun"):
+            return perform(server.registry, request)
+        return _with_stored_version(server, request, perform(_scratch_registry(server), request))
 
     def do(request: Request) -> Any:
         with managers.write(None if call.place.subresource else _manager(call, "Update")):
             return write(request)
 
     def do_apply(request: Request) -> Any:
-        force = call.query.get("force") in ("true", "1")
+        force = boolean(call.query, "force")
         who = _manager(call, "Apply")
         return managers.apply(live.server, request, who, force=force, write=write)
 
@@ -189,6 +204,8 @@ async def _create(live: Live, call: Call) -> Reply:
     raw = to_kept(call.place, read_body(call.body, call.content_type, kind))
     if place.resource.kind in QUESTIONS or place.subresource == "token":
         asked = "TokenRequest" if place.subresource else place.resource.kind
+        version = "authentication.k8s.io/v1" if place.subresource else place.api_version
+        _check_body(raw, _type_of_kind(version, asked))
         return Reply(answered(live, asked, raw, call.token), 201)
     if place.resource.kind == SIGNING and isinstance(raw, Mapping):
         raw = signed(raw)
@@ -202,9 +219,18 @@ async def _create(live: Live, call: Call) -> Reply:
     return Reply(success(201) if done is None else done, 201, warnings)
 
 
+def _check_body(raw: Any, type_name: str) -> None:
+    """Check the field types of a request body that is not decoded into an object."""
+    for error in _checker(type_name, Reading(strict=False))(raw):
+        raise BadRequest(f"{type_name.rpartition('.')[2]}: {error.message}")
+
+
 async def _evict(live: Live, call: Call, raw: Any) -> Reply:
-    given = raw.get("deleteOptions") if isinstance(raw, Mapping) else None
-    options = _delete_options(given or {}, call.query)
+    _check_body(raw, "policy.v1.Eviction")
+    given = raw.get("deleteOptions") or {}
+    options = _delete_options(given)
+    if given.get("dryRun"):
+        call = changed(call, query={**call.query, "dryRun": "All"})
     await live.call(_request(call, options=options), _doer(live, call))
     return Reply(success(201), 201)
 
@@ -240,7 +266,7 @@ async def _patch(live: Live, call: Call) -> Reply:
     if how == "apply":
         return await _apply(live, call)
     try:
-        change = json.loads(call.body)
+        change = loads(call.body)
     except ValueError as error:
         raise BadRequest(f"error decoding patch: {error}") from None
     if how == "strategic" and call.place.resource.schema:
@@ -273,40 +299,45 @@ async def _apply(live: Live, call: Call) -> Reply:
     return Reply(done, 200 if there else 201, warnings)
 
 
-def _delete_options(raw: Any, query: Mapping[str, str]) -> DeleteOptions:
-    """Return how to delete: the body says, or else the parameters."""
-    given = {key: value for key, value in dict(raw).items() if key not in ("kind", "apiVersion")}
-    if not given:
-        given = {k: query[k] for k in ("propagationPolicy",) if k in query}
-        if (seconds := query.get("gracePeriodSeconds", "")).lstrip("-").isdigit():
-            given["gracePeriodSeconds"] = int(seconds)
+def _options_in_query(query: Mapping[str, str]) -> dict[str, Any]:
+    """Return the DeleteOptions of a request without a body."""
+    return {
+        "dryRun": [query["dryRun"]] if "dryRun" in query else None,
+        "gracePeriodSeconds": integer(query, "gracePeriodSeconds"),
+        "orphanDependents": boolean(query, "orphanDependents"),
+        "propagationPolicy": query.get("propagationPolicy"),
+    }
+
+
+def _delete_options(raw: Any) -> DeleteOptions:
+    """Validate and decode DeleteOptions."""
+    _check_body(raw, "meta.v1.DeleteOptions")
+    for value in raw.get("dryRun") or ():
+        check_write("DeleteOptions", {"dryRun": value or ""})
+    given = {key: value for key, value in raw.items() if value is not None}
     if given.pop("orphanDependents", None) and "propagationPolicy" not in given:
         given["propagationPolicy"] = "Orphan"
-    try:
-        return convert(given, DeleteOptions)
-    except DecodeError as error:
-        raise BadRequest(f"DeleteOptions: {error.message}") from None
+    return convert(given, DeleteOptions)
 
 
 async def _delete(live: Live, call: Call) -> Reply:
-    raw = read_body(call.body, call.content_type, DeletionRequest) if call.body else {}
-    if not isinstance(raw, Mapping):
-        raise BadRequest("the body of a delete must be DeleteOptions")
-    query = dict(call.query)
-    if isinstance(dry := raw.get("dryRun"), list) and dry:
-        query["dryRun"] = str(dry[0])
-    check_write("DeleteOptions", query)
-    options = _delete_options(raw, call.query)
+    if call.body:
+        raw = read_body(call.body, call.content_type, DeletionRequest)
+    else:
+        raw = _options_in_query(call.query)
+    options, is_dry_run = _delete_options(raw), bool(raw.get("dryRun"))
+    warnings = [_DRY_RUN_IGNORED] if "dryRun" in call.query and not is_dry_run else []
+    call = changed(call, query={**call.query, "dryRun": "All" if is_dry_run else ""})
     resource, place = call.place.resource, call.place
     if call.verb == "deletecollection":
-        request = _request(call, options=options, **selectors(query))
+        request = _request(call, options=options, **selectors(call.query))
         gone = await live.call(request, _doer(live, call))
-        return Reply(Page(tuple(gone), str(live.server.store.revision)))
-    warnings = []
+        return Reply(Page(tuple(gone), str(live.server.store.revision)), 200, warnings)
     if resource.kind == "Job" and options.propagation_policy is None:
         warnings.append(PRESERVED)
     done = await live.call(_request(call, options=options), _doer(live, call))
-    if resource.kind in RETURNED or _exists(live.server, place):
+    terminating = done.metadata.deletion_timestamp is not None and done.metadata.finalizers
+    if resource.kind in RETURNED or terminating:
         return Reply(done, 200, warnings)
     gone = success(
         name=place.name, group=resource.group, kind=resource.plural, uid=done.metadata.uid

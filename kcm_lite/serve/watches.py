@@ -12,8 +12,9 @@ from collections.abc import Awaitable, Callable, Mapping
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import WatchClosed, WatchEvent
 from kcm_lite.apiserver.transport import Watch
+from kcm_lite.serve._query import boolean, integer
 from kcm_lite.serve.answers import status_of
-from kcm_lite.serve.lists import check_list, selectors
+from kcm_lite.serve.lists import _version_error, check_list, selectors
 from kcm_lite.serve.live import Live
 from kcm_lite.serve.verbs import Call
 
@@ -43,25 +44,21 @@ def begin(live: Live, call: Call) -> Watch:
     if (fields := chosen.get("field_selector")) is not None:
         fields.check(kind)
     version = query.get("resourceVersion", "")
-    if version and not (version.isascii() and version.isdigit()):
-        why = f'strconv.ParseUint: parsing "{version}": invalid syntax'
-        raise StatusError(f'resourceVersion: Invalid value: "{version}": {why}')
+    if problem := _version_error(version):
+        raise StatusError(problem)
     return live.watch(
         kind,
         call.agent,
         namespace=call.place.namespace,
         resource_version=version,
-        send_initial_events=query.get("sendInitialEvents") in ("true", "1"),
+        send_initial_events=boolean(query, "sendInitialEvents"),
         **chosen,
     )
 
 
 def seconds_of(query: Mapping[str, str]) -> float:
     """Return how long a watch lasts."""
-    text = query.get("timeoutSeconds", "")
-    if text.isdigit() and int(text):
-        return float(text)
-    return SHORTEST * (1 + random.random())
+    return float(integer(query, "timeoutSeconds") or SHORTEST * (1 + random.random()))
 
 
 async def stream(
@@ -72,7 +69,7 @@ async def stream(
     Raises:
         Broken: The connection breaks.
     """
-    bookmarks = call.query.get("allowWatchBookmarks") in ("true", "1")
+    bookmarks = boolean(call.query, "allowWatchBookmarks")
     now = time.monotonic()
     end, due = now + seconds_of(call.query), now + BOOKMARKS if bookmarks else math.inf
     loop = asyncio.get_running_loop()

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import threading
+import warnings
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
@@ -34,6 +35,7 @@ class ServerProcess(subprocess.Popen[str]):
         )
         self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
         self._port = 0
+        self._internal_errors = 0
         self._exit_expected = False
         self._startup_over = threading.Event()
         self._reader = threading.Thread(target=self._drain, name="kcm-lite-output", daemon=True)
@@ -44,6 +46,7 @@ class ServerProcess(subprocess.Popen[str]):
         with suppress(ValueError, OSError):  # the caller closed the pipe, as communicate() does
             while line := self.stdout.readline(_MAX_LINE_LENGTH):
                 self._lines.append(line)
+                self._internal_errors += line.startswith("kcm-lite: internal error")
                 if match := re.match(r"Serving .* on https://127\.0\.0\.1:(\d+)", line):
                     self._port = int(match[1])
                 elif self._port and line.startswith("export KUBECONFIG="):
@@ -81,6 +84,12 @@ class ServerProcess(subprocess.Popen[str]):
             f"kcm-lite serve died with exit status {self.returncode}. "
             f"Its last output:\n{self._final_output()}"
         )
+
+    def warn_of_internal_errors(self) -> None:
+        """Warn if the stopped server survived an exception, which may have affected the test."""
+        if self._internal_errors:
+            message = f"kcm-lite serve had {self._internal_errors} internal error(s)."
+            warnings.warn(f"{message} Its last output:\n{self._final_output()}", stacklevel=1)
 
     def stop(self, timeout: float) -> None:
         """Terminate the server, and kill it if it is still running after ``timeout`` seconds."""

@@ -57,3 +57,4 @@ def served(*paths: str | Path, speed: float | str = 1.0, **options: object) -> I
             finally:
                 process.stop(PATIENCE)
                 process.raise_if_died()
+                process.warn_of_internal_errors()
