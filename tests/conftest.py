@@ -1,8 +1,10 @@
-"""How Hypothesis searches: the same examples in every run, without a limit on real time.
+"""Shared fixtures, and the Hypothesis profiles.
 
+Hypothesis tries the same examples in every run, without a limit on real time.
 ``pytest --hypothesis-profile=search`` looks for new ones.
 """
 
+import pytest
 from hypothesis import HealthCheck, settings
 
 settings.register_profile(
@@ -10,3 +12,12 @@ settings.register_profile(
 )
 settings.register_profile("search", settings.get_profile("same"), derandomize=False)
 settings.load_profile("same")
+
+
+@pytest.fixture(scope="session")
+def control_plane(tmp_path_factory):
+    """An admin client of a real API server; its ``kubeconfig`` is for other clients."""
+    from tests.controlplane import control_plane
+
+    with control_plane(tmp_path_factory.mktemp("control-plane")) as client:
+        yield client

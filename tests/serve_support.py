@@ -13,14 +13,33 @@ from typing import Any
 from aiohttp import ClientResponse
 from aiohttp.test_utils import TestClient, TestServer
 
+from kcm_lite.api.catalog import Entry, catalog
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
+from kcm_lite.serve._safeguards import GuardedLive
 from kcm_lite.serve.app import Face
+from kcm_lite.serve.command import begin
 from kcm_lite.serve.live import NO_LATENCY, Live
 from kcm_lite.sim.faults.wire import FaultyWire
+from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
 
 TOKEN = "secret"
+
+APPLY = {"Content-Type": "application/apply-patch+yaml"}
+JSON_PATCH = {"Content-Type": "application/json-patch+json"}
+MERGE = {"Content-Type": "application/merge-patch+json"}
+STRATEGIC = {"Content-Type": "application/strategic-merge-patch+json"}
+TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
+
+
+def collection_of(manifest, namespace="default"):
+    """Return the path to POST a manifest to. Custom kinds are assumed to be namespaced."""
+    version, kind = manifest["apiVersion"], manifest["kind"]
+    known = (e for e in catalog().values() if (e.api_version, e.kind) == (version, kind))
+    entry = next(known, Entry(version, f"{kind.lower()}s", kind))
+    scope = f"/namespaces/{namespace}" if entry.namespaced else ""
+    return f"/{'apis' if '/' in version else 'api'}/{version}{scope}/{entry.plural}"
 
 
 class Wire:
@@ -53,6 +72,18 @@ async def served(server: APIServer | None = None) -> AsyncIterator[Wire]:
     clock = VirtualClock(datetime.now(UTC).replace(microsecond=0))
     server = server or APIServer(clock)
     live = Live(clock, FaultyWire(server, clock, latency=NO_LATENCY), Extensions(server))
+    async with _listening(live) as wire:
+        yield wire
+
+
+def served_cluster(speed=1.0):
+    """Serve a whole cluster, with its controllers and nodes."""
+    cluster = begin(Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1]))
+    return _listening(GuardedLive(cluster, speed))
+
+
+@asynccontextmanager
+async def _listening(live):
     moving = asyncio.create_task(live.run())
     face = Face(live, TOKEN, "127.0.0.1:0")
     client = TestClient(TestServer(face.application(), host="127.0.0.1"))
@@ -64,4 +95,4 @@ async def served(server: APIServer | None = None) -> AsyncIterator[Wire]:
         with suppress(asyncio.CancelledError):
             await moving
         await client.close()
-        clock.close()
+        live.clock.close()
