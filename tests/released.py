@@ -12,6 +12,7 @@ import inspect
 import json
 import pkgutil
 import sys
+from enum import EnumType
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -25,6 +26,8 @@ Parameter = list[Any]  # name, kind, whether it is required
 
 def parameters_of(thing: Any) -> list[Parameter] | None:
     """Return what a function or class takes; None for what Python itself defines."""
+    if isinstance(thing, EnumType):  # its signature differs between Python versions
+        return None
     try:
         signature = inspect.signature(thing)
     except Exception:  # a struct's signature needs types that only type checkers import
