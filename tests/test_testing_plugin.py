@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.programs import require
+
 ROOT = Path(__file__).parents[1]
 CHECK = ROOT / "examples" / "rollout_check"
 
@@ -79,7 +81,9 @@ def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
 def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     def git(*words: str) -> None:
         who = ("-c", "user.name=test", "-c", "user.email=test@example.com")
-        subprocess.run(["git", *who, *words], cwd=tmp_path, check=True, capture_output=True)
+        subprocess.run(
+            [require("git"), *who, *words], cwd=tmp_path, check=True, capture_output=True
+        )
 
     manifest, test = tmp_path / "deploy" / "shop.yaml", CHECK / "test_rollouts.py"
     text = (ROOT / "examples" / "deployment.yaml").read_text()

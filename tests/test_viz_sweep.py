@@ -256,6 +256,8 @@ NOTEBOOK = ModuleType("__main__")
 def test_what_a_notebook_defines_needs_a_copy_of_its_process(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    # The main module of a pytest-xdist worker has no file, so this one stands in for a script.
+    monkeypatch.setitem(sys.modules, "__main__", sys.modules[__name__])
     for method in METHODS:
         monkeypatch.setattr(multiprocessing, "get_start_method", lambda m=method, **_: m)
         assert module._start_method(needs_main=True) == method  # a script can be imported
