@@ -168,7 +168,9 @@ def test_the_version_is_on_every_page(site: Path) -> None:
 
 
 def test_launch_links_stand_under_the_title(page: str) -> None:
-    links = re.search(r'<p><span class="kcm-launch">(.*?)</span> · 5 minutes', page, re.DOTALL)
+    links = re.search(
+        r'<p><span class="kcm-launch">(.*?)</span></p>\s*<p>5 minutes', page, re.DOTALL
+    )
     assert links is not None
     addresses = {
         unescape(text): unescape(address)
@@ -236,12 +238,13 @@ def test_a_build_reports_progress_and_runs_each_notebook_once(tmp_path):
 
 def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_path: Path) -> None:
     """One build for several mistakes, each of which warns: a warning is an error."""
-    index = INDEX + "\n$\\nosuchcommand{$ {launch-links}`99_missing`\n"
-    root = lay_book(tmp_path, [PAGE[0], text("t", "[nowhere](nowhere.md)")], index)
+    index = INDEX + "\n$\\nosuchcommand{$\n"
+    page_cells = [PAGE[0], text("t", "[nowhere](nowhere.md)"), code("c", "print(1)", "opening")]
+    root = lay_book(tmp_path, page_cells, index)
     done = build_book(root, KCM_LITE_REPOSITORY="")
     assert done.returncode != 0
     assert "formula" in done.stderr and "nosuchcommand" in done.stderr
-    assert "there is no book/99_missing.ipynb" in done.stderr
+    assert "does not show an Explorer" in done.stderr
     assert "nowhere.md" in done.stderr
     page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")
     assert "mybinder" not in page and "github.com" not in page

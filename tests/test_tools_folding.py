@@ -1,4 +1,4 @@
-"""Which code stands open on a page, and what the fold says of the rest."""
+"""Which code is folded on the site, and how each fold is labelled."""
 
 from __future__ import annotations
 
@@ -9,16 +9,9 @@ from pathlib import Path
 import pytest
 
 sys.path.append(str(Path(__file__).parents[1] / "_ext"))
-from kcm_book.folding import open_lines, summary
+from kcm_book.folding import summary
 
 CHAPTERS = sorted((Path(__file__).parents[1] / "book").glob("*.ipynb"))
-MOST = 350
-"""Lines of code that a reader meets in a chapter without asking for them."""
-
-
-@pytest.mark.parametrize("path", CHAPTERS, ids=lambda path: path.stem)
-def test_a_chapter_shows_the_code_that_matters(path: Path) -> None:
-    assert open_lines(json.loads(path.read_text("utf-8"))["cells"]) <= MOST
 
 
 @pytest.mark.parametrize("path", CHAPTERS, ids=lambda path: path.stem)
@@ -41,9 +34,15 @@ def test_a_chapter_opens_with_one_picture_at_most(path: Path) -> None:
         ("#| export a.b\nLIMIT = 3", [], "LIMIT · 1 line"),
         ("#| export a.b\nimport os\nimport sys", [], "Imports · 2 lines"),
         ("#| export a.b\ndef f(): ...", ["open"], ""),
-        ("x = plot()\ncaptioned(x, 'so')", [], "The code of this picture · 2 lines"),
-        ("await f()\nExplorer(f, {})", [], "The code of this picture · 2 lines"),
+        ("x = plot()\ncaptioned(x, 'so')", [], "Plotting code · 2 lines"),
+        ("await f()\nExplorer(f, {})", [], "Plotting code · 2 lines"),
         ("answer = 42\nprint(answer)", ["hide-cell"], "Code · 2 lines"),
+        ("# Test rig: a `Cluster`.\nx = 1", ["hide-input"], "Test rig: a Cluster · 2 lines"),
+        ("# The backoff plot\ncaptioned(x, 'so')", [], "The backoff plot · 2 lines"),
+        ("# Only a comment\nx = 1", [], ""),
+        ("#| export a.b\n# Why\nLIMIT = 3", [], "LIMIT · 2 lines"),
+        ("#| export a.b\nLIMIT = 3", ["live"], ""),
+        ("# It is 42\nprint(42)", ["hide-cell", "solution"], "Solution · 2 lines"),
         ("%timeit f()", ["hide-input"], "Code · 1 line"),
         ("def f(): ...", ["remove-input"], ""),
     ],

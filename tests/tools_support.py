@@ -40,7 +40,7 @@ def text(cell_id: str, source: str) -> dict[str, Any]:
 
 PAGE = [
     text(
-        "t0", "# A page\n\n{launch-links}`page` · 5 minutes\n\nMath $\\frac{a}{b}$ and\n\n$$2^n$$"
+        "t0", "# A page\n\n<!-- launch-links -->\n5 minutes\n\nMath $\\frac{a}{b}$ and\n\n$$2^n$$"
     ),
     code("c1", "#| export room.thing\n\n\ndef exported() -> int:\n    return 1 < 2"),
     code(

@@ -3,8 +3,8 @@
 - ``execute``: parallel notebook execution
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
-- ``folding``: which code stands open, and what the fold says of the rest
-- ``opening``: a chapter's picture at the top of its page
+- ``folding``: which code is folded, and the labels of the folds
+- ``opening``: a copy of a chapter's main Explorer at the top of its page
 - ``moved``: old addresses of pages
 - ``mathml``: formulas as MathML, which browsers draw themselves
 - ``repository``: where the project lives in public, and the launch links that follow from it
@@ -136,12 +136,12 @@ def setup(app: Sphinx) -> dict[str, Any]:
     render.coalesce_streams = cells.join_streams
     if cells.FigureMime not in render.load_mime_renders():
         render.load_mime_renders().append(cells.FigureMime)
-    app.add_post_transform(opening.LiftOpening)
+    app.add_post_transform(opening.RepeatOpening)
     app.add_post_transform(folding.FoldCode)
     app.add_post_transform(cells.ExportBadge)
     app.add_post_transform(cells.BreakLongNames)
     app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
-    app.add_role("launch-links", repository.launch_links)
+    app.add_post_transform(repository.LaunchLinks)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(reference.StructDocumenter)
     app.add_autodocumenter(reference.ConstantDocumenter, override=True)

@@ -17,6 +17,11 @@ from kcm_book.folding import EXPORT
 
 PLOTLY = "application/vnd.plotly.v1+json"
 EXPLORER = "application/vnd.kcm-explorer.v1+json"
+DATA = re.compile(r'<script type="application/json">[^<]*</script>')
+"""Matches the output of `data_html`."""
+
+EXPORT_PAGE = "book/live_cells"
+"""The page that explains exported cells."""
 
 # "kcm_lite.", "apiserver.", "patch"; "send", "Initial", "Events"
 NAME_PART = re.compile(r".+?(?:[._/](?=\w)|(?<=[a-z])(?=[A-Z])|$)", re.DOTALL)
@@ -47,7 +52,14 @@ class ExportBadge(SphinxPostTransform):
             if repository := self.config.kcm_repository:
                 address = repository.source(path)
                 name = nodes.reference("", "", name, refuri=address)
-            badge = nodes.paragraph("", "exported to ", name, classes=["kcm-export"])
+            label: nodes.Node = nodes.Text("exported to")
+            if EXPORT_PAGE in self.env.found_docs - {self.env.docname}:
+                address = self.app.builder.get_relative_uri(self.env.docname, EXPORT_PAGE)
+                title = self.env.titles[EXPORT_PAGE].astext()
+                label = nodes.reference(
+                    "", "", label, refuri=address, internal=True, reftitle=title
+                )
+            badge = nodes.paragraph("", "", label, nodes.Text(" "), name, classes=["kcm-export"])
             cell["classes"].append("kcm-exported")
             folded = next(cell.findall(HideCodeCellNode), None)
             (cell if folded is None else folded).insert(0, badge)

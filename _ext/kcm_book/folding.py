@@ -1,7 +1,7 @@
-"""Which code of a page stands open: what is run before the reader's eyes, and chosen functions.
+"""Which code is folded on the site, and how each fold is labelled.
 
-Code that ships with the package and code that draws is folded, each with a line that says what is
-inside and how long it is. The tag ``open`` on a cell keeps it open. Downloads are not touched.
+Exported code and plotting code are folded unless the cell is tagged ``open`` or ``live``. The label
+says what is inside and how long it is. Downloaded notebooks are not changed.
 """
 
 from __future__ import annotations
@@ -14,8 +14,9 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 
 EXPORT = re.compile(r"\A#\|[ \t]*export[ \t]+(?P<module>[\w.]+)[ \t]*\n+")
 DRAWING = {"captioned", "Explorer"}
-"""A cell that ends with a call of these is there for its picture."""
-OPEN = "open"
+"""A cell that ends with a call to one of these is plotting code."""
+OPEN = {"open", "live"}
+COMMENT = re.compile(r"#[ \t]+(?P<text>\S.*)")
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 
@@ -39,26 +40,21 @@ class FoldCode(SphinxPostTransform):
 
 
 def summary(code: str, tags: list[str] | tuple[str, ...] = ()) -> str:
-    """Return the line that stands for a cell's folded code; empty: it stands open."""
+    """Return the label of a cell's fold, or an empty string if its code is not folded."""
     hidden = any(tag.startswith("hide") for tag in tags)
-    if OPEN in tags or any(tag.startswith("remove") for tag in tags):
+    if OPEN.intersection(tags) or any(tag.startswith("remove") for tag in tags):
         return ""
     export, tree = EXPORT.match(code), _parsed(code)
     if not (hidden or export or _draws(tree)):
         return ""
     size = sum(1 for line in code.splitlines() if line.strip() and not EXPORT.match(f"{line}\n"))
-    return f"{_content(tree, bool(export))} · {size} {'line' if size == 1 else 'lines'}"
-
-
-def open_lines(cells: list[dict[str, object]]) -> int:
-    """Return how many lines of code of a notebook stand open."""
-    count = 0
-    for cell in cells:
-        code = "".join(cell["source"])  # type: ignore[arg-type]
-        tags = cell["metadata"].get("tags", [])  # type: ignore[attr-defined]
-        if cell["cell_type"] == "code" and not summary(code, tags):
-            count += sum(1 for line in code.splitlines() if line.strip())
-    return count
+    if "solution" in tags:
+        label = "Solution"  # its comment or its names could give the answer away
+    elif comment := COMMENT.match(code):
+        label = comment["text"].replace("`", "").rstrip(". ")
+    else:
+        label = _content(tree, bool(export))
+    return f"{label} · {size} {'line' if size == 1 else 'lines'}"
 
 
 def _parsed(code: str) -> list[ast.stmt]:
@@ -81,7 +77,7 @@ def _draws(body: list[ast.stmt]) -> bool:
 def _content(body: list[ast.stmt], ships: bool) -> str:
     """Say what a cell has: the first thing that it defines with what that does, or its purpose."""
     if _draws(body):
-        return "The code of this picture"
+        return "Plotting code"
     every = [node for node in body if isinstance(node, Definition)]
     found = [node for node in every if not node.name.startswith("_")] or every
     if found:

@@ -1,32 +1,39 @@
-"""A chapter's picture first: the output of the cell tagged ``opening`` moves to the page's top.
+"""Repeat the Explorer tagged ``opening`` at the top of its page.
 
-In the notebook it stays where its code is, because the code needs what the cells above it define.
+In the notebook it cannot come first, because its code depends on the cells above it.
 """
 
 from __future__ import annotations
 
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
+from sphinx.util import logging
+
+from kcm_book.cells import DATA
 
 TAG, TARGET = "opening", "kcm-opening"
 
 
-class LiftOpening(SphinxPostTransform):
-    """Move the picture below the first paragraph, and leave a link to it where it was."""
+class RepeatOpening(SphinxPostTransform):
+    """Copy the Explorer below the first paragraph; ``kcm_book.js`` gives the copy its data."""
 
     default_priority = 197  # before code is folded and hidden
     formats = ("html",)
 
     def run(self, **kwargs: object) -> None:
-        """Do so for the one cell of the document that has the tag."""
+        """Copy from the first cell that has the tag."""
         for cell in self.document.findall(nodes.container):
             if TAG not in cell.get("cell_metadata", {}).get("tags", ()):
                 continue
-            output = cell.children[-1]
-            first = next(self.document.findall(nodes.paragraph))
-            cell.remove(output)
-            link = nodes.reference("", "the picture at the top of this page", refid=TARGET)
-            cell.append(nodes.paragraph("", "", nodes.Text("It draws "), link, nodes.Text(".")))
+            outputs = (raw.astext() for raw in cell.findall(nodes.raw))
+            html = next((html for html in outputs if 'class="kcm-explorer"' in html), None)
+            if html is None:
+                message = f"the cell tagged {TAG!r} does not show an Explorer"
+                logging.getLogger(__name__).warning(message, location=cell)
+                return
+            copy = nodes.raw(text=DATA.sub("", html), format="html")
+            output = nodes.container("", copy, classes=["cell_output"])
             place = nodes.container("", output, ids=[TARGET], classes=["cell", TARGET])
+            first = next(self.document.findall(nodes.paragraph))
             first.parent.insert(first.parent.index(first) + 1, place)
             return

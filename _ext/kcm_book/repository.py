@@ -19,11 +19,13 @@ from pathlib import Path
 from typing import Any
 
 from docutils import nodes
-from docutils.parsers.rst.states import Inliner
 from sphinx.application import Sphinx
 from sphinx.config import Config
 from sphinx.errors import ConfigError
+from sphinx.transforms.post_transforms import SphinxPostTransform
 
+MARKER = "<!-- launch-links -->"
+"""An HTML comment, so that JupyterLab shows nothing in its place."""
 FORGES = {"github.com": "gh", "gitlab.com": "gl"}
 """Public forges, with Binder's abbreviation of each."""
 ADDRESS = re.compile(
@@ -107,24 +109,23 @@ def configure(app: Sphinx, config: Config) -> None:
     config["kcm_repository"] = found
 
 
-def launch_links(
-    name: str,
-    rawtext: str,
-    text: str,
-    lineno: int,
-    inliner: Inliner,
-    options: dict[str, Any] | None = None,
-    content: list[str] | None = None,
-) -> tuple[list[nodes.Node], list[nodes.system_message]]:
-    """The role ``{launch-links}`NN_name```: every way to run the notebook ``book/NN_name``."""
-    env = inliner.document.settings.env
-    path = f"book/{text}.ipynb"
-    if not (Path(env.srcdir) / path).exists():
-        message = inliner.reporter.warning(f"launch-links: there is no {path}", line=lineno)
-        return [nodes.literal(rawtext, text)], [message]
-    repository: Repository | None = env.config.kcm_repository
-    depth = env.docname.count("/")
-    links = [("Download the notebook", "../" * depth + f"_sources/{path}")]
+class LaunchLinks(SphinxPostTransform):
+    """Replace the marker in a notebook with links that run or download that notebook."""
+
+    default_priority = 212
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Replace every marker that is on a line by itself."""
+        for raw in list(self.document.findall(nodes.raw)):
+            if raw.astext().strip() == MARKER:
+                links = launch_links(f"{self.env.docname}.ipynb", self.config.kcm_repository)
+                raw.replace_self(nodes.paragraph("", "", links))
+
+
+def launch_links(path: str, repository: Repository | None) -> nodes.inline:
+    """Return the links for a notebook, given its path in the repository."""
+    links = [("Download the notebook", "../" * path.count("/") + f"_sources/{path}")]
     if repository:
         links = [
             ("Run on Binder", repository.binder(path)),
@@ -138,4 +139,4 @@ def launch_links(
         shown.pop()
     else:
         shown += [nodes.Text("run it: "), nodes.literal("", "make lab"), nodes.Text(" in a clone")]
-    return [nodes.inline("", "", *shown, classes=["kcm-launch"])], []
+    return nodes.inline("", "", *shown, classes=["kcm-launch"])

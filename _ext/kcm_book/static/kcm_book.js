@@ -133,6 +133,10 @@
     if (plot) whenSeen(plot, show);
   }
 
+  // The copy at the top of the page comes without data, which would double the download.
+  document.querySelector("#kcm-opening .kcm-explorer")
+    ?.append(document.querySelector(".tag_opening .kcm-explorer script").cloneNode(true));
+
   for (const root of roots) {
     const spec = JSON.parse(root.querySelector("script").textContent);
     const plot = root.querySelector(".kcm-plot");

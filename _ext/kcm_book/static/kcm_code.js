@@ -2,7 +2,8 @@
 (() => {
   "use strict";
   const KEY = "kcm-all-code";
-  const folds = [...document.querySelectorAll("details.hide.above-input")];
+  const folds = [...document.querySelectorAll("details.hide.above-input")]
+    .filter((fold) => !fold.closest(".tag_solution"));
   const title = document.querySelector("article h1");
   if (!folds.length || !title) return;
 

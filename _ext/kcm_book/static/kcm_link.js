@@ -12,12 +12,11 @@
     .replace(/(\d) (?=(%|[a-z]{1,2})( |$))/g, "$1").replace(/ ?([,/]) ?/g, "$1").replaceAll(" ", "-");
   const encoded = (text) => encodeURIComponent(text).replace(/%(2C|2F|3A)/g, decodeURIComponent);
 
-  // An Explorer is called after the section that its code is in.
-  function titleOf(root) {
-    const lifted = root.closest("#kcm-opening") && document.querySelector('a[href="#kcm-opening"]');
-    const section = (lifted || root).closest("section[id]");
-    return section?.id.replace(/^experiment-/, "") ?? "";
-  }
+  const originalOf = (root) =>
+    root.closest("#kcm-opening") ? document.querySelector(".tag_opening .kcm-explorer") : root;
+
+  // An Explorer is named after the section that contains its code.
+  const titleOf = (root) => originalOf(root).closest("section[id]")?.id.replace(/^experiment-/, "") ?? "";
 
   const explorers = [...document.querySelectorAll(".kcm-explorer")].map((root) => {
     const { controls } = JSON.parse(root.querySelector("script").textContent);
@@ -36,7 +35,8 @@
     return "#" + [["explorer", title], ...chosen].map((pair) => pair.map(encoded).join("=")).join("&");
   }
 
-  const remember = (explorer) => history.replaceState(history.state, "", fragment(explorer));
+  const remember = (explorer) =>
+    history.replaceState({ explorer: explorers.indexOf(explorer) }, "", fragment(explorer));
 
   // The settings of an address that an Explorer has, as pairs of a setting and a value's number.
   const known = ({ settings }, wanted) => settings
@@ -48,11 +48,14 @@
     const fitting = explorers.filter((explorer) => known(explorer, wanted).length);
     const explorer = fitting.find(({ title }) => title === wanted.get("explorer")) ?? fitting[0];
     if (!explorer) return;
-    for (const [{ field, at }, index] of known(explorer, wanted)) {
+    const copies = explorers.filter(({ root }) => originalOf(root) === originalOf(explorer.root));
+    for (const [{ field, at }, index] of copies.flatMap((copy) => known(copy, wanted))) {
       field[at] = index;
       field.dispatchEvent(new Event("input"));
     }
-    explorer.root.scrollIntoView();
+    // After a reload, return to the copy that the reader was using.
+    const used = explorers[history.state?.explorer];
+    (copies.includes(used) ? used : explorer).root.scrollIntoView();
   }
 
   async function copy(text) {
