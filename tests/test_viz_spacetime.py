@@ -38,7 +38,7 @@ def test_every_record_but_a_queue_get_is_an_arrow() -> None:
         ("API server", "cache"),
         ("cache", "queue"),
     ]
-    assert arrows[-2].text == "create pods web-: refused, 403"
+    assert arrows[-2].text == "create pods web-: rejected, 403"
     assert arrows[-1].text == "sync of default/web failed: quota"
 
 
@@ -56,14 +56,15 @@ def test_lanes_read_from_people_to_controllers() -> None:
 def test_the_figure_has_one_number_a_step_and_one_arrow_a_message() -> None:
     arrows = steps(RECORDS)
     figure = space_time(arrows)
-    lines, heads, dots, texts = figure.data  # later traces lie above: no arrow hides a number
+    lines, heads, dots = figure.data  # later traces lie above: no arrow hides a number
     assert list(dots.text) == [str(n) for n in range(1, len(arrows) + 1)]
-    assert [text.strip() for text in texts.text] == [a.text for a in arrows]
+    assert [label.text.replace("<br>", " ") for label in figure.layout.annotations] == [
+        a.text for a in arrows
+    ]
     messages = [a for a in arrows if a.source != a.target]
     assert len(heads.x) == len(messages)
-    assert (lines.x[:3], lines.y[:3]) == ((0, 1, None), (2, 2, None))
-    assert (heads.x[0], heads.y[0]) == (1, 2)
-    assert not figure.layout.annotations
+    assert (lines.x[:3], lines.y[:3]) == ((0, 1, None), (dots.y[1], dots.y[1], None))
+    assert (heads.x[0], heads.y[0]) == (1, dots.y[1])
     assert list(figure.layout.yaxis.ticktext).count("0.007 s") == 1
 
 
@@ -76,6 +77,22 @@ def test_heads_point_to_who_is_told() -> None:
 
 def test_listing_fits_the_page() -> None:
     lines = listing(steps(RECORDS)).splitlines()
-    assert len(lines) == 9
     assert max(map(len, lines)) <= 80
     assert lines[1].startswith(" 2    0.005 user > API server: delete pods web-1")
+
+
+def test_listing_wraps_without_losing_text():
+    text = " ".join(f"pod-{n}" for n in range(30))
+    lines = listing([Step(0, "user", "user", text)], width=40).splitlines()
+    assert max(map(len, lines)) <= 40
+    assert " ".join(line[12:] for line in lines) == f"user: {text}"
+
+
+def test_a_label_is_not_interpreted_as_markup():
+    (label,) = space_time([Step(0, "user", "user", "<b>")]).layout.annotations
+    assert label.text == "&lt;b&gt;"
+
+
+def test_no_steps_give_an_empty_diagram():
+    assert not space_time([]).layout.annotations
+    assert listing([]) == ""

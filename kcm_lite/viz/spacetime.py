@@ -1,7 +1,7 @@
-"""Space-time diagrams: who told whom what, in order, drawn from the trace.
+"""Sequence diagrams of a trace.
 
-Lanes stand side by side, time runs down, one numbered arrow a step. The steps are placed in order,
-not to scale, because milliseconds and minutes meet in one picture; the axis tells the times.
+Each component has a lane, and each step is a numbered arrow. Time runs downwards but is not to
+scale, because one diagram can span both milliseconds and minutes; the axis shows each step's time.
 """
 
 from __future__ import annotations
@@ -9,6 +9,9 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from html import escape
+from itertools import pairwise
+from typing import Any
 
 import plotly.graph_objects as go
 
@@ -27,15 +30,22 @@ from kcm_lite.trace import (
 API, CACHE, QUEUE, USER = "API server", "cache", "queue", "user"
 ARROW = "#2a78b5"
 SELF = "#c2571a"
-TEXT = 48
-"""Characters of a step's text that its row has room for, on a phone too."""
+TEXT = 40
+"""The column at which a step's label wraps, so that it fits on a phone."""
+
+# Sizes in pixels. The layout assumes a phone, because a figure does not know its final width.
+_PHONE_WIDTH = 272
+_CHARACTER_WIDTH = 6.8
+_LINE_HEIGHT = 16
+_MARKER_SIZE = 18
+_STEP_GAP = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One arrow: at ``t`` seconds ``source`` tells ``target`` something.
+    """One arrow: at ``t`` seconds ``source`` sends a message to ``target``.
 
-    Equal lanes: a step that somebody makes alone.
+    If both are the same lane, the step is internal to that component and has no arrow.
     """
 
     t: float
@@ -53,7 +63,7 @@ def step_of(record: Record) -> Step | None:
             )
             text = f"{record.verb} {what} {record.name}"
             if record.code >= 300:
-                text += f": refused, {record.code}"
+                text += f": rejected, {record.code}"
             return Step(record.t, record.agent, API, text)
         case Delivery():
             return Step(record.t, API, CACHE, f"{record.type} {record.resource} {record.key}")
@@ -70,7 +80,7 @@ def step_of(record: Record) -> Step | None:
                 record.t, record.controller, record.controller, f"sync of {record.key} {how}"
             )
         case ExpectationChange():
-            text = f"expectation {record.op}: {record.add} to add, {record.dele} to go"
+            text = f"expectation {record.op}: {record.add} to add, {record.dele} to delete"
             return Step(record.t, record.controller, record.controller, text)
         case Decision():
             return Step(
@@ -94,106 +104,133 @@ def steps(
 
 
 def lanes_of(arrows: Sequence[Step]) -> list[str]:
-    """Return the lanes in reading order: people, API server, cache, queue, then who else acts."""
+    """Return the lanes in reading order: user, API server, cache, queue, then all others."""
     seen = dict.fromkeys(lane for s in arrows for lane in (s.source, s.target))
     fixed = [lane for lane in (USER, API, CACHE, QUEUE) if lane in seen]
     return fixed + [lane for lane in seen if lane not in fixed]
 
 
 def space_time(arrows: Sequence[Step], *, lanes: Sequence[str] = ()) -> go.Figure:
-    """Draw the arrows, numbered, each with its text; hovering over a number tells all of it.
+    """Draw a sequence diagram, with each step's label above its numbered arrow.
 
     Args:
-        arrows: The steps, in order; `steps` makes them from a trace.
-        lanes: Their order from left to right; by default `lanes_of`.
+        arrows: The steps, in order; `steps` extracts them from a trace.
+        lanes: The lanes from left to right; by default `lanes_of`.
     """
     order = list(lanes or lanes_of(arrows))
     at = {lane: i for i, lane in enumerate(order)}
-    rows = range(1, len(arrows) + 1)
+    rows, labels, height = [], [], 0  # the vertical axis is in pixels
+    for arrow in arrows:
+        lines = textwrap.wrap(arrow.text, TEXT, break_on_hyphens=False) or [""]
+        height += _STEP_GAP + _LINE_HEIGHT * len(lines)
+        centre = ((at[arrow.source] + at[arrow.target]) / 2 + 0.5) / len(order)
+        labels.append(_label(lines, centre, height))
+        rows.append(height + _MARKER_SIZE / 2)
+        height += _MARKER_SIZE
+    height += _STEP_GAP
+    messages = [(row, a) for row, a in zip(rows, arrows, strict=True) if a.source != a.target]
     figure = go.Figure()
-    for i in range(len(order)):
-        figure.add_shape(
-            type="line",
-            layer="below",
-            x0=i,
-            x1=i,
-            y0=0,
-            y1=len(arrows) + 0.5,
-            line={"width": 1, "color": "#999"},
-        )
-    told = [(row, a) for row, a in zip(rows, arrows, strict=True) if a.source != a.target]
     figure.add_scatter(  # lines and heads are traces: annotations would hide the numbers
-        x=[x for _, a in told for x in (at[a.source], at[a.target], None)],
-        y=[y for row, _ in told for y in (row, row, None)],
+        x=[x for _, a in messages for x in (at[a.source], at[a.target], None)],
+        y=[y for row, _ in messages for y in (row, row, None)],
         mode="lines",
-        line={"width": 1.6, "color": ARROW},
+        line={"width": 2, "color": ARROW},
         hoverinfo="skip",
-        showlegend=False,
     )
     figure.add_scatter(
-        x=[at[a.target] for _, a in told],
-        y=[row for row, _ in told],
+        x=[at[a.target] for _, a in messages],
+        y=[row for row, _ in messages],
         mode="markers",
         marker={
             "symbol": "arrow",
-            "size": 9,
+            "size": 12,
             "color": ARROW,
-            "angle": [90 if at[a.target] > at[a.source] else -90 for _, a in told],
+            "angle": [90 if at[a.target] > at[a.source] else -90 for _, a in messages],
         },
         hoverinfo="skip",
-        showlegend=False,
     )
-    middle = [(at[a.source] + at[a.target]) / 2 for a in arrows]
+    colours = [SELF if a.source == a.target else ARROW for a in arrows]
     figure.add_scatter(
-        x=middle,
-        y=list(rows),
+        x=[at[a.source] for a in arrows],
+        y=rows,
         mode="markers+text",
-        text=[str(row) for row in rows],
-        textfont={"color": "white", "size": 10},
-        marker={"size": 19, "color": [SELF if a.source == a.target else ARROW for a in arrows]},
-        customdata=[f"{a.t:.3f} s, {a.source} to {a.target}: {a.text}" for a in arrows],
+        text=[str(number) for number in range(1, len(arrows) + 1)],
+        textfont={"color": "white", "size": 11},
+        marker={"size": _MARKER_SIZE, "color": colours},
+        customdata=[f"{a.t:.3f} s, {_route(a)}" for a in arrows],
         hovertemplate="%{customdata}<extra></extra>",
-        showlegend=False,
     )
-    left = [x < (len(order) - 1) / 2 for x in middle]  # the text grows to where there is room
-    figure.add_scatter(
-        x=[
-            (min if room else max)(at[a.source], at[a.target])
-            for a, room in zip(arrows, left, strict=True)
-        ],
-        y=[row - 0.12 for row in rows],
-        mode="text",
-        text=[f" {textwrap.shorten(a.text, TEXT, placeholder='...')} " for a in arrows],
-        textposition=["top right" if room else "top left" for room in left],
-        textfont={"size": 10.5},
-        hoverinfo="skip",
-        showlegend=False,
-    )
+    names = lane_labels(order)
+    header = _LINE_HEIGHT * (2 + max((name.count("<br>") for name in names), default=0))
+    axis = {"showgrid": False, "zeroline": False, "fixedrange": True, "tickfont": {"size": 11}}
     figure.update_layout(
-        height=134 + 38 * len(arrows),
-        margin={"l": 62, "r": 16, "t": 70, "b": 16},
+        height=header + height,
+        margin={"l": 52, "r": 4, "t": header, "b": 0},
+        showlegend=False,
+        plot_bgcolor="rgba(0,0,0,0)",
+        shapes=[_lane(i) for i in range(len(order))],
+        annotations=labels,
         xaxis={
+            **axis,
             "tickvals": list(range(len(order))),
-            "ticktext": lane_labels(order),
-            "side": "top", "range": [-0.5, len(order) - 0.5], "showgrid": False, "zeroline": False,
-            "tickangle": 0, "tickfont": {"size": 10.5},
+            "ticktext": names,
+            "tickangle": 0,
+            "side": "top",
+            "range": [-0.5, len(order) - 0.5],
         },
-        yaxis={
-            "tickvals": list(rows), "ticktext": time_labels(arrows), "title": None,
-            "range": [len(arrows) + 0.6, 0], "showgrid": False, "zeroline": False,
-        },
-    )  # fmt: skip
+        yaxis={**axis, "tickvals": rows, "ticktext": time_labels(arrows), "range": [height, 0]},
+    )
     return figure
 
 
+def _lane(index: int) -> dict[str, Any]:
+    """Return a lane's background: a faint band, because a lifeline would cross the labels."""
+    return {
+        "type": "rect",
+        "layer": "below",
+        "x0": index - 0.42,
+        "x1": index + 0.42,
+        "yref": "paper",
+        "y0": 0,
+        "y1": 1,
+        "fillcolor": "rgba(125,150,175,0.13)",
+        "line": {"width": 0},
+    }
+
+
+def _label(lines: Sequence[str], centre: float, bottom: float) -> dict[str, Any]:
+    """Return a label at ``centre``, a fraction of the width, shifted inwards to fit on a phone."""
+    half = _CHARACTER_WIDTH * max(map(len, lines)) / 2
+    x = centre * _PHONE_WIDTH
+    return {
+        "text": "<br>".join(escape(line, quote=False) for line in lines),
+        "xref": "paper",
+        "x": centre,
+        "xanchor": "center",
+        "xshift": round(min(max(x, half), _PHONE_WIDTH - half) - x),
+        "y": bottom,
+        "yanchor": "bottom",
+        "borderpad": 0,
+        "font": {"size": 12},
+        "showarrow": False,
+    }
+
+
+def _route(step: Step) -> str:
+    return step.source if step.source == step.target else f"{step.source} > {step.target}"
+
+
 def lane_labels(lanes: Sequence[str]) -> list[str]:
-    """Return the lanes' names, every second one a line higher: they stand close on a phone."""
-    names = [lane.replace("-controller", "<br>controller").replace(" ", "<br>") for lane in lanes]
-    return [name + "<br> <br> " if i % 2 else name for i, name in enumerate(names)]
+    """Return the lanes' headings, one word per line, staggered if they would touch on a phone."""
+    words = [lane.replace("-controller", " controller").split(" ") for lane in lanes]
+    widths = [_CHARACTER_WIDTH * max(map(len, name)) for name in words]
+    crowded = any((a + b) / 2 > _PHONE_WIDTH / len(lanes) for a, b in pairwise(widths))
+    padding = [" "] * max(map(len, words[::2])) if crowded else []
+    return ["<br>".join(name + padding if i % 2 else name) for i, name in enumerate(words)]
 
 
 def time_labels(arrows: Sequence[Step]) -> list[str]:
-    """Return each step's time, left out where it is the one before's."""
+    """Return each step's time, or an empty string if it equals the previous one."""
     labels, last = [], ""
     for arrow in arrows:
         text = f"{arrow.t:.3f} s"
@@ -203,9 +240,10 @@ def time_labels(arrows: Sequence[Step]) -> list[str]:
 
 
 def listing(arrows: Sequence[Step], width: int = 80) -> str:
-    """Return the steps under their numbers, one line each, cut at ``width`` columns."""
-    lines = []
-    for row, arrow in enumerate(arrows, 1):
-        who = arrow.source if arrow.source == arrow.target else f"{arrow.source} > {arrow.target}"
-        lines.append(f"{row:2} {arrow.t:8.3f} {who}: {arrow.text}"[:width])
-    return "\n".join(lines)
+    """Return the steps as a numbered list, wrapped at ``width`` columns."""
+    indent = " " * min(12, width // 2)  # continuation lines start after the number and the time
+    wrapper = textwrap.TextWrapper(width, subsequent_indent=indent, break_on_hyphens=False)
+    return "\n".join(
+        wrapper.fill(f"{number:2} {arrow.t:8.3f} {_route(arrow)}: {arrow.text}")
+        for number, arrow in enumerate(arrows, 1)
+    )
