@@ -26,6 +26,9 @@ from kcm_book import cells, digest_of, reference, repository, share_navigation
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The tiny book, built with a public repository that is known."""
     root = lay_book(tmp_path_factory.mktemp("book"))
+    (root / "book/live_cells.md").write_text("# Edit the code\n", encoding="utf-8")
+    with (root / "_toc.yml").open("a") as toc:
+        toc.write("- file: book/live_cells\n")
     done = build_book(root, KCM_LITE_REPOSITORY="https://github.com/someone/kcm-lite")
     assert done.returncode == 0, done.stderr
     return root / "_build/html"
@@ -51,6 +54,7 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
     assert badge is not None
     assert re.sub("<.*?>", "", badge[1]) == "exported to kcm_lite/room/thing.py"
     assert "github.com/someone/kcm-lite/blob/main/kcm_lite/room/thing.py" in badge[1]
+    assert 'href="live_cells.html"' in badge[1]
     assert "#| export" not in page and "#|" not in page
     assert page.count('class="kcm-export"') == 1
     assert '<pre><span></span><span class="k">def</span>' in page, "no blank lines are left on top"
@@ -162,7 +166,7 @@ def test_only_pieces_of_one_stream_that_follow_each_other_are_joined() -> None:
 def test_the_version_is_on_every_page(site: Path) -> None:
     pages = [path.read_text(encoding="utf-8") for path in (site / "book").glob("*.html")]
     pages = [page for page in pages if 'http-equiv="refresh"' not in page]  # forwards from old ones
-    assert len(pages) == 2
+    assert len(pages) == 3
     for page in pages:
         assert f"kcm-lite {kcm_lite.__version__};" in page
 

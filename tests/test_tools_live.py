@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import subprocess
@@ -16,7 +17,7 @@ import pytest
 from tests.tools_support import ROOT, build_book, code, lay_book, text
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import in_page, live, npm
+from kcm_book import in_cell, in_page, live, npm
 
 MANIFEST = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
 INDEX = "# The start\n\n```{paste-manifest}\nkind: <Deployment>\n```\n\n[A page](page.ipynb)\n"
@@ -33,8 +34,8 @@ def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     """A Pyodide of empty files, a pip that writes a wheel, a Node; returns how they were called."""
     runtime = tmp_path / "pyodide"
-    runtime.mkdir()
-    for name in (*live.RUNTIME, "console.html"):
+    (runtime / "components").mkdir(parents=True)
+    for name in (*live.RUNTIME, *live.PRISM_FILES, "console.html"):
         (runtime / name).write_text(name, encoding="utf-8")
     monkeypatch.setattr(npm, "fetch", lambda package, build: runtime)
     calls: list[list[str]] = []
@@ -59,7 +60,7 @@ def sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     return calls
 
 
-def test_the_site_gets_the_runtime_and_one_archive(
+def test_the_site_gets_the_runtime_and_the_archives(
     tmp_path: Path, sources: list[list[str]], said: list[str]
 ) -> None:
     site = tmp_path / "html"
@@ -67,8 +68,9 @@ def test_the_site_gets_the_runtime_and_one_archive(
     assert len(sources) == 3  # a wheel, and two archives to compile; the second time all is there
     folder = site / live.FOLDER
     assert (folder / "python_stdlib.zip").read_bytes() == b"python_stdlib.zipcompiled"
-    archives = {"packages.zip", "zones.zip"}
-    assert {path.name for path in folder.iterdir()} == {*live.RUNTIME, *archives}
+    archives = {"packages.zip", "sources.zip", "zones.zip"}
+    assert {path.name for path in folder.iterdir()} == {*live.RUNTIME, *archives, "prism.mjs"}
+    assert "kcm_lite/cli.py" in zipfile.ZipFile(folder / "sources.zip").namelist()
     assert "tzdata/zoneinfo/Europe/Berlin" in zipfile.ZipFile(folder / "zones.zip").namelist()
     names = zipfile.ZipFile(folder / "packages.zip").namelist()
     needed = {"kcm_lite/cli.py", "kcm_lite/examples/web.yaml", "msgspec/__init__.py", "in_page.py"}
@@ -157,3 +159,52 @@ def test_a_mistake_is_told_as_on_the_command_line(
     manifest: str, options: list[str], more: str, problem: str
 ) -> None:
     assert ask(manifest, *options, more=more) == {"problems": [problem]}
+
+
+def run_cell(source, exported=""):
+    """Return a cell's printed text and its traceback."""
+    items = []
+    finished = asyncio.run(in_cell.run(source, exported, lambda s: items.append(json.loads(s))))
+    printed, error = ("".join(item.get(key, "") for item in items) for key in ("text", "traceback"))
+    assert finished == (not error)
+    return printed, error
+
+
+@pytest.mark.parametrize(
+    ("source", "printed"),
+    [
+        ("", ""),
+        ("print(1, end='')\n'a'", "1'a'\n"),
+        ("import asyncio\nx = await asyncio.sleep(0, 3)\nawait asyncio.sleep(0, x)", "3\n"),
+        ("def f(x: int): ...\nf.__annotations__['x'] is int", "True\n"),
+        ("import typing\nclass A: x: 'A'\ntyping.get_type_hints(A)['x'] is A", "True\n"),
+    ],
+)
+def test_a_cell_runs_as_in_jupyter(source, printed):
+    assert run_cell(source) == (printed, "")
+
+
+@pytest.mark.parametrize("line", ["1 / 0", "def f(:", "raise SystemExit(1)"])
+def test_a_traceback_has_only_the_readers_frames(line):
+    _, error = run_cell(f"x = 1\n\n{line}")
+    assert error.count("File ") == 1 and 'File "<cell>", line 3' in error and line in error
+
+
+def test_a_run_keeps_no_names_from_the_previous_one():
+    run_cell("x = 1")
+    assert "NameError" in run_cell("x")[1]
+
+
+def test_a_long_output_keeps_its_start_its_end_and_the_error():
+    printed, error = run_cell("for n in range(20_000): print(n)\n1 / 0")
+    assert printed.startswith("0\n1\n") and printed.endswith("\n19999\n")
+    assert printed.count("truncated") == 1 and len(printed) < in_cell.HEAD + in_cell.TAIL + 100
+    assert "ZeroDivisionError" in error
+
+
+def test_the_number_of_plots_is_limited():
+    items = []
+    output = in_cell.Output(items.append)
+    for _ in range(50):
+        output.plot({}, "")
+    assert len(items) == in_cell.MAX_PLOTS + 1 and "Only the first" in items[-1]

@@ -160,4 +160,9 @@ def setup(app: Sphinx) -> dict[str, Any]:
     live.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
-    return {"version": "1", "parallel_read_safe": True, "parallel_write_safe": True}
+    return {
+        "version": "1",
+        "env_version": 1,
+        "parallel_read_safe": True,
+        "parallel_write_safe": True,
+    }

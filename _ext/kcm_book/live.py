@@ -7,6 +7,7 @@ are not available the book is built without, and the page leads to the command l
 from __future__ import annotations
 
 import hashlib
+import json
 import shutil
 import subprocess
 import sys
@@ -27,6 +28,7 @@ from sphinx.util.docutils import SphinxDirective
 
 import kcm_lite
 from kcm_book import npm
+from kcm_book.folding import EXPORT
 from kcm_book.progress import report
 from kcm_lite.sim.command import examples
 
@@ -48,6 +50,14 @@ RUNTIME = (
 )
 """What a browser needs of it."""
 
+PRISM = npm.Package(
+    "prismjs",
+    "1.30.0",
+    "sha512-DEvV2ZF2r2/63V+tK8hQvrR2ZGn10srHbXviTlcv7Kpzw8jWiNTqbVgjO3IY8RxrrOUF8VPMQQFysYYYv0YZxw==",
+)
+"""Highlights a cell while the reader edits it."""
+PRISM_FILES = ("LICENSE", "components/prism-core.min.js", "components/prism-python.min.js")
+
 PLATFORM = ("--platform=pyemscripten_2026_0_wasm32", "--python-version=3.14", "--abi=cp314")
 MSGSPEC = (
     "msgspec==0.23.0 --hash=sha256:1836f50ad87e7c56600b648a1b75c3bbcce62835cb1f489435fc5fee8d068831"
@@ -56,7 +66,9 @@ MSGSPEC = (
 TIMEOUT = 300  # seconds
 
 PAGES = "kcm_live"
-"""The key under which Sphinx remembers that a page runs Python."""
+"""The key under which Sphinx remembers the scripts of a page that runs Python."""
+SCRIPTS = {"kcm-paste": ["kcm_paste.js"], "tag_live": ["kcm_editor.js", "kcm_cells.js"]}
+"""The scripts for the form and for live cells, by CSS class."""
 WITHOUT = (
     "This copy of the site was built without Python for the browser. The command line does the "
     "same: save the manifest as shop.yaml and run the command below."
@@ -85,7 +97,10 @@ def collect(build: Path, site: Path) -> bool:
     pack(wheel, target / "packages.zip")
     for archive in target.glob("*.zip"):
         precompile(archive, runtime, build / ".compiled")
-    pack_zones(target / "zones.zip")
+    pack_apart("tzdata", "*", target / "zones.zip")
+    pack_apart("kcm_lite", "*.py", target / "sources.zip")
+    if prism := npm.fetch(PRISM, build):
+        write_highlighter(prism, target / "prism.mjs")
     return True
 
 
@@ -128,6 +143,7 @@ def pack(wheel: Path, target: Path) -> None:
             *ours.items(),
             *_files(reader, reader.glob("*.py")),
             (HERE / "in_page.py", "in_page.py"),
+            (HERE / "in_cell.py", "in_cell.py"),
         ]:
             archive.write(path, name)
         with zipfile.ZipFile(wheel) as content:
@@ -135,12 +151,19 @@ def pack(wheel: Path, target: Path) -> None:
                 archive.writestr(entry, content.read(entry))
 
 
-def pack_zones(target: Path) -> None:
-    """Write the time zones apart: a page loads them only when somebody names one."""
-    package = Path(str(files("tzdata")))
+def pack_apart(package: str, pattern: str, target: Path) -> None:
+    """Write a package's matching files to a separate archive, which only some runs load."""
+    folder = Path(str(files(package)))
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:
-        for path, name in _files(package, package.rglob("*")):
+        for path, name in _files(folder, folder.rglob(pattern)):
             archive.write(path, name)
+
+
+def write_highlighter(prism: Path, target: Path) -> None:
+    """Write Prism and its Python grammar as one module that leaves the page's other code alone."""
+    notice, *scripts = ((prism / name).read_text(encoding="utf-8") for name in PRISM_FILES)
+    parts = [f"/*! {notice} */", "window.Prism = {manual: true}", *scripts, "export default Prism"]
+    target.write_text(";\n".join(parts), encoding="utf-8")
 
 
 def precompile(archive: Path, runtime: Path, cache: Path) -> None:
@@ -191,9 +214,9 @@ class PasteManifest(SphinxDirective):
 
 def remember(app: Sphinx, doctree: nodes.document) -> None:
     """Remember whether a page has the form or a cell with the tag ``live``."""
-    marks = {"kcm-paste", "tag_live"}
-    if any(marks & {*node["classes"]} for node in doctree.findall(nodes.container)):
-        app.env.metadata[app.env.docname][PAGES] = True
+    classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
+    if scripts := [script for name in SCRIPTS if name in classes for script in SCRIPTS[name]]:
+        app.env.metadata[app.env.docname][PAGES] = scripts
 
 
 def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
@@ -228,12 +251,38 @@ class ShowForm(SphinxPostTransform):
                 node.append(nodes.paragraph("", WITHOUT))
 
 
+class MarkLiveCells(SphinxPostTransform):
+    """Add the element below a live cell's code that ``kcm_cells.js`` fills with controls."""
+
+    default_priority = 205  # after myst-nb folds cells, before the badge replaces the export line
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Give the element the cell's id, and the export line, which the page does not show."""
+        cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
+        if not cells:
+            return
+        # myst-nb does not keep cell ids.
+        notebook = json.loads(Path(self.env.doc2path(self.env.docname)).read_bytes())
+        for cell in cells:
+            cell_id = notebook["cells"][cell["cell_index"]]["id"]
+            block = next(cell.findall(nodes.literal_block))
+            export = EXPORT.match(block.astext())
+            html = (
+                f'<div class="kcm-live-cell" data-id="{escape(cell_id)}"'
+                f' data-header="{escape(export[0]) if export else ""}"></div>'
+            )
+            code = block.parent
+            code.parent.insert(code.parent.index(code) + 1, nodes.raw(text=html, format="html"))
+
+
 def add_script(
     app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
 ) -> None:
     """Give script and style to the pages that run Python."""
     if PAGES in app.env.metadata.get(pagename, {}) and is_there(app):
-        app.add_js_file("kcm_live.js", loading_method="defer")
+        for script in ("kcm_live.js", *app.env.metadata[pagename][PAGES]):
+            app.add_js_file(script, loading_method="defer")
         app.add_css_file("kcm_live.css")
 
 
@@ -241,6 +290,7 @@ def setup(app: Sphinx) -> None:
     """Register all this with Sphinx."""
     app.add_directive("paste-manifest", PasteManifest)
     app.add_post_transform(ShowForm)
+    app.add_post_transform(MarkLiveCells)
     app.connect("doctree-read", remember)
     app.connect("env-updated", prepare)
     app.connect("html-page-context", add_script)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, sync_playwright
 
-from tests.programs import chromium
+from tests.programs import chromium, unavailable
 from tests.tools_support import ROOT
 
 FLAGS = [
@@ -52,6 +52,12 @@ def site(request: pytest.FixtureRequest) -> Path:
     path = Path(request.config.getoption("site")).resolve()
     assert (path / "index.html").exists(), f"{path}: the book is not built: run make book"
     return path
+
+
+@pytest.fixture
+def built_with_python(site: Path) -> None:
+    if not (site / "_static/live").exists():
+        unavailable("the site was built without Python for the browser: no package registry")
 
 
 class QuietHandler(http.server.SimpleHTTPRequestHandler):

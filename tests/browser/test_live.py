@@ -1,4 +1,4 @@
-"""Python in the page: a manifest is pasted, and cells run, without a kernel or another site."""
+"""Python in the page: a pasted manifest is simulated without a kernel or another site."""
 
 from pathlib import Path
 
@@ -6,9 +6,8 @@ import pytest
 from playwright.sync_api import Locator, Page
 
 from tests.browser.conftest import Watched
-from tests.programs import unavailable
 
-pytestmark = pytest.mark.book
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 DRAWN = """() => {
   const plots = [...document.querySelectorAll(".kcm-answer .kcm-plot")];
@@ -45,12 +44,6 @@ spec:
 """
 
 
-@pytest.fixture(autouse=True)
-def built_with_python(site: Path) -> None:
-    if not (site / "_static/live").exists():
-        unavailable("the site was built without Python for the browser: no package registry")
-
-
 def run(page: Page) -> None:
     """Press the button by keyboard."""
     page.get_by_role("button", name="Run it here").press("Enter")
@@ -83,6 +76,7 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
     says(problem, "document 1, line 6: spec.replicas: expected int")
     says(problem, "<img src=x")
     assert not page.locator(".kcm-answer img, .kcm-verdict").count()
+    assert not [url for url in loaded if "sources.zip" in url]
     watched.check()
 
 
@@ -118,23 +112,6 @@ def test_a_long_run_can_be_stopped(watched: Watched) -> None:
     page.get_by_label("Your manifest").fill(MANIFEST)
     run(page)
     says(page.locator(".kcm-verdict"), "Deployment/pasted finished")
-    watched.check()
-
-
-def test_a_marked_cell_runs_and_can_be_changed(watched: Watched) -> None:
-    page = watched.page
-    watched.open("book/06_work_queue.html")
-    cell = page.locator(".kcm-live-cell").first
-    button = cell.get_by_role("button", name="Run here")
-    button.click()
-    output = cell.locator("pre")
-    says(output, "default/web | waiting: 0\nafter done  | waiting: 1\n")
-    cell.get_by_role("textbox").fill("print(6 * 7)")
-    button.click()
-    says(output, "42\n")
-    cell.get_by_role("textbox").fill("1 / 0")
-    button.click()
-    says(output, "ZeroDivisionError: division by zero")
     watched.check()
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from urllib.parse import unquote, urldefrag, urljoin
 
 import pytest
-from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize
+from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, expect
 
 import kcm_lite
 from tests.browser.conftest import Watched, built_pages
@@ -42,7 +42,7 @@ def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> No
     watched = Watched(context.new_page(), site.as_uri() + "/")
     watched.open(page_path)
     plots_follow_the_theme(watched)
-    explorers = watched.page.locator("figure.kcm-explorer")
+    explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
     for explorer in explorers.all():
         fields = explorer.locator("input, select").all()
         assert fields
@@ -263,7 +263,7 @@ def test_the_search_does_not_find_nonsense(watched: Watched) -> None:
 
 def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
     """Folded at first, a line for each fold; the choice holds on the next page."""
-    folds = watched.page.locator("details.hide.above-input")
+    folds = watched.page.locator(".cell:not(.tag_solution) > details.hide.above-input")
     for path, pressed in (
         ("book/07_replicaset.html", "false"),
         ("book/09_deployment.html", "true"),
@@ -280,14 +280,25 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
     watched.check()
 
 
-def test_a_chapter_opens_with_its_picture(watched: Watched) -> None:
-    """It is on the first screen; a link leads there from where its code is."""
+def test_the_opening_explorer_is_at_the_top_and_in_place(watched: Watched) -> None:
+    """A shared link sets both copies, and a reload returns to the one that was used."""
+    page = watched.page
     watched.open("book/09_deployment.html")
-    opening = watched.page.locator("#kcm-opening figure.kcm-explorer")
-    box = opening.bounding_box()
-    assert box is not None and box["y"] < 300
-    watched.page.get_by_role("link", name="the picture at the top of this page").click()
-    assert watched.page.url.endswith("#kcm-opening")
+    top = page.locator("#kcm-opening .kcm-explorer")
+    in_place = page.locator(".tag_opening .kcm-explorer")
+    expect(top).to_be_in_viewport()
+    assert move(top, top.locator("input, select").first)
+
+    field = in_place.locator("input, select").first
+    start = value(field)
+    field.press("End")
+    if value(field) == start:
+        field.press("Home")
+    chosen = value(field)
+    page.wait_for_function("history.state?.explorer > 0")
+    page.reload()
+    expect(in_place).to_be_in_viewport()
+    assert value(top.locator("input, select").first) == value(field) == chosen != start
     watched.check()
 
 
@@ -296,7 +307,10 @@ def test_figures_say_what_they_show(site: Path, page_path: str) -> None:
     content = (site / page_path).read_text(encoding="utf-8")
     labels = re.findall(r'<div class="kcm-plot" role="img" aria-label="([^"]*)"', content)
     assert "" not in labels and "Figure" not in labels
-    for figure in re.findall(r'<figure class="kcm-explorer">(.*?)</figure>', content, re.DOTALL):
+    figures = re.findall(r'<figure class="kcm-explorer">(.*?)</figure>', content, re.DOTALL)
+    if 'id="kcm-opening"' in content:
+        assert "<script" not in figures.pop(0), "the copy at the top repeats no data"
+    for figure in figures:
         assert "<figcaption>" in figure
         data = re.search(r'<script type="application/json">(.*?)</script>', figure, re.DOTALL)
         assert data is not None and json.loads(data[1])["points"]

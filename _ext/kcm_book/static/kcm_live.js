@@ -1,5 +1,5 @@
-// Runs the package in the reader's browser: a pasted manifest, and cells with the tag "live".
-// Nothing is loaded before the first press of a button. What Python returns is only ever text here.
+// The page's side of the Python worker, shared by kcm_cells.js and kcm_paste.js.
+// Python loads on the first run. Its output is always inserted as text, never as HTML.
 (() => {
   "use strict";
   const base = new URL(".", document.currentScript.src);
@@ -16,9 +16,9 @@
     worker = new Worker(new URL("kcm_live_worker.mjs", base), { type: "module" });
     worker.onmessage = ({ data }) => {
       const { id } = data;
-      if ("line" in data) waiting.get(id)?.print(data.line);
+      if ("output" in data) waiting.get(id)?.output(data.output);
       else if ("started" in data) waiting.get(id)?.started();
-      else if ("error" in data) settle(id, "reject", new Error(data.error));
+      else if ("error" in data) stop(data.error); // Python failed to load or crashed, so it cannot be reused
       else settle(id, "resolve", data.result);
     };
     worker.onerror = () => stop("Python could not be loaded.");
@@ -31,11 +31,11 @@
     for (const id of [...waiting.keys()]) settle(id, "reject", new Error(reason));
   }
 
-  function ask(message, { started, print }) {
+  function ask(message, { started, output }) {
     if (!worker) start();
     const id = ++count;
     return new Promise((resolve, reject) => {
-      waiting.set(id, { resolve, reject, started, print });
+      waiting.set(id, { resolve, reject, started, output });
       worker.postMessage({ ...message, id });
     });
   }
@@ -51,7 +51,7 @@
       }
       button.dataset.runs = "yes";
       button.textContent = "Stop";
-      status.textContent = worker ? "Running …" : "Loading Python …";
+      status.textContent = waiting.size ? "Waiting for another cell …" : worker ? "Running …" : "Loading Python (about 19 MB) …";
       let begun = performance.now();
       const started = () => {
         begun = performance.now();
@@ -74,106 +74,21 @@
     return node;
   }
 
-  // ---- a manifest
-
-  const ROLLED_OUT = /\bkind["']?\s*:\s*["']?(Deployment|StatefulSet|DaemonSet)\b/;
-  const small = matchMedia("(max-width: 600px)");
-
-  function picture({ heading, caption, figure }) {
+  // Returns a <figure>, and a function that draws it once it is in the page.
+  function makePlot(figure, caption) {
     const root = make("figure", undefined, "kcm-figure");
     const plot = make("div", undefined, "kcm-plot");
     plot.setAttribute("role", "img");
-    plot.setAttribute("aria-label", caption);
-    plot.style.height = `${figure.layout.height}px`;
-    if (small.matches) {
-      figure.layout.margin = { ...figure.layout.margin, l: figure.layout.meta.narrow, r: 8 };
-      figure.layout.font.size = 11;
-    }
-    root.append(make("h3", heading), plot, make("figcaption", caption));
+    plot.setAttribute("aria-label", figure.layout.meta?.alt ?? caption);
+    plot.style.height = `${figure.layout.height ?? 380}px`;
+    root.append(plot, make("figcaption", caption));
     return [root, () => plot.dispatchEvent(new CustomEvent("kcm-draw", { bubbles: true, detail: figure }))];
   }
 
-  function timeline(lines, leftOut) {
-    const scroll = make("div", undefined, "kcm-timeline");
-    scroll.tabIndex = 0;
-    const table = make("table");
-    for (const [time, text] of lines) {
-      const row = table.insertRow();
-      row.append(make("td", time), make("td", text));
-    }
-    scroll.append(table);
-    if (leftOut) scroll.append(make("p", `${leftOut} more lines`));
-    return scroll;
+  function clear(node) {
+    node.querySelectorAll(".kcm-plot[data-drawn]").forEach((plot) => window.Plotly.purge(plot));
+    node.replaceChildren();
   }
 
-  function show(answer, found) {
-    answer.querySelectorAll(".kcm-plot").forEach((plot) => window.Plotly?.purge(plot));
-    answer.replaceChildren();
-    if (found.problems) {
-      answer.append(...found.problems.map((line) => make("pre", line, "kcm-problem")));
-      return;
-    }
-    for (const [line, ...facts] of found.verdicts) {
-      const list = make("ul");
-      list.append(...facts.map((fact) => make("li", fact)));
-      answer.append(make("p", line, "kcm-verdict"), list);
-    }
-    answer.append(...found.notes.map((line) => make("p", line)));
-    const drawings = found.pictures.map(picture);
-    answer.append(...drawings.map(([root]) => root), make("h3", "Timeline"), timeline(found.timeline, found.left_out));
-    answer.append(make("p", "The same on the command line:"), make("pre", found.command));
-    for (const [, draw] of drawings) draw();
-  }
-
-  for (const form of document.querySelectorAll("form.kcm-paste")) {
-    const answer = form.nextElementSibling;
-    const run = runner(form.querySelector("button"), form.querySelector("[role=status]"), async (started) => {
-      const { manifest, more, ...questions } = Object.fromEntries(new FormData(form));
-      // The new image comes with the example; of a Job, say, it would be no question.
-      const image = form.elements["set-image"];
-      if (image.value === image.defaultValue && !ROLLED_OUT.test(manifest)) delete questions["set-image"];
-      const options = Object.entries(questions).filter(([, value]) => value.trim());
-      document.dispatchEvent(new CustomEvent("kcm-draw"));
-      const message = { does: "manifest", manifest, more, options: options.map(([name, value]) => `--${name}=${value.trim()}`) };
-      const found = await ask(message, { started, print() {} });
-      show(answer, found);
-      return found.problems && "This does not run:";
-    });
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      run();
-    });
-  }
-
-  // ---- cells
-
-  for (const cell of document.querySelectorAll("div.cell.tag_live")) {
-    const original = cell.querySelector(".cell_input pre");
-    const root = make("div", undefined, "kcm-live-cell");
-    const button = make("button", "Run here");
-    const status = make("span", "");
-    status.setAttribute("role", "status");
-    const code = make("textarea");
-    const output = make("pre");
-    Object.assign(code, { value: original.textContent.trimEnd(), spellcheck: false, wrap: "off", hidden: true });
-    code.rows = code.value.split("\n").length + 1;
-    code.setAttribute("aria-label", "A copy of the code, to change");
-    output.hidden = true;
-    button.type = "button";
-    button.addEventListener("click", runner(button, status, async (started) => {
-      code.hidden = output.hidden = false;
-      output.textContent = "";
-      const print = (line) => output.append(`${line}\n`);
-      try {
-        await ask({ does: "cell", code: code.value }, { started, print });
-      } catch (error) {
-        const [, trace] = error.message.split(/(?=  File "<exec>")/, 2); // before it come Pyodide's own lines
-        if (!trace) throw error;
-        print(error.message.slice(error.message.indexOf(trace)).trimEnd());
-        return "It failed.";
-      }
-    }));
-    root.append(button, " ", status, code, output);
-    cell.append(root);
-  }
+  window.kcmLive = { ask, runner, make, makePlot, clear };
 })();

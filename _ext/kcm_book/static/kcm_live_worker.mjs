@@ -2,18 +2,18 @@
 import { loadPyodide } from "./live/pyodide.mjs";
 
 const files = new URL("live/", import.meta.url).href;
-let print = () => {};
 
 async function archive(name) {
-  const answer = await fetch(`${files}${name}`);
+  // Revalidate, so that the sources and the compiled modules come from the same build.
+  const answer = await fetch(`${files}${name}`, { cache: "no-cache" });
   if (!answer.ok) throw new Error(`${answer.url}: ${answer.status}`);
   return answer.arrayBuffer();
 }
 
 async function start() {
   const packages = archive("packages.zip");
-  const say = (line) => print(line);
-  const python = await loadPyodide({ indexURL: files, stdout: say, stderr: say });
+  const python = await loadPyodide({ indexURL: files });
+  python.setStdin({ stdin: () => null }); // input() raises EOFError
   python.unpackArchive(await packages, "zip", { extractDir: "/packages" });
   python.runPython("import sys; sys.path.insert(0, '/packages')");
   return python;
@@ -28,16 +28,28 @@ async function zonesFor(python, text) {
   hasZones = true;
 }
 
+let hasSources = false;
+
+// Edits and tracebacks need the package's source. Python ignores a .pyc file beside a .py file,
+// so the compiled modules move to __pycache__.
+async function loadSources(python) {
+  if (hasSources) return;
+  python.unpackArchive(await archive("sources.zip"), "zip", { extractDir: "/packages" });
+  python.runPython(`
+import importlib.util, os, pathlib
+for compiled in list(pathlib.Path("/packages/kcm_lite").rglob("*.pyc")):
+    if (source := compiled.with_suffix(".py")).exists():
+        os.renames(compiled, importlib.util.cache_from_source(source))
+importlib.invalidate_caches()
+`);
+  hasSources = true;
+}
+
 const does = {
-  // Each cell has names of its own, so the same code gives the same output.
-  async cell(python, { code }) {
-    await zonesFor(python, code);
-    const globals = python.toPy({ __name__: "__main__" });
-    return python.runPythonAsync(code, { globals }).then((value) => {
-      if (value !== undefined) print(String(value));
-      value?.destroy?.();
-      globals.destroy();
-    });
+  async cell(python, { id, code, exported }) {
+    await loadSources(python);
+    await zonesFor(python, exported + code);
+    return python.pyimport("in_cell").run(code, exported, (json) => postMessage({ id, output: JSON.parse(json) }));
   },
   async manifest(python, { manifest, options, more }) {
     await zonesFor(python, manifest);
@@ -49,13 +61,12 @@ const ready = start();
 let last = ready.catch(() => {});
 onmessage = ({ data }) => {
   last = last.then(async () => {
-    print = (line) => postMessage({ id: data.id, line });
     try {
       const python = await ready;
       postMessage({ id: data.id, started: true });
       postMessage({ id: data.id, result: await does[data.does](python, data) });
     } catch (error) {
-      postMessage({ id: data.id, error: error.message });
+      postMessage({ id: data.id, error: `Python failed and will restart on the next run: ${error.message}` });
     }
   });
 };

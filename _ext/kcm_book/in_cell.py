@@ -1,0 +1,139 @@
+"""Run a cell tagged ``live`` in the reader's browser; `kcm_live_worker.mjs` imports this module."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import io
+import json
+import linecache
+import sys
+import traceback
+from collections.abc import Callable
+from contextlib import redirect_stderr, redirect_stdout
+from types import ModuleType
+from typing import Any
+
+from kcm_lite.notebook import _live, _plots
+
+CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
+"""The file names in tracebacks."""
+
+HEAD, TAIL = 16_000, 4_000
+"""How many characters are shown from the start and from the end of a long output."""
+MAX_PLOTS = 10
+
+
+class Output(io.TextIOBase):
+    """Sends output to the page, but never so much that the Stop button stops responding."""
+
+    def __init__(self, send: Callable[[str], None]) -> None:
+        self._send = send
+        self._written = 0
+        self._tail = ""
+        self._plots = 0
+
+    def emit(self, **item: object) -> None:
+        """Send one item of output."""
+        self._send(json.dumps(item))
+
+    def write(self, text: str) -> int:
+        """Send text immediately, so that it is visible even if the cell never finishes."""
+        room = max(0, HEAD - self._written)
+        self._tail = (self._tail + text[room:])[-TAIL:]
+        if text[:room]:
+            self.emit(text=text[:room])
+        if self._written <= HEAD < self._written + len(text):
+            self.emit(text="\n[Output truncated. The end is shown when the cell finishes.]\n")
+        self._written += len(text)
+        return len(text)
+
+    def plot(self, figure: dict[str, Any], caption: str) -> None:
+        """Send a plotly figure."""
+        self._plots += 1
+        if self._plots <= MAX_PLOTS:
+            self.send_tail()
+            # JSON has no NaN or infinity; plotly draws a gap for null.
+            figure = json.loads(json.dumps(figure), parse_constant=lambda _: None)
+            self.emit(figure=figure, caption=caption)
+        elif self._plots == MAX_PLOTS + 1:
+            self.write(f"[Only the first {MAX_PLOTS} plots are shown.]\n")
+
+    def send_tail(self) -> None:
+        """Send the end of a truncated output, which has the result of an exercise."""
+        if self._tail:
+            self.emit(text=self._tail)
+            self._tail = ""
+
+
+async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
+    """Run a cell in a fresh namespace, and return whether it finished without an exception.
+
+    Args:
+        code: The cell's source.
+        exported: The source of an exported cell to apply first, or an empty string. Edits from
+            earlier runs are discarded.
+        send: Receives each item of output as a JSON object with ``text``, ``traceback``, or
+            ``figure`` and ``caption``.
+    """
+    output = Output(send)
+    main, renderer = sys.modules["__main__"], _plots.renderer
+    # A real module, because dataclasses and msgspec resolve annotations through sys.modules.
+    sys.modules["__main__"] = module = ModuleType("__main__")
+    _plots.renderer = output.plot
+    failure = ""
+    try:
+        with redirect_stdout(output), redirect_stderr(output):
+            _live.SESSION.restore()
+            if exported:
+                _register(exported, EXPORTED)
+                for message in _live.SESSION.run_cell(exported, EXPORTED, {}):
+                    output.write(f"{message}\n")
+            await _execute(code, EXPERIMENT if exported else CELL, vars(module))
+    except BaseException as error:  # sys.exit() would otherwise shut down the interpreter
+        failure = _traceback(error)
+    finally:
+        sys.modules["__main__"], _plots.renderer = main, renderer
+    output.send_tail()
+    if failure:
+        output.emit(traceback=failure[-HEAD:])
+    return not failure
+
+
+def _register(source: str, filename: str) -> None:
+    """Let tracebacks quote the lines of a cell."""
+    linecache.cache[filename] = (
+        len(source),
+        None,
+        io.StringIO(f"{source}\n").readlines(),
+        filename,
+    )
+
+
+async def _execute(code: str, filename: str, namespace: dict[str, Any]) -> None:
+    """Run code as Jupyter does: allow a top-level ``await``, and print the last expression."""
+    _register(code, filename)
+    tree = ast.parse(code, filename)
+    parts: dict[str, ast.Module | ast.Expression] = {"exec": tree}
+    if tree.body and isinstance(last := tree.body[-1], ast.Expr):
+        tree.body.pop()
+        parts["eval"] = ast.Expression(last.value)
+    for mode, part in parts.items():
+        compiled = compile(part, filename, mode, ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+        value = eval(compiled, namespace)
+        if compiled.co_flags & inspect.CO_COROUTINE:
+            value = await value
+        if value is not None:
+            sys.stdout.write(f"{value!r}\n")
+
+
+def _traceback(error: BaseException) -> str:
+    """Format an exception, starting at the first frame of the reader's code."""
+    if isinstance(error, _live.EditError):
+        return str(error)
+    # This note is for Jupyter. Here, no earlier edit stays in use.
+    error.__notes__ = [n for n in getattr(error, "__notes__", ()) if n != _live.NOT_APPLIED]
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_code.co_filename not in (CELL, EXPORTED, EXPERIMENT):
+        frames = frames.tb_next
+    return "".join(traceback.format_exception(type(error), error, frames))

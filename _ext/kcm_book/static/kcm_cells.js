@@ -1,0 +1,176 @@
+// Cells tagged "live": the reader edits and runs them in place, and the browser keeps the drafts.
+(() => {
+  "use strict";
+  const { ask, runner, make, makePlot, clear } = window.kcmLive;
+  const NOT_SAVED = "This browser cannot save your edits. Copy them before you leave the page.";
+  const OUTDATED = "The book's version of this cell has changed since you edited it. "
+    + "Reset shows the new version, and you can undo that.";
+  const KEYS = "Ctrl+Enter or Shift+Enter runs the code. Tab indents. To leave the editor, press Esc and then Tab.";
+  // Hosts may serve the same page as /book/, /book/index and /book/index.html.
+  const page = location.pathname.replace(/\/$/, "/index").replace(/\.html$/, "");
+
+  class Cell {
+    // An exported cell and its experiment are each other's partner, and always run together.
+    partner;
+    // {code, base, reset}: the reader's text, the book's text that it started from, and whether
+    // Reset has set it aside.
+    #draft;
+    #saved = true;
+
+    constructor(controls) {
+      const { id, header } = controls.dataset;
+      this.root = controls.closest(".cell");
+      this.key = `kcm-draft:${page}#${id}`;
+      this.header = header;
+      this.editor = new window.KcmEditor(this.root.querySelector(".cell_input pre"), header.split("\n").length);
+      const { field } = this.editor;
+      this.original = field.value;
+
+      this.runButton = make("button", "Run");
+      this.resetButton = make("button", "Reset", "kcm-secondary");
+      this.status = make("span", "");
+      this.status.setAttribute("role", "status");
+      this.notice = make("p", "", "kcm-notice");
+      this.result = make("div", undefined, "kcm-result");
+      this.result.setAttribute("aria-live", "polite");
+      const keys = Object.assign(make("p", KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
+      field.setAttribute("aria-label", "Python code");
+      field.setAttribute("aria-describedby", keys.id);
+      this.toolbar = make("div", undefined, "kcm-toolbar", "d-print-none");
+      this.toolbar.append(this.runButton, this.resetButton, this.status, keys);
+      controls.append(this.toolbar, this.notice, this.result);
+
+      const runOrStop = runner(this.runButton, this.status, (started) => this.#run(started));
+      this.runButton.addEventListener("click", runOrStop);
+      this.resetButton.addEventListener("click", () => this.#resetOrUndo());
+      field.addEventListener("input", () => this.#edited());
+      field.addEventListener("keydown", (event) => {
+        if (event.key !== "Enter" || event.isComposing || !(event.ctrlKey || event.metaKey || event.shiftKey)) return;
+        event.preventDefault();
+        if (!this.running) runOrStop();
+      });
+      // Follow edits in other tabs, or the next keystroke here would overwrite them.
+      addEventListener("storage", ({ key }) => key === this.key && this.#load());
+      this.#load();
+    }
+
+    get source() { return this.header + this.editor.field.value; }
+    get running() { return Boolean(this.runButton.dataset.runs); }
+
+    #load() {
+      try {
+        const draft = JSON.parse(localStorage.getItem(this.key));
+        this.#draft = typeof draft?.code === "string" && draft.code !== this.original ? draft : undefined;
+      } catch { /* storage is blocked, or the entry is corrupt */ }
+      const edited = this.#draft && !this.#draft.reset;
+      const code = edited ? this.#draft.code : this.original;
+      if (code !== this.editor.field.value) this.editor.load(code);
+      this.#say(edited ? "Your edits were restored. Run them to update the output." : "Edit this code and run it in your browser.");
+      this.#showDraftState();
+    }
+
+    #save(draft) {
+      this.#draft = draft;
+      try {
+        if (draft) localStorage.setItem(this.key, JSON.stringify(draft));
+        else localStorage.removeItem(this.key);
+        this.#saved = true;
+      } catch {
+        this.#saved = false;
+      }
+      this.#showDraftState();
+    }
+
+    #showDraftState() {
+      const draft = this.#draft;
+      this.resetButton.disabled = !draft;
+      this.resetButton.textContent = draft?.reset ? "Undo reset" : "Reset";
+      if (!draft || draft.reset) this.notice.textContent = "";
+      else if (!this.#saved) this.notice.textContent = NOT_SAVED;
+      else this.notice.textContent = draft.base === this.original ? "" : OUTDATED;
+    }
+
+    #say(text) {
+      if (!this.running && this.status.textContent !== text) this.status.textContent = text;
+    }
+
+    #edited() {
+      const code = this.editor.field.value;
+      this.#save(code === this.original ? undefined : { code, base: this.#draft?.base ?? this.original });
+      this.#say("Edited. Run to update the output.");
+    }
+
+    #resetOrUndo() {
+      const { code, reset } = this.#draft;
+      this.editor.replaceAll(reset ? code : this.original);
+      this.#save({ code, base: this.original, reset: !reset });
+      this.resetButton.focus();
+      for (const cell of [this, this.partner]) {
+        if (cell?.running) cell.runButton.click();
+        cell?.#clearResult();
+      }
+      this.#say(reset ? "Your edits were restored." : "Reset to the book's code.");
+    }
+
+    #clearResult() {
+      clear(this.result);
+      this.root.classList.remove("kcm-has-result");
+      this.#say("");
+    }
+
+    async #run(started) {
+      const [exported, cell] = this.header ? [this, this.partner] : [this.partner, this];
+      const message = { does: "cell", exported: exported?.source ?? "", code: cell?.source ?? "" };
+      this.toolbar.scrollIntoView({ block: "nearest" });
+      // Keep the height during the run, so that the page below does not jump twice.
+      this.result.style.minHeight = `${this.result.offsetHeight}px`;
+      this.result.setAttribute("aria-busy", "true");
+      try {
+        const finished = await ask(message, {
+          started: () => {
+            started();
+            this.partner?.#clearResult();
+            clear(this.result);
+            this.root.classList.add("kcm-has-result");
+          },
+          output: (item) => this.#show(item),
+        });
+        return finished ? undefined : "Failed. See the error below.";
+      } finally {
+        this.result.style.minHeight = "";
+        this.result.removeAttribute("aria-busy");
+        this.#reveal();
+      }
+    }
+
+    #show({ text, traceback, figure, caption }) {
+      const last = this.result.lastElementChild;
+      if (figure) {
+        const [root, draw] = makePlot(figure, caption);
+        this.result.append(root);
+        draw();
+      } else if (traceback) {
+        this.result.append(make("pre", traceback, "kcm-problem"));
+      } else if (last?.matches("pre")) {
+        last.firstChild.appendData(text);
+      } else {
+        this.result.append(make("pre", text));
+      }
+    }
+
+    #reveal() {
+      // In a long output, the result or the exception comes last.
+      for (const pre of this.result.querySelectorAll("pre")) pre.scrollTop = pre.scrollHeight;
+      const { top, bottom } = this.toolbar.getBoundingClientRect();
+      const scrolledAway = bottom < 0 || top > innerHeight;
+      if (!scrolledAway) this.toolbar.parentElement.scrollIntoView({ block: "nearest" });
+    }
+  }
+
+  let previous;
+  for (const controls of document.querySelectorAll(".kcm-live-cell")) {
+    const cell = new Cell(controls);
+    if (previous?.header && cell.root.matches(".tag_experiment")) [cell.partner, previous.partner] = [previous, cell];
+    previous = cell;
+  }
+})();

@@ -1,0 +1,143 @@
+// Makes a highlighted code block editable. A transparent <textarea> covers the block, so selection,
+// undo, input methods and screen readers work as they do in any form.
+(() => {
+  "use strict";
+  const HIGHLIGHTER = new URL("live/prism.mjs", document.currentScript.src);
+  const INDENT = "    ";
+  // Prism's token types as Pygments classes, which the theme colours in light and dark mode.
+  const CLASSES = {
+    "boolean": "kc", "builtin": "nb", "class-name": "nc", "comment": "c1", "decorator": "nd",
+    "function": "nf", "keyword": "k", "number": "mi", "operator": "o", "string": "s2",
+    "triple-quoted-string": "s2",
+  };
+
+  function render(token) {
+    if (typeof token === "string") return token;
+    const span = document.createElement("span");
+    span.className = CLASSES[token.type] ?? "";
+    span.append(...[token.content].flat().map(render));
+    return span;
+  }
+
+  const withoutStringsAndComment = (line) =>
+    line.replace(/(["'])(?:\\.|(?!\1)[^\\])*\1|#.*/g, (_, quote) => (quote ? "_" : "")).trim();
+
+  // The indentation of the line that follows this one.
+  function nextIndent(line) {
+    const [indent] = line.match(/^[ \t]*/);
+    const code = withoutStringsAndComment(line);
+    if (/[:([{]$/.test(code)) return indent + INDENT;
+    if (/^(return|raise|pass|break|continue)\b(?!.*[,\\]$)/.test(code)) return indent.slice(INDENT.length);
+    return indent;
+  }
+
+  window.KcmEditor = class {
+    field = document.createElement("textarea");
+    #gutter = document.createElement("div");
+    #pre;
+    #firstLine;
+    #prism;
+    #loading;
+    // False until the reader clicks or types, so that tabbing through the page changes no code.
+    #tabIndents = false;
+
+    constructor(pre, firstLine) {
+      this.#pre = pre;
+      this.#firstLine = firstLine;
+      const { field } = this;
+      const attributes = { wrap: "off", spellcheck: "false", autocapitalize: "off", autocomplete: "off", autocorrect: "off" };
+      for (const [name, value] of Object.entries(attributes)) field.setAttribute(name, value);
+      field.value = pre.textContent.trimEnd();
+
+      const [root, scroller, layers] = ["kcm-editor", "kcm-editor-scroller", "kcm-editor-layers"]
+        .map((className) => Object.assign(document.createElement("div"), { className }));
+      this.#gutter.className = "kcm-editor-gutter";
+      for (const node of [pre, this.#gutter]) node.setAttribute("aria-hidden", "true");
+      pre.replaceWith(root);
+      layers.append(pre, field);
+      scroller.append(layers);
+      root.append(this.#gutter, scroller);
+      this.#numberLines();
+
+      field.addEventListener("input", () => this.#paint());
+      field.addEventListener("keydown", (event) => this.#onKey(event));
+      field.addEventListener("focus", () => this.#loadHighlighter());
+      field.addEventListener("pointerdown", () => { this.#tabIndents = true; });
+      field.addEventListener("blur", () => { this.#tabIndents = false; });
+    }
+
+    // Sets the text without taking the focus or firing an input event.
+    load(text) {
+      this.field.value = text;
+      this.#paint();
+      this.#loadHighlighter();
+    }
+
+    // Sets the text as an edit that Ctrl+Z can undo.
+    replaceAll(text) {
+      this.field.focus({ preventScroll: true });
+      this.#replace(0, this.field.value.length, text);
+    }
+
+    #replace(start, end, text) {
+      this.field.setSelectionRange(start, end);
+      // Although it is deprecated, execCommand is the only way to edit that keeps the undo history.
+      if (document.execCommand(text ? "insertText" : "delete", false, text)) return;
+      this.field.setRangeText(text, start, end, "end");
+      this.field.dispatchEvent(new Event("input"));
+    }
+
+    #loadHighlighter() {
+      if (location.protocol === "file:") return; // browsers do not import modules from files
+      this.#loading ??= import(HIGHLIGHTER).then((module) => {
+        this.#prism = module.default;
+        this.#paint();
+      }, () => { /* editing works without colours */ });
+    }
+
+    #paint() {
+      const text = `${this.field.value}\n`;
+      const painted = new DocumentFragment();
+      for (const token of this.#prism?.tokenize(text, this.#prism.languages.python) ?? [text]) painted.append(render(token));
+      this.#pre.replaceChildren(painted);
+      this.#numberLines();
+    }
+
+    #numberLines() {
+      this.#gutter.textContent = this.field.value.split("\n").map((_, i) => this.#firstLine + i).join("\n");
+    }
+
+    #onKey(event) {
+      const { key, shiftKey } = event;
+      if (event.isComposing || event.ctrlKey || event.metaKey || event.altKey || key === "Shift") return;
+      if (key !== "Tab") this.#tabIndents = key !== "Escape";
+      const { value, selectionStart: start, selectionEnd: end } = this.field;
+      const before = value.slice(0, start).split("\n").pop();
+      const pastStop = before.length % INDENT.length;
+      if (key === "Enter" && !shiftKey) {
+        this.#replace(start, end, `\n${nextIndent(before)}`);
+        this.field.closest(".kcm-editor-scroller").scrollLeft = 0;
+      } else if (key === "Backspace" && start === end && /^ +$/.test(before)) {
+        this.#replace(start - (pastStop || INDENT.length), end, "");
+      } else if (key === "Tab" && this.#tabIndents) {
+        if (start === end && !shiftKey) this.#replace(start, end, INDENT.slice(pastStop));
+        else this.#shiftLines(start - before.length, shiftKey);
+      } else {
+        return;
+      }
+      event.preventDefault();
+    }
+
+    #shiftLines(from, dedent) {
+      const { value, selectionStart: start, selectionEnd: end } = this.field;
+      // A selection that ends at the start of a line does not include that line.
+      const to = `${value}\n`.indexOf("\n", end > start ? end - 1 : end);
+      const lines = value.slice(from, to);
+      const shifted = dedent ? lines.replace(/^( {1,4}|\t)/gm, "") : lines.replace(/^(?=.)/gm, INDENT);
+      if (shifted === lines) return;
+      this.#replace(from, to, shifted);
+      const newEnd = Math.max(from, end + shifted.length - lines.length);
+      this.field.setSelectionRange(start === end ? newEnd : from, newEnd);
+    }
+  };
+})();

@@ -1,0 +1,294 @@
+"""Live cells on the static site: editing, drafts, running, and the book's exercises."""
+
+import ast
+import json
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.tools_support import ROOT
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+NOTEBOOKS = {
+    path.stem: json.loads(path.read_bytes())["cells"] for path in sorted(ROOT.glob("book/*.ipynb"))
+}
+CHAPTER = "07_replicaset"
+SOLUTION = re.compile(r"<summary>Solution</summary>.*?```python\n(.*?)```", re.DOTALL)
+
+
+def tagged(chapter, tag):
+    return [cell for cell in NOTEBOOKS[chapter] if tag in cell["metadata"].get("tags", ())]
+
+
+def solved(chapter, starter):
+    """Return an exercise's starter with the book's solution inserted before the check."""
+    cells = NOTEBOOKS[chapter]
+    solution = SOLUTION.search("".join(cells[cells.index(starter) + 1]["source"]))[1]
+    return "".join(starter["source"]).replace("\ncheck(", f"\n{solution}\ncheck(")
+
+
+def suggested_edit(chapter, experiment):
+    """Return an experiment's exported cell, and the old and new text of its edit."""
+    live = tagged(chapter, "live")
+    (call,) = (
+        node
+        for node in ast.walk(ast.parse("".join(experiment["source"])))
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "compare_edit"
+    )
+    *_, old, new = [*call.args, *(keyword.value for keyword in call.keywords)]
+    return live[live.index(experiment) - 1], old.value, new.value
+
+
+class Cell:
+    """A live cell in a page."""
+
+    def __init__(self, page, cell):
+        self.page = page
+        self.root = page.locator(f'.cell:has([data-id="{cell["id"]}"])')
+        self.code = self.root.get_by_role("textbox")
+        self.result = self.root.locator(".kcm-result")
+        self.notice = self.root.locator(".kcm-notice")
+
+    def button(self, name):
+        return self.root.get_by_role("button", name=name, exact=True)
+
+    def output(self):
+        """Wait until the run has finished, and return its text."""
+        self.button("Run").wait_for()
+        return self.result.inner_text()
+
+    def run(self, code=None):
+        if code is not None:
+            self.code.fill(code)
+        self.button("Run").click()
+        return self.output()
+
+    def lines(self):
+        """Return the points of each line in the first plot."""
+        return self.result.locator(".kcm-plot[data-drawn]").first.evaluate(
+            "(plot) => plot.data.filter((t) => t.line?.shape === 'hv').map((t) => [t.x, t.y])"
+        )
+
+
+@pytest.fixture
+def page(watched):
+    watched.page.goto(f"{watched.origin}book/{CHAPTER}.html")
+    yield watched.page
+    watched.check()
+
+
+@pytest.fixture
+def cell(page):
+    return Cell(page, tagged(CHAPTER, "exercise")[0])
+
+
+@pytest.mark.parametrize("chapter", [name for name in NOTEBOOKS if tagged(name, "live")])
+def test_every_live_cell_runs_in_the_browser(watched, chapter):
+    """Solutions pass, suggested edits apply, and other cells print what the book shows."""
+    watched.page.goto(f"{watched.origin}book/{chapter}.html")
+    for source in tagged(chapter, "live"):
+        cell = Cell(watched.page, source)
+        if source in tagged(chapter, "exercise"):
+            output = cell.run(solved(chapter, source))
+            assert "Passed:" in output, output
+        elif not "".join(source["source"]).startswith("#|"):
+            output = cell.run()
+            assert "Done" in cell.root.get_by_role("status").inner_text(), output
+            for printed in cell.root.locator(".cell_output .stream pre").all_text_contents():
+                assert printed.strip() in output
+        if source in tagged(chapter, "experiment"):
+            preview = cell.lines()
+            exported, old, new = suggested_edit(chapter, source)
+            code = Cell(watched.page, exported).code
+            code.fill(code.input_value().replace(old, new))
+            output = cell.run()
+            assert "your edit" in output, output
+            assert cell.lines() == preview
+    watched.check()
+
+
+def test_an_exercise_is_solved_first_wrongly_and_then_correctly(cell):
+    static = cell.root.locator(".cell_output")
+    assert static.is_visible()
+    starter = cell.code.input_value()
+    output = cell.run(starter.replace("raise NotImplementedError", "return None"))
+    assert "Not yet:" in output and "Passed" not in output
+    assert not static.is_visible()
+
+    line = starter.partition("raise NotImplementedError")[0].count("\n") + 1
+    output = cell.run(starter.replace("raise NotImplementedError", "return 1 / 0"))
+    assert f'"<cell>", line {line}' in output and "return 1 / 0" in output
+
+    cell.code.fill(solved(CHAPTER, tagged(CHAPTER, "exercise")[0]))
+    cell.code.press("Control+Enter")
+    assert "Passed:" in cell.output() and "Not yet" not in cell.output()
+    assert cell.lines()
+    expect(cell.result).to_be_in_viewport()
+
+
+def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(page, cell):
+    source = tagged(CHAPTER, "experiment")[0]
+    exported, old, new = suggested_edit(CHAPTER, source)
+    exported, experiment = Cell(page, exported), Cell(page, source)
+    original = exported.code.input_value()
+
+    assert "your edit" in exported.run(f"{original}\nUNUSED = 1")
+    shipped, edited = exported.lines()
+    assert edited == shipped
+    exported.run(original.replace(old, new))
+    shipped, edited = exported.lines()
+    assert edited != shipped
+
+    exported.code.fill(f"{original}\ndef broken(:")
+    last_line = exported.root.locator(".kcm-editor-gutter").inner_text().split()[-1]
+    assert f'"<exported cell>", line {last_line}\n' in experiment.run()
+    assert exported.output() == "", "the plot of the previous edit is removed"
+    assert "Passed:" in cell.run(solved(CHAPTER, tagged(CHAPTER, "exercise")[0]))
+
+    exported.button("Reset").click()
+    assert experiment.root.locator(".cell_output").is_visible()
+    assert "suggested edit" in experiment.run()
+
+
+def test_stop_ends_an_infinite_loop(cell):
+    for code, shown in (
+        ("print('looping')\nwhile True: pass", "looping"),
+        ("while True: print('again')", "Output truncated"),
+    ):
+        cell.code.fill(code)
+        cell.code.press("Shift+Enter")
+        cell.result.filter(has_text=shown).wait_for()
+        cell.button("Stop").click()
+        assert shown in cell.output()
+        assert cell.root.get_by_role("status").inner_text() == "Stopped."
+    assert "SystemExit" in cell.run("raise SystemExit")
+    assert "EOFError" in cell.run("input()")
+    assert cell.run("6 * 7") == "42\n"
+
+
+def test_files_load_on_demand_and_markup_stays_text(watched):
+    urls = []
+    watched.page.on("request", lambda request: urls.append(request.url))
+    watched.open(f"book/{CHAPTER}.html")
+    cell = Cell(watched.page, tagged(CHAPTER, "exercise")[0])
+
+    def loaded():
+        return [url.rpartition("/")[2] for url in urls if "/live/" in url or "worker" in url]
+
+    assert loaded() == []
+    markup = "<img src=x>"
+    cell.code.fill(
+        "from kcm_lite.notebook import plot_steps\n"
+        f"print(text := '{markup}')\n"
+        "plot_steps({text: [(0, 1), (1, 2)]}, x_title=text, y_title=text, caption=text)\n"
+        "raise ValueError(text)"
+    )
+    cell.root.locator(".kcm-editor .s2", has_text=markup).wait_for()
+    assert loaded() == ["prism.mjs"]
+    assert cell.run().count(markup) >= 3
+    assert cell.lines() and not cell.root.locator("img").count()
+    assert "sources.zip" in loaded() and "zones.zip" not in loaded()
+
+    # Byte 4 of a .pyc file is 1 if it was precompiled, and 0 if the browser compiled it.
+    flags = "import kcm_lite.clock as m; open(m.__spec__.cached, 'rb').read()[4]"
+    assert cell.run(flags) == "1\n"
+    watched.check()
+
+
+def test_a_failed_download_can_be_retried(context, address):
+    context.route("**/packages.zip", lambda route: route.fulfill(status=503), times=1)
+    cell = Cell(context.new_page(), tagged(CHAPTER, "exercise")[0])
+    cell.page.goto(f"{address}book/{CHAPTER}.html")
+    cell.run("6 * 7")
+    assert "503" in cell.root.get_by_role("status").inner_text()
+    assert cell.run() == "42\n"
+
+
+def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
+    other = Cell(page, tagged(CHAPTER, "exercise")[1])
+    original, untouched = cell.code.input_value(), other.code.input_value()
+    assert cell.button("Reset").is_disabled()
+    cell.code.fill("mine = 1")
+    page.reload()
+    assert (cell.code.input_value(), other.code.input_value()) == ("mine = 1", untouched)
+    assert not cell.notice.is_visible()
+
+    cell.button("Reset").click()
+    assert cell.code.input_value() == original
+    cell.code.press("ControlOrMeta+z")
+    assert cell.code.input_value() == "mine = 1"
+
+    cell.button("Reset").click()
+    page.reload()
+    assert cell.code.input_value() == original
+    cell.button("Undo reset").click()
+    assert cell.code.input_value() == "mine = 1"
+
+
+def test_a_draft_of_a_changed_cell_is_kept_and_flagged(page, cell):
+    cell.code.fill("mine = 1")
+    updated = page.request.get(page.url).text().replace("NotImplementedError", "Updated")
+    page.route(page.url, lambda route: route.fulfill(body=updated, content_type="text/html"))
+    page.reload()
+    assert cell.code.input_value() == "mine = 1"
+    assert "has changed" in cell.notice.inner_text()
+    cell.button("Reset").click()
+    assert "raise Updated" in cell.code.input_value()
+    assert not cell.notice.is_visible()
+
+
+def test_a_second_tab_follows_the_draft(page, cell):
+    second = Cell(page.context.new_page(), tagged(CHAPTER, "exercise")[0])
+    second.page.goto(page.url)
+    second.code.fill("mine = 2")
+    cell.root.filter(has_text="mine = 2").wait_for()
+
+
+def test_editing_works_without_storage(context, address):
+    context.add_init_script(
+        "Object.defineProperty(window, 'localStorage', {get() { throw new Error('blocked'); }})"
+    )
+    cell = Cell(context.new_page(), tagged(CHAPTER, "exercise")[0])
+    cell.page.goto(f"{address}book/{CHAPTER}.html")
+    cell.code.fill("mine = 1")
+    assert "cannot save" in cell.notice.inner_text()
+    cell.button("Reset").click()
+    cell.button("Undo reset").click()
+    assert cell.code.input_value() == "mine = 1"
+
+
+def test_the_keyboard_indents_and_is_never_trapped(page, cell):
+    def after(*keys):
+        for key in keys:
+            page.keyboard.press(key)
+        return cell.code.input_value()
+
+    original = cell.code.input_value()
+    cell.code.focus()
+    assert after("Tab") == original
+    expect(cell.code).not_to_be_focused()
+
+    cell.code.fill("")
+    page.keyboard.type("def f(x):  # why\nif x == '#':\nreturn 1\n")
+    typed = "def f(x):  # why\n    if x == '#':\n        return 1\n"
+    assert after() == f"{typed}    "
+    assert after("Tab") == f"{typed}        "
+    assert after("Backspace", "Shift+Tab") == typed
+    indented = after("ControlOrMeta+a", "Tab")
+    assert indented.splitlines() == [f"    {line}" for line in typed.splitlines()]
+    assert after("Shift+Tab") == typed
+    assert after("ControlOrMeta+z") == indented
+    assert after("Escape", "Tab") == indented
+    expect(cell.code).not_to_be_focused()
+
+
+def test_the_caret_stays_on_the_highlighted_text_in_a_long_line(page, cell):
+    page.set_viewport_size({"width": 380, "height": 800})
+    cell.code.fill("x = 1\n" * 30 + "y = 1" + " + 1" * 20)
+    page.keyboard.type(" + 2")
+    overflow = "(f) => [f.scrollWidth - f.clientWidth, f.scrollHeight - f.clientHeight]"
+    assert cell.code.evaluate(overflow) == [0, 0]
+    assert cell.root.locator(".kcm-editor-scroller").evaluate("(s) => s.scrollLeft") > 0
+    assert page.evaluate("document.documentElement.scrollWidth") <= 380
