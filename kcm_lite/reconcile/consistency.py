@@ -1,6 +1,6 @@
 # Generated from book/10_expectations.ipynb by tools/tangle.py; edit it there.
 
-"""Read your own writes: refuse to act on a cache that is older than one's last write.
+"""Read your own writes: skip a sync if a cache is older than the controller's last write.
 
 >>> store = ConsistencyStore({"pods": lambda: "41"})
 >>> store.wrote_at("default/web", "uid-1", "pods", "42")
@@ -25,12 +25,12 @@ from kcm_lite.client.metrics import Family
 
 # %% book/10_expectations.ipynb#98756e21
 class ConsistencyError(Exception):
-    """The cache has not yet seen what its reader wrote.
+    """An informer cache does not contain the controller's latest write yet.
 
     Attributes:
         read: The resource version that the cache has reached.
         wrote: The resource version of the write.
-        resource: Of which kind of object, such as ``pods`` or ``replicasets.apps``.
+        resource: The group resource, such as ``pods`` or ``replicasets.apps``.
     """
 
     def __init__(self, read: str, wrote: str, resource: str) -> None:
@@ -42,17 +42,17 @@ class ConsistencyError(Exception):
 
 
 def _newer(a: str, b: str) -> bool:
-    """Whether version ``a`` is later than ``b``; other texts are never later."""
+    """Return whether resource version ``a`` is newer than ``b``; False unless both are numbers."""
     return a.isdecimal() and b.isdecimal() and int(a) > int(b)
 
 
 # %% book/10_expectations.ipynb#368dec3f
 class ConsistencyStore:
-    """The newest version that each owner's controller has written, by kind of object.
+    """The latest resource version that a controller has written, by owner and resource.
 
     Args:
-        caches: For each resource, how far its cache has read. A resource without one is never
-            waited for; with no caches at all the store always says yes.
+        caches: For each resource, a function that returns its cache's resource version.
+            Other resources are not checked, so an empty mapping disables the check.
     """
 
     __slots__ = ("_caches", "_writes")
@@ -62,7 +62,7 @@ class ConsistencyStore:
         self._writes: dict[str, tuple[str, dict[str, str]]] = {}  # owner's key -> uid, versions
 
     def wrote_at(self, owner: str, uid: str, resource: str, version: str) -> None:
-        """Remember a write of ``owner``'s controller; only the newest counts."""
+        """Record a write made on behalf of ``owner``, unless a newer one is recorded."""
         record = self._writes.get(owner)
         if record is None or record[0] != uid:
             record = self._writes[owner] = uid, {}
@@ -70,15 +70,15 @@ class ConsistencyStore:
             record[1][resource] = version
 
     def clear(self, owner: str, uid: str = "") -> None:
-        """Forget ``owner``; with a UID only if it is still that object."""
+        """Drop the writes for ``owner``. If ``uid`` is given, it must match."""
         if owner in self._writes and uid in ("", self._writes[owner][0]):
             del self._writes[owner]
 
     def ensure_ready(self, owner: str) -> None:
-        """Return if the caches have caught up with ``owner``'s writes, and forget those.
+        """Check that the caches contain the writes for ``owner``, then drop those records.
 
         Raises:
-            ConsistencyError: A cache is behind.
+            ConsistencyError: A cache is stale.
         """
         _, versions = self._writes.get(owner, ("", {}))
         for resource, wrote in versions.items():
@@ -90,7 +90,7 @@ class ConsistencyStore:
 
 # %% book/10_expectations.ipynb#5e1fb0c7
 def ensure_ready(consistency: ConsistencyStore, key: str, stale_syncs: Family[Any] | None) -> None:
-    """Raise ``ConsistencyError`` while a cache is behind the last sync's writes; count that."""
+    """Raise ``ConsistencyError`` if a cache is stale, and count the skipped sync."""
     try:
         consistency.ensure_ready(key)
     except ConsistencyError as error:
@@ -101,7 +101,7 @@ def ensure_ready(consistency: ConsistencyStore, key: str, stale_syncs: Family[An
 
 
 def note_write(consistency: ConsistencyStore, pod: Pod, ref: OwnerReference | None) -> None:
-    """Remember a pod's write for the set that the pod belongs to."""
+    """Record a pod write under the key of the pod's owner."""
     if ref is not None:
         meta = pod.metadata
         owner = f"{meta.namespace}/{ref.name}"

@@ -1,6 +1,6 @@
 # Generated from book/10_expectations.ipynb by tools/tangle.py; edit it there.
 
-"""Expectations: what a controller has done and not yet seen.
+"""Expectations: the creations and deletions that a controller has not observed yet.
 
 >>> from kcm_lite.clock import VirtualClock
 >>> expectations = ControllerExpectations(VirtualClock())
@@ -23,19 +23,16 @@ from dataclasses import dataclass
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ExpectationChange, Trace
 
+
 # %% book/10_expectations.ipynb#55afbc66
-EXPECTATIONS_TIMEOUT = 300.0
-"""Seconds after which an unfulfilled expectation no longer holds anybody back."""
-
-
 @dataclass(slots=True)
 class ControlleeExpectations:
-    """How many creations and deletions one controller object still waits to see.
+    """The creations and deletions that one object, such as a ReplicaSet, is waiting for.
 
     Attributes:
-        add: Creations to come. Below zero: more were seen than were expected.
-        dele: Deletions to come (``del`` in Go).
-        timestamp: The clock's time, in seconds, at which they were set.
+        add: Pending creations. Negative if more were observed than expected.
+        dele: Pending deletions (``del`` in Go).
+        timestamp: When the expectations were set, in seconds on the controller's clock.
     """
 
     add: int
@@ -44,13 +41,13 @@ class ControlleeExpectations:
 
     @property
     def fulfilled(self) -> bool:
-        """Nothing is left to be seen."""
+        """Whether every expected creation and deletion has been observed."""
         return self.add <= 0 and self.dele <= 0
 
 
 # %% book/10_expectations.ipynb#17f74e31
 class ExpectationStore:
-    """The counts, by the key of the object that a controller works for."""
+    """Expectations by the key of the owning object. Changes are recorded in the trace."""
 
     __slots__ = ("_clock", "_controller", "_counts", "_trace")
 
@@ -59,16 +56,16 @@ class ExpectationStore:
         self._counts: dict[str, ControlleeExpectations] = {}
 
     def get(self, key: str) -> ControlleeExpectations | None:
-        """Return what ``key`` waits for; None if nothing was ever expected."""
+        """Return the expectations for ``key``, or None if there are none."""
         return self._counts.get(key)
 
     def set_expectations(self, key: str, add: int, dele: int) -> None:
-        """Expect so much, from now; whatever was expected before is forgotten."""
+        """Replace the expectations for ``key`` and restart their timeout."""
         self._counts[key] = ControlleeExpectations(add, dele, self._clock.time())
         self._record(key, "expect")
 
     def delete_expectations(self, key: str) -> None:
-        """Forget ``key``: its object is gone, and a new one of that name starts clean."""
+        """Remove ``key``, so that a new object with the same name starts without expectations."""
         if key in self._counts:
             self._record(key, "delete")
             del self._counts[key]
@@ -90,32 +87,31 @@ class ExpectationStore:
 
 # %% book/10_expectations.ipynb#af36792b
 class CreationExpectations(ExpectationStore):
-    """Counts with the verbs of creation, and the question that every sync asks."""
+    """Expectations for creations, and the check that every sync makes before it acts."""
 
     __slots__ = ()
 
     def expect_creations(self, key: str, n: int) -> None:
-        """Expect to see ``n`` creations (and no deletion)."""
+        """Expect ``n`` creations and no deletions."""
         self.set_expectations(key, n, 0)
 
     def creation_observed(self, key: str) -> None:
-        """One creation was seen."""
+        """Record that the watch delivered one creation."""
         self._change(key, -1, 0, "creation_observed")
 
     def raise_expectations(self, key: str, add: int, dele: int) -> None:
-        """Expect more."""
+        """Expect additional creations and deletions."""
         self._change(key, add, dele, "raise")
 
     def lower_expectations(self, key: str, add: int, dele: int) -> None:
-        """Expect less: something that was announced will not happen."""
+        """Stop expecting creations and deletions that will not happen."""
         self._change(key, -add, -dele, "lower")
 
     def satisfied_expectations(self, key: str) -> bool:
-        """Whether a sync of ``key`` may create and delete.
+        """Return whether a sync of ``key`` may create and delete pods.
 
-        Yes when everything was seen, when nothing was ever expected, and when more than
-        `EXPECTATIONS_TIMEOUT` seconds have gone by. Nothing wakes up at that moment: it is
-        noticed by the next sync, whenever that comes.
+        It may if the expectations are absent, fulfilled, or more than `EXPECTATIONS_TIMEOUT`
+        seconds old. Expiry does not trigger a sync; the next sync detects it.
         """
         counts = self._counts.get(key)
         if counts is None or counts.fulfilled:
@@ -133,19 +129,19 @@ class ControllerExpectations(CreationExpectations):
     __slots__ = ()
 
     def expect_deletions(self, key: str, n: int) -> None:
-        """Expect to see ``n`` deletions (and no creation)."""
+        """Expect ``n`` deletions and no creations."""
         self.set_expectations(key, 0, n)
 
     def deletion_observed(self, key: str) -> None:
-        """One deletion was seen."""
+        """Record that the watch delivered one deletion."""
         self._change(key, 0, -1, "deletion_observed")
 
 
 # %% book/10_expectations.ipynb#7477b974
 class UIDTrackingControllerExpectations(CreationExpectations):
-    """Expectations that remember which objects are to be deleted, so that each counts once.
+    """Expectations that track which objects are being deleted, so that each counts only once.
 
-    What is remembered is the object's key, namespace/name, in spite of the name.
+    Despite the class name, objects are identified by their namespace/name keys.
     """
 
     __slots__ = ("_deletions",)
@@ -155,23 +151,28 @@ class UIDTrackingControllerExpectations(CreationExpectations):
         self._deletions: dict[str, dict[str, None]] = {}  # a dict keeps order, unlike a set
 
     def get_uids(self, key: str) -> list[str] | None:
-        """Return the objects whose deletion ``key`` waits for; None if none was ever expected."""
+        """Return the pending deletions for ``key``, or None if none were ever expected."""
         uids = self._deletions.get(key)
         return None if uids is None else list(uids)
 
     def expect_deletions(self, key: str, uids: Iterable[str]) -> None:
-        """Expect to see these objects deleted (and no creation)."""
+        """Expect the deletion of these objects, and no creations."""
         self._deletions[key] = expected = dict.fromkeys(uids)
         self.set_expectations(key, 0, len(expected))
 
     def deletion_observed(self, key: str, uid: str) -> None:
-        """This object's deletion was seen; only the first time counts, and only if expected."""
+        """Record an object's deletion. Repeated and unexpected deletions are ignored."""
         expected = self._deletions.get(key)
         if expected is not None and uid in expected:
             del expected[uid]
             self._change(key, 0, -1, "deletion_observed")
 
     def delete_expectations(self, key: str) -> None:
-        """Forget ``key``, counts and objects."""
+        """Remove the counts and the pending deletions for ``key``."""
         super().delete_expectations(key)
         self._deletions.pop(key, None)
+
+
+# %% book/10_expectations.ipynb#ex-timeout
+#: Seconds after which unfulfilled expectations no longer block a sync.
+EXPECTATIONS_TIMEOUT = 300.0

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""Slow start: do a thing many times, carefully at first.
+"""Slow start: repeat an operation in growing batches, and stop when a batch fails.
 
 See: chapter *ReplicaSet*; upstream ``slowStartBatch``.
 """
@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable
 
 # %% book/07_replicaset.ipynb#87be9f01
 async def _run_batch(size: int, fn: Callable[[], Awaitable[object]]) -> list[Exception]:
-    """Call ``fn`` ``size`` times at once; return the errors in the order in which they came."""
+    """Call ``fn`` ``size`` times concurrently; return the errors in the order they occurred."""
     errors: list[Exception] = []
 
     async def call() -> None:

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""What happens in the cluster, and which set must be looked at because of it.
+"""Event handlers, which map ReplicaSet and pod events to the keys that need a sync.
 
 See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset``.
 """
@@ -17,19 +17,19 @@ from kcm_lite.reconcile.podutil import is_pod_ready
 
 # %% book/07_replicaset.ipynb#e44bfa8e
 def add_rs(rsc: ReplicaSetController[W], rs: W, initial: bool = False) -> None:
-    """A set is new: sync it."""
+    """Enqueue a new ReplicaSet."""
     rsc.queue.add(object_key(rs))
 
 
 def update_rs(rsc: ReplicaSetController[W], old: W, cur: W) -> None:
-    """A set has changed: sync it, whatever the change. A new UID means that the old one is gone."""
+    """Enqueue a changed ReplicaSet. A new UID means that it was deleted and recreated."""
     if cur.metadata.uid != old.metadata.uid:
         delete_rs(rsc, Tombstone(object_key(old), old))
     rsc.queue.add(object_key(cur))
 
 
 def delete_rs(rsc: ReplicaSetController[W], obj: W | Tombstone[W]) -> None:
-    """A set is gone: a new one of its name must not inherit what this one expects."""
+    """Clear a deleted ReplicaSet's expectations and recorded writes, and enqueue it."""
     rs = last_state(obj)
     key = object_key(rs)
     rsc.consistency.clear(key, rs.metadata.uid)
@@ -41,7 +41,7 @@ def delete_rs(rsc: ReplicaSetController[W], obj: W | Tombstone[W]) -> None:
 def resolve_controller_ref(
     rsc: ReplicaSetController[W], namespace: str, ref: OwnerReference
 ) -> W | None:
-    """Find the set that a reference means: by name, then make sure that it is the same one."""
+    """Return the ReplicaSet that has the reference's name and UID, or None."""
     if ref.kind != rsc.kind.type.KIND:
         return None
     rs = rsc.sets.indexer.get(f"{namespace}/{ref.name}")
@@ -49,7 +49,7 @@ def resolve_controller_ref(
 
 
 def get_pod_replica_sets(rsc: ReplicaSetController[W], pod: Pod) -> list[W]:
-    """Return the sets that would take an orphan; an empty selector takes nothing."""
+    """Return the ReplicaSets that could adopt a pod. An empty selector matches no pods."""
     meta, found = pod.metadata, []
     if not meta.labels:
         return []
@@ -65,7 +65,7 @@ def get_pod_replica_sets(rsc: ReplicaSetController[W], pod: Pod) -> list[W]:
 
 # %% book/07_replicaset.ipynb#259612ec
 def add_pod(rsc: ReplicaSetController[W], pod: Pod, initial: bool = False) -> None:
-    """A pod is new: one creation less to expect. After a restart it may be on its way out."""
+    """Observe a creation and enqueue the owner. After a restart, the pod may be terminating."""
     if pod.metadata.deletion_timestamp is not None:
         delete_pod(rsc, pod)
         return
@@ -80,7 +80,7 @@ def add_pod(rsc: ReplicaSetController[W], pod: Pod, initial: bool = False) -> No
 
 
 def delete_pod(rsc: ReplicaSetController[W], obj: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone or going: one deletion less to expect. Orphans are ignored here."""
+    """Observe a deletion and enqueue the owner. Orphans are ignored."""
     pod = last_state(obj)
     ref = controller_of(pod)
     if ref is None:
@@ -94,10 +94,10 @@ def delete_pod(rsc: ReplicaSetController[W], obj: Pod | Tombstone[Pod]) -> None:
 
 # %% book/07_replicaset.ipynb#9db75323
 def update_pod(rsc: ReplicaSetController[W], old: Pod, cur: Pod) -> None:
-    """A pod has changed: wake its set; if labels or owner changed, all that are concerned."""
+    """Enqueue the pod's owner, and any ReplicaSet affected by a change of labels or owner."""
     before, after = old.metadata, cur.metadata
     if before.resource_version == after.resource_version:
-        return  # only a reminder
+        return  # a periodic resync: nothing has changed
     if after.deletion_timestamp is not None:
         delete_pod(rsc, cur)  # do not wait for the kubelet
         if before.labels != after.labels:
@@ -112,14 +112,14 @@ def update_pod(rsc: ReplicaSetController[W], old: Pod, cur: Pod) -> None:
     if ref is not None:
         owner = resolve_controller_ref(rsc, after.namespace, ref)
         if owner is not None:
-            _wake_owner(rsc, owner, old, cur)
+            _enqueue_owner(rsc, owner, old, cur)
     elif before.labels != after.labels or old_ref is not None:
         for rs in get_pod_replica_sets(rsc, cur):
             rsc.queue.add(object_key(rs))
 
 
-def _wake_owner(rsc: ReplicaSetController[W], owner: W, old: Pod, cur: Pod) -> None:
-    """Sync now, and once more when a pod that has just become ready will be available."""
+def _enqueue_owner(rsc: ReplicaSetController[W], owner: W, old: Pod, cur: Pod) -> None:
+    """Enqueue the owner now, and again when a newly ready pod becomes available."""
     key, wait = object_key(owner), owner.spec.min_ready_seconds
     rsc.queue.add(key)
     if wait > 0 and not is_pod_ready(old) and is_pod_ready(cur):

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""Too few pods or too many: create or delete some, and expect to see that.
+"""Create or delete pods to reach the desired replica count, and set expectations for them.
 
 See: chapter *ReplicaSet*; upstream ``manageReplicas``.
 """
@@ -31,27 +31,9 @@ from kcm_lite.reconcile.victims import (
 )
 
 
-# %% book/07_replicaset.ipynb#d31eb2d6
-async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
-    """Create what is missing or delete what is too much; return the first error."""
-    diff = found.count(ACTIVE) - (rs.spec.replicas or 0)
-    if diff == 0:
-        return None
-    if abs(diff) > rsc.burst_replicas:
-        text = f"{abs(diff)} pods to go, {rsc.burst_replicas} at a time"
-        decide(rsc, object_key(rs), "burst", object_key(rs), text)
-    if diff < 0:
-        return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))
-    active = found.pods
-    if active is None:
-        pods = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False)
-        active = filter_active_pods(pods)
-    return await delete_surplus(rsc, rs, active, min(diff, rsc.burst_replicas))
-
-
 # %% book/07_replicaset.ipynb#29698f66
 async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exception | None:
-    """Create ``count`` pods by slow start; expect no more than were created."""
+    """Create ``count`` pods with slow start; return the first error, if any."""
     key, ref = object_key(rs), new_controller_ref(rs)
     template = rs.spec.template or PodTemplateSpec()
     rsc.expectations.expect_creations(key, count)
@@ -82,7 +64,7 @@ async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exc
 async def delete_surplus(
     rsc: ReplicaSetController[W], rs: W, active: Sequence[Pod], count: int
 ) -> Exception | None:
-    """Delete the ``count`` least useful pods at once; expect no more than are deleted."""
+    """Delete the ``count`` least useful pods concurrently; return the first error, if any."""
     key = object_key(rs)
     victims = choose_victims(rsc, rs, active, count)
     rsc.expectations.expect_deletions(key, [object_key(pod) for pod in victims])
@@ -104,7 +86,7 @@ async def delete_surplus(
 def choose_victims(
     rsc: ReplicaSetController[W], rs: W, active: Sequence[Pod], count: int
 ) -> list[Pod]:
-    """Pick the pods that go, and record why each goes before the first one that stays."""
+    """Choose the pods to delete, and record why each ranks before the first pod that is kept."""
     if count >= len(active):
         text = f"all {len(active)} pods go: the order does not matter"
         decide(rsc, object_key(rs), "all go", object_key(rs), text)
@@ -128,7 +110,7 @@ def choose_victims(
 
 # %% book/07_replicaset.ipynb#78c38e52
 def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod]:
-    """Return the pods that any set with the same controller selects; none for a bare set."""
+    """Return the pods of all ReplicaSets with the same owner; none if ``rs`` has no owner."""
     ref = controller_of(rs)
     if ref is None:
         return []
@@ -139,7 +121,7 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
             mine.append(rsc.kind.selector(sibling))
     related = []
     for namespace, wanted in selectors.items():
-        known: dict[int, bool] = {}  # by the identity of labels: pods of one template share them
+        known: dict[int, bool] = {}  # pods from one template share a labels object
         for pod in rsc.pods.indexer.by_index(NAMESPACE_INDEX, namespace):
             labels = pod.metadata.labels
             if (match := known.get(id(labels))) is None:
@@ -147,3 +129,21 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
             if match:
                 related.append(pod)
     return related
+
+
+# %% book/07_replicaset.ipynb#d31eb2d6
+async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
+    """Create missing pods or delete surplus pods; return the first error, if any."""
+    diff = found.count(ACTIVE) - (rs.spec.replicas or 0)
+    if diff == 0:
+        return None
+    if abs(diff) > rsc.burst_replicas:
+        text = f"{abs(diff)} pods to go, {rsc.burst_replicas} at a time"
+        decide(rsc, object_key(rs), "burst", object_key(rs), text)
+    if diff < 0:
+        return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))
+    active = found.pods
+    if active is None:
+        pods = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False)
+        active = filter_active_pods(pods)
+    return await delete_surplus(rsc, rs, active, min(diff, rsc.burst_replicas))

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""What a set's status says, and when it is written.
+"""Calculate a ReplicaSet's status, and write it when it changes.
 
 See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset/replica_set_utils.go``.
 """
@@ -26,15 +26,37 @@ from kcm_lite.reconcile.podtally import ACTIVE, TERMINATING, PodState
 from kcm_lite.reconcile.podutil import find_min_next_availability_check
 
 
+# %% book/07_replicaset.ipynb#c3643b9c
+def count_pods(rs: Workload, states: Mapping[PodState, int], now: datetime) -> dict[str, int]:
+    """Count the active pods, and those that are fully labeled, ready and available."""
+    template = rs.spec.template or PodTemplateSpec()
+    labels, wait = template.metadata.labels.items(), rs.spec.min_ready_seconds
+    due = now - timedelta(seconds=wait)
+    counts = dict.fromkeys(
+        ("replicas", "fully_labeled_replicas", "ready_replicas", "available_replicas"), 0
+    )
+    for state, n in states.items():
+        if state.phase != ACTIVE:
+            continue
+        counts["replicas"] += n
+        if labels <= state.labels:
+            counts["fully_labeled_replicas"] += n
+        if state.ready:
+            counts["ready_replicas"] += n
+            if wait == 0 or (state.since is not None and state.since <= due):
+                counts["available_replicas"] += n
+    return counts
+
+
 # %% book/07_replicaset.ipynb#ee2e8d57
 def calculate_status(
     rsc: ReplicaSetController[W], rs: W, found: Found, error: Exception | None, now: datetime
 ) -> ReplicaSetStatus | ReplicationControllerStatus:
-    """Return the status that follows from the pods that this sync found, not from what it did."""
+    """Return the status for the pods that the sync found before it created or deleted any."""
     counts: dict[str, Any] = count_pods(rs, found.states, now)
     if rsc.kind.terminating_replicas:
-        gone = found.count(TERMINATING) if rsc.gates.terminating_replicas else None
-        counts["terminating_replicas"] = gone
+        terminating = found.count(TERMINATING) if rsc.gates.terminating_replicas else None
+        counts["terminating_replicas"] = terminating
     conditions: tuple[Condition, ...] = rs.status.conditions
     failing = any(condition.type == REPLICA_FAILURE for condition in conditions)
     if error is None and failing:
@@ -52,28 +74,6 @@ def calculate_status(
     return replace(rs.status, conditions=conditions, **counts)
 
 
-# %% book/07_replicaset.ipynb#c3643b9c
-def count_pods(rs: Workload, states: Mapping[PodState, int], now: datetime) -> dict[str, int]:
-    """Count the active pods: all, those with all labels of the template, ready, available."""
-    template = rs.spec.template or PodTemplateSpec()
-    wanted, wait = template.metadata.labels.items(), rs.spec.min_ready_seconds
-    due = now - timedelta(seconds=wait)
-    counts = dict.fromkeys(
-        ("replicas", "fully_labeled_replicas", "ready_replicas", "available_replicas"), 0
-    )
-    for state, n in states.items():
-        if state.phase != ACTIVE:
-            continue
-        counts["replicas"] += n
-        if wanted <= state.labels:
-            counts["fully_labeled_replicas"] += n
-        if state.ready:
-            counts["ready_replicas"] += n
-            if wait == 0 or (state.since is not None and state.since <= due):
-                counts["available_replicas"] += n
-    return counts
-
-
 # %% book/07_replicaset.ipynb#cddf8783
 STATUS_UPDATE_RETRIES = 1
 
@@ -81,13 +81,13 @@ STATUS_UPDATE_RETRIES = 1
 async def update_replica_set_status(
     rsc: ReplicaSetController[W], rs: W, status: ReplicaSetStatus | ReplicationControllerStatus
 ) -> W:
-    """Write the status unless nothing has changed; try once more with a fresh read.
+    """Write the status if it has changed. On failure, read the object again and retry.
 
     Returns:
-        The set as it is now known.
+        The latest known version of the ReplicaSet.
 
     Raises:
-        StatusError: The fresh read or the second write failed.
+        StatusError: The read or the last attempt to write failed.
     """
     generation = rs.metadata.generation
     if status == rs.status and generation == rs.status.observed_generation:
@@ -108,7 +108,7 @@ async def update_replica_set_status(
 def plan_availability_check(
     rsc: ReplicaSetController[W], rs: W, found: Found, evaluated: datetime
 ) -> None:
-    """Come back when the next ready pod will have been ready for minReadySeconds."""
+    """Requeue the key for when the next pod will have been ready for minReadySeconds."""
     wait, status = rs.spec.min_ready_seconds, rs.status
     if wait <= 0 or status.ready_replicas == status.available_replicas:
         return

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""The ReplicaSet controller: so many pods of one template, no more and no less.
+"""The ReplicaSet controller, which maintains the desired number of pods from one template.
 
 See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset``.
 """
@@ -66,11 +66,11 @@ from kcm_lite.trace import Trace
 
 # %% book/07_replicaset.ipynb#432dfe47
 async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
-    """Bring one set's pods to the wanted number, then its status to what was seen.
+    """Reconcile one ReplicaSet's pods with its replica count, then update its status.
 
     Raises:
-        ConsistencyError: The caches have not yet seen the last sync's writes; nothing was done.
-        Exception: What a claim, a creation, a deletion or the status write failed with.
+        ConsistencyError: The caches do not contain the last sync's writes; nothing was done.
+        Exception: Claiming, creating or deleting a pod failed, or the status update did.
     """
     stale = None if rsc.metrics is None else rsc.metrics.stale_syncs
     ensure_ready(rsc.consistency, key, stale)
@@ -108,28 +108,9 @@ def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
         decide(rsc, key, "wait", key, text)
 
 
-# %% book/07_replicaset.ipynb#6923024b
-def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found | None:
-    """Return the set's pods from the tally; None if some must be adopted or released first."""
-    meta, matches = rs.metadata, dict[frozenset[tuple[str, str]], bool]()
-
-    def selected(state: PodState) -> bool:
-        if state.labels not in matches:
-            matches[state.labels] = selector.matches(dict(state.labels))
-        return matches[state.labels]
-
-    mine = rsc.tally.of(meta.namespace, new_controller_ref(rs))
-    orphans = rsc.tally.of(meta.namespace, None)
-    if any(state.phase == ACTIVE and not selected(state) for state in mine):
-        return None
-    if any(state.phase == ACTIVE and selected(state) for state in orphans):
-        return None
-    counted = {s: n for s, n in mine.items() if s.phase != ENDED and selected(s)}
-    return Found(counted)
-
-
+# %% book/07_replicaset.ipynb#rs-claim
 async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found:
-    """Look at every pod: adopt orphans, release strangers, return what is the set's now."""
+    """Adopt matching orphans, release pods that no longer match, and return the owned pods."""
     every = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=True)
     key = object_key(rs)
 
@@ -149,9 +130,44 @@ async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) ->
     return Found(states, active)
 
 
+# %% book/07_replicaset.ipynb#6923024b
+def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found | None:
+    """Return the pod counts from the tally, or None if a pod must be adopted or released."""
+    meta, matches = rs.metadata, dict[frozenset[tuple[str, str]], bool]()
+
+    def selected(state: PodState) -> bool:
+        if state.labels not in matches:
+            matches[state.labels] = selector.matches(dict(state.labels))
+        return matches[state.labels]
+
+    mine = rsc.tally.of(meta.namespace, new_controller_ref(rs))
+    orphans = rsc.tally.of(meta.namespace, None)
+    if any(state.phase == ACTIVE and not selected(state) for state in mine):
+        return None
+    if any(state.phase == ACTIVE and selected(state) for state in orphans):
+        return None
+    counted = {s: n for s, n in mine.items() if s.phase != ENDED and selected(s)}
+    return Found(counted)
+
+
+# %% book/07_replicaset.ipynb#rs-run
+async def run(rsc: ReplicaSetController[W], workers: int = 5) -> None:
+    """Wait until both caches have synced, then start ``workers`` workers."""
+    await rsc.sets.processor.synced.wait()
+    await rsc.pods.processor.synced.wait()
+    start_workers(
+        rsc.queue,
+        partial(sync_replica_set, rsc),
+        workers,
+        clock=rsc.clock,
+        trace=rsc.trace,
+        controller=rsc.kind.agent,
+    )
+
+
 # %% book/07_replicaset.ipynb#e4056436
 def caches_of(sets: Cache[W], pods: Cache[Pod]) -> dict[str, Callable[[], str]]:
-    """Return for each kind that the controller writes how far its cache has read."""
+    """Map each resource that the controller writes to a getter for its cache's resourceVersion."""
     return {
         "pods": lambda: pods.last_resource_version,
         resource_of(sets.kind).group_resource: lambda: sets.last_resource_version,
@@ -161,7 +177,7 @@ def caches_of(sets: Cache[W], pods: Cache[Pod]) -> dict[str, Callable[[], str]]:
 def subscribe(
     rsc: ReplicaSetController[W], sets: SharedInformer[W], pods: SharedInformer[Pod]
 ) -> None:
-    """Have the caches indexed as the controller reads them, and the handlers called."""
+    """Add the controller's indexes and event handlers to the informers."""
     sets.add_indexers({CONTROLLER_UID_INDEX: index_by_controller_uid})
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
     sets.add_event_handler(
@@ -189,9 +205,9 @@ def new_base_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> ReplicaSetController[W]:
-    """Build a controller for ``kind`` and subscribe it to sets and pods; nothing runs yet."""
+    """Build a controller for ``kind`` and register its handlers, without starting workers."""
     sets, pods = informers.informer(kind.type), informers.informer(Pod)
-    told = queue_metrics(metrics, kind.queue, clock)
+    observer = queue_metrics(metrics, kind.queue, clock)
     guarded = kind.consistency and gates.stale_controller_consistency
     consistency = ConsistencyStore(caches_of(sets, pods) if guarded else {})
     recorder = EventRecorder(client, clock, kind.agent)
@@ -202,7 +218,7 @@ def new_base_controller(
         sets=sets,
         pods=pods,
         tally=keep_tally(pods, kind.type.KIND),
-        queue=RateLimitingQueue(kind.queue, clock=clock, trace=trace, metrics=told),
+        queue=RateLimitingQueue(kind.queue, clock=clock, trace=trace, metrics=observer),
         expectations=UIDTrackingControllerExpectations(clock, trace=trace, controller=kind.agent),
         consistency=consistency,
         clock=clock,
@@ -236,18 +252,4 @@ def new_replica_set_controller(
         gates=gates,
         trace=trace,
         metrics=metrics,
-    )
-
-
-async def run(rsc: ReplicaSetController[W], workers: int = 5) -> None:
-    """Start ``workers`` workers once both caches hold their first list."""
-    await rsc.sets.processor.synced.wait()
-    await rsc.pods.processor.synced.wait()
-    start_workers(
-        rsc.queue,
-        partial(sync_replica_set, rsc),
-        workers,
-        clock=rsc.clock,
-        trace=rsc.trace,
-        controller=rsc.kind.agent,
     )

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""What a ReplicaSet controller is: its kind of object, its gates and its fields.
+"""The ReplicaSet controller's state, feature gates, metrics and supported kinds.
 
 See: chapter *ReplicaSet*; upstream ``ReplicaSetController`` in ``pkg/controller/replicaset``.
 """
@@ -29,18 +29,18 @@ from kcm_lite.trace import Decision, Trace
 # %% book/07_replicaset.ipynb#82411b8d
 @dataclass(frozen=True, slots=True)
 class ReplicaSetGates:
-    """What changed over the releases; by default as in v1.36.
+    """Behavior that differs between releases. The defaults match v1.36.
 
     Attributes:
-        pod_deletion_cost: Victims are compared by their annotation (PodDeletionCost).
-        logarithmic_scale_down: Ages are compared by their log2 (LogarithmicScaleDown).
-        terminating_replicas: Status counts pods on their way out
+        pod_deletion_cost: Scale-down considers the deletion cost annotation (PodDeletionCost).
+        logarithmic_scale_down: Scale-down compares pod ages on a log2 scale (LogarithmicScaleDown).
+        terminating_replicas: The status counts terminating pods
             (DeploymentReplicaSetTerminatingReplicas).
-        stale_controller_consistency: A sync waits for its own writes
-            (StaleControllerConsistencyReplicaSet).
-        next_availability_check: With minReadySeconds, look again when the next pod is due; without
-            this, minReadySeconds later, and only if every pod is ready.
-        sidecar_restarts: Victims are compared by the restarts of their sidecars, too.
+        stale_controller_consistency: Syncs are skipped until the caches contain the controller's
+            own writes (StaleControllerConsistencyReplicaSet).
+        next_availability_check: Requeue for when the next pod becomes available. Otherwise,
+            requeue after minReadySeconds, and only if every pod is ready.
+        sidecar_restarts: Scale-down also considers the restarts of sidecar containers.
     """
 
     pod_deletion_cost: bool = True
@@ -51,7 +51,7 @@ class ReplicaSetGates:
     sidecar_restarts: bool = True
 
 
-TODAY = ReplicaSetGates()  # as v1.36 has it
+TODAY = ReplicaSetGates()  # v1.36
 RELEASE_1_22 = ReplicaSetGates(
     terminating_replicas=False,
     stale_controller_consistency=False,
@@ -66,15 +66,15 @@ W = TypeVar("W", ReplicaSet, ReplicationController)
 
 @dataclass(frozen=True, slots=True)
 class WorkloadKind(Generic[W]):
-    """What differs between the two kinds that this controller serves.
+    """The differences between ReplicaSets and ReplicationControllers.
 
     Attributes:
         type: ReplicaSet or ReplicationController.
-        agent: Who the controller is for the server, and in events.
-        queue: Name of the work queue.
-        selector: Which pods an object means; raises ``SelectorError``.
-        terminating_replicas: Whether the status has such a field.
-        consistency: Whether its syncs can wait for their own writes.
+        agent: The controller's user agent and event source.
+        queue: The name of the work queue.
+        selector: Returns an object's pod selector, or raises ``SelectorError``.
+        terminating_replicas: Whether the status has a ``terminatingReplicas`` field.
+        consistency: Whether the kind supports the stale-cache check.
     """
 
     type: type[W]
@@ -97,7 +97,7 @@ REPLICA_SET = WorkloadKind(
 
 # %% book/07_replicaset.ipynb#cba906ba
 class ReplicaSetMetrics:
-    """What the controller counts; the queue counts for itself."""
+    """The controller's metrics. The work queue registers its own."""
 
     def __init__(self, registry: Registry) -> None:
         self.age_ratio = registry.histogram(
@@ -122,20 +122,20 @@ BURST_REPLICAS = 500
 
 @dataclass(slots=True, eq=False)
 class ReplicaSetController(Generic[W]):
-    """The fields of the controller; its functions take it first.
+    """The controller's state, which its functions take as their first argument.
 
     Attributes:
-        kind: Which objects it works for; "set" means such an object from here on.
-        client: For status writes and live reads.
-        pod_control: For pods.
-        sets: The cache of the sets.
-        pods: The cache of all pods.
-        tally: How many pods of each state every set has.
-        queue: The keys of sets that need a sync.
-        expectations: What it has created and deleted and not yet seen.
-        consistency: What it has written and its caches have not yet seen.
-        burst_replicas: How many pods one sync creates or deletes at most.
-        metrics: Where it counts; None: nowhere.
+        kind: Whether it manages ReplicaSets or ReplicationControllers.
+        client: Used for status updates and for reads that bypass the cache.
+        pod_control: Creates, patches and deletes pods.
+        sets: The informer cache of ReplicaSets or ReplicationControllers.
+        pods: The informer cache of all pods.
+        tally: The number of pods in each state, by owner.
+        queue: The keys that need a sync.
+        expectations: The creations and deletions that have not been observed yet.
+        consistency: The resource versions that the caches must reach before the next sync.
+        burst_replicas: The maximum number of pods that one sync creates or deletes.
+        metrics: The controller's metrics, or None to record none.
     """
 
     kind: WorkloadKind[W]
@@ -157,25 +157,25 @@ class ReplicaSetController(Generic[W]):
 # %% book/07_replicaset.ipynb#bdd1769a
 @dataclass(frozen=True, slots=True)
 class Found:
-    """The pods of a set, as one sync sees them.
+    """A ReplicaSet's pods, as observed by one sync.
 
     Attributes:
-        states: How many are in each state; those that have ended do not count.
-        pods: The active ones, if somebody had to look at each.
+        states: The number of pods in each state, excluding finished pods.
+        pods: The active pods, or None if the counts came from the tally.
     """
 
     states: Mapping[PodState, int]
     pods: list[Pod] | None = None
 
     def count(self, phase: str) -> int:
-        """Return how many are ACTIVE, or TERMINATING."""
+        """Return the number of pods in a phase, ACTIVE or TERMINATING."""
         return sum(n for state, n in self.states.items() if state.phase == phase)
 
 
 def decide(
     rsc: ReplicaSetController[W], key: str, what: str, subject: str, reason: str, data: Any = None
 ) -> None:
-    """Put a choice and its reason into the trace."""
+    """Record a decision and its reason in the trace."""
     if rsc.trace is not None and rsc.trace.detail:
         decision = Decision(rsc.clock.time(), rsc.kind.agent, key, what, subject, reason, data)
         rsc.trace.write(decision)

@@ -1,6 +1,6 @@
 # Generated from book/07_replicaset.ipynb by tools/tangle.py; edit it there.
 
-"""The ReplicationController controller: the ReplicaSet controller over the older kind.
+"""The ReplicationController controller, which reuses the ReplicaSet controller's code.
 
 See: chapter *ReplicaSet*; upstream ``pkg/controller/replication``.
 """
