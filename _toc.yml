@@ -3,16 +3,17 @@ root: book/index
 options:
   numbered: false
 parts:
-  - caption: Your own cluster
+  - caption: Getting started
     chapters:
       - file: book/try_it
+      - file: book/live_cells
   - caption: The manager
     chapters:
       - file: book/01_startup
       - file: book/01b_leader_election
       - file: book/02_options
       - file: book/02b_names_and_gates
-  - caption: What a controller stands on
+  - caption: Building blocks
     chapters:
       - file: book/04_api_server
       - file: book/04a_deletion
@@ -31,14 +32,14 @@ parts:
       - file: book/10_expectations
       - file: book/11_owner_references
       - file: book/11a_garbage_collection
-  - caption: The rest of the family
+  - caption: More controllers
     chapters:
       - file: book/15_statefulset_daemonset
       - file: book/16_cronjob
       - file: book/17_autoscaling
       - file: book/18_node_dies
       - file: book/19_endpoints
-  - caption: The laboratory
+  - caption: Cases and faults
     chapters:
       - file: book/12_cases
       - file: book/12a_case_list
@@ -47,7 +48,7 @@ parts:
     chapters:
       - file: book/20_your_own_controller
       - file: book/21_test_your_operator
-  - caption: To look up
+  - caption: Reference
     chapters:
       - file: book/summary
       - file: book/lookup_controllers
@@ -56,7 +57,7 @@ parts:
       - file: book/glossary
       - file: book/deviations
       - file: book/fidelity
-  - caption: The engine room
+  - caption: Appendices
     chapters:
       - file: book/03_virtual_time
       - file: book/04b_admission_and_the_wire

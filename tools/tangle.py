@@ -32,6 +32,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from ruff import find_ruff_bin
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = "kcm_lite"
@@ -147,7 +148,7 @@ class Module:
 
 def ruff(arguments: list[str], code: str, path: str, root: Path) -> str:
     """What ruff makes of ``code``, by the settings for the file at ``path``."""
-    command = [sys.executable, "-m", "ruff", *arguments, "--quiet", "--stdin-filename", path, "-"]
+    command = [find_ruff_bin(), *arguments, "--quiet", "--stdin-filename", path, "-"]
     done = subprocess.run(command, input=code, encoding="utf-8", capture_output=True, cwd=root)
     if done.returncode:
         raise Refused([f"{path}: ruff: {done.stderr.strip()}"])

@@ -134,7 +134,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     with interruptible():  # a large scenario takes long to load
         cluster = begin(scenario, settings.controllers, root_ca=root_ca)
     async with AsyncExitStack() as cleanup:
-        # Whoever waits for our first line of output may send a signal right after it.
+        # A parent process may send a signal as soon as it reads our first line of output.
         stop = cleanup.enter_context(shutdown_event())
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)

@@ -38,6 +38,7 @@ from typing import Any
 
 import pandas as pd
 
+from kcm_lite import _edits
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.scenario.sweep import Variants, check_names
 from kcm_lite.viz.meter import meter
@@ -93,6 +94,12 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
         raise BadInput([Problem("executor", got)])
     points = points_of(grid)
     check_points(fn, points)
+    if executor is not None and _edits.EDITED_MODULES:
+        warnings.warn(
+            "an executor's processes might not have your edits to exported cells; "
+            "call sweep() without an executor to use them",
+            stacklevel=2,
+        )
     with meter(len(points), after=LOOK) as tell:
         if executor is None:
             values = _by_measure(fn, points, tell)
@@ -328,10 +335,12 @@ def _start_method(*, needs_main: bool) -> str:
     method = multiprocessing.get_start_method(allow_none=True) or every[0]
     main = sys.modules["__main__"]
     is_file = getattr(main, "__spec__", None) or getattr(main, "__file__", None)
-    if not needs_main or is_file or method == "fork":
+    if method == "fork" or (not _edits.EDITED_MODULES and (is_file or not needs_main)):
         return method
     if sys.platform == "linux" and "fork" in every:
         return "fork"
+    if _edits.EDITED_MODULES:
+        raise _StayError(f"a new process ({method}) would not have your edits to exported cells")
     raise _StayError(
         f"a new one ({method}) cannot import what a notebook or prompt defines; "
         "put the function into a module, or give an executor that sends functions whole, as Dask's"

@@ -1,0 +1,119 @@
+"""Run a reader's function through an exercise's checker.
+
+Each main chapter has a module here, whose ``EXERCISES`` maps names to checkers.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import inspect
+import pkgutil
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from kcm_lite._edits import EDITED_MODULES
+from kcm_lite.api.errors import StatusError
+from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._live import SESSION
+
+Answer = Callable[..., Any]
+Checker = Callable[[Answer], Feedback]
+MAX_CALLS = 100_000
+
+
+class _TooManyCalls(AssertionError):
+    """Ends the simulation: workers retry after ordinary errors, but not after this one."""
+
+
+def evaluate(name: str, function: Answer) -> Feedback:
+    """Check an answer. A mistake in it gives feedback, not an exception."""
+    checker = _find_checker(name)
+    if not callable(function):
+        raise TypeError(
+            f"got {function!r}; pass the function itself to check(), without calling it"
+        )
+    if not EDITED_MODULES:
+        return _run(checker, function)
+    with SESSION.shipped_code():  # an earlier edit must not make a correct answer fail
+        return _run(checker, function)
+
+
+def _find_checker(name: str) -> Checker:
+    chapters = [m.name for m in pkgutil.iter_modules(__path__) if not m.name.startswith("_")]
+    prefix = name.partition(".")[0]
+    checkers: dict[str, Checker] = {
+        f"{chapter}.{exercise}": checker
+        for chapter in ([prefix] if prefix in chapters else chapters)
+        for exercise, checker in importlib.import_module(f"{__name__}.{chapter}").EXERCISES.items()
+    }
+    if name not in checkers:
+        raise ValueError(f"unknown exercise {name!r}; available: {', '.join(checkers)}")
+    return checkers[name]
+
+
+def _run(checker: Checker, function: Answer) -> Feedback:
+    errors: list[Exception] = []
+    try:
+        feedback = checker(_recording_errors(function, errors))
+    except Exception as error:
+        return _explain(errors[0] if errors else error, raised_by_answer=bool(errors))
+    return _explain(errors[0], raised_by_answer=True) if errors else feedback
+
+
+def _recording_errors(function: Answer, errors: list[Exception]) -> Answer:
+    """Wrap a function to record its first exception, which a worker might catch and retry."""
+    calls = 0
+
+    @contextmanager
+    def recording() -> Iterator[None]:
+        nonlocal calls
+        calls += 1
+        try:
+            if calls > MAX_CALLS:
+                raise _TooManyCalls
+            yield
+        except StatusError:  # raising an API error is how a sync asks for a retry
+            raise
+        except Exception as error:
+            if not errors:
+                errors.append(error)
+            raise
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        with recording():
+            return function(*args, **kwargs)
+
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
+        with recording():
+            return await function(*args, **kwargs)
+
+    return functools.wraps(function)(call_async if inspect.iscoroutinefunction(function) else call)
+
+
+def _explain(error: Exception, *, raised_by_answer: bool) -> Feedback:
+    if isinstance(error, NotImplementedError):
+        return Feedback(False, "replace `raise NotImplementedError` with your code.")
+    if isinstance(error, _TooManyCalls):
+        return Feedback(
+            False,
+            f"your function was called {MAX_CALLS:,} times and the simulation did not settle. "
+            "Check whether each call causes another one.",
+        )
+    report = traceback.TracebackException.from_exception(error)
+    report.stack[:] = [frame for frame in report.stack if not _is_library(frame.filename)]
+    if raised_by_answer:
+        message = f"your function raised {type(error).__name__}."
+    else:
+        message = (
+            "the simulation could not use your function. Check what it returns, and that it has "
+            "the same signature as the starter, including `async`."
+        )
+    return Feedback(False, message, traceback="".join(report.format(chain=False)))
+
+
+def _is_library(filename: str) -> bool:
+    parts = filename.replace("\\", "/").split("/")
+    return not {"kcm_lite", "asyncio", "contextlib.py"}.isdisjoint(parts)

@@ -1,0 +1,69 @@
+"""Connect IPython to the session, so that it applies exported cells to the package."""
+
+from __future__ import annotations
+
+import ast
+import re
+import sys
+from typing import Any
+
+from kcm_lite.notebook._live import NOT_APPLIED, SESSION
+
+# Also matches a misplaced or misspelled directive, which the session then rejects.
+_LOOKS_EXPORTED = re.compile(r"^[ \t]*#[ \t]*\|[ \t]*exp", re.MULTILINE | re.IGNORECASE)
+
+
+class ExportedCells(ast.NodeTransformer):
+    """Replaces an exported cell with a call of `apply_cell`.
+
+    IPython has already stored the cell's text at that point, so tracebacks can show it.
+    """
+
+    def __init__(self) -> None:
+        self._pending: str | None = None
+
+    def before_cell(self, info: Any) -> None:
+        self._pending = info.raw_cell if _LOOKS_EXPORTED.search(info.raw_cell) else None
+
+    def visit_Module(self, node: ast.Module) -> ast.Module:
+        source, self._pending = self._pending, None
+        if source is None:
+            return node
+        call = ast.parse(f"__import__({__name__!r}, fromlist=['']).apply_cell({source!r})")
+        for part in ast.walk(call):  # the call's columns do not exist in the cell's first line
+            vars(part).update(col_offset=0, end_col_offset=0)
+        return call
+
+    def after_cell(self, result: Any) -> None:
+        if self._pending is not None:  # a syntax error stopped IPython before the transformation
+            self._pending = None
+            print(NOT_APPLIED)
+
+
+def apply_cell(source: str) -> None:
+    __tracebackhide__ = "__ipython_bottom__"  # hides this frame in IPython
+    caller = sys._getframe(1)
+    try:
+        messages = SESSION.run_cell(source, caller.f_code.co_filename, caller.f_globals)
+    except Exception as error:
+        entry = error.__traceback__
+        while entry and entry.tb_frame.f_globals.get("__package__") == __package__:
+            entry = entry.tb_next
+        error.__traceback__ = entry or error.__traceback__
+        raise
+    for message in messages:
+        print(message)
+
+
+def current_shell() -> Any:
+    """Return IPython's shell, or None in a plain Python process."""
+    ipython = sys.modules.get("IPython")
+    return ipython.get_ipython() if ipython else None
+
+
+def install(shell: Any) -> None:
+    if not any(isinstance(other, ExportedCells) for other in shell.ast_transformers):
+        transformer = ExportedCells()
+        shell.ast_transformers.append(transformer)
+        shell.events.register("pre_run_cell", transformer.before_cell)
+        shell.events.register("post_run_cell", transformer.after_cell)

@@ -1,0 +1,61 @@
+"""Read, edit and run the book's notebooks."""
+
+import ast
+import sys
+import tempfile
+from pathlib import Path
+
+import nbformat
+from jupyter_client.manager import AsyncKernelManager
+from nbclient import NotebookClient
+
+ROOT = Path(__file__).parents[2]
+MAIN_CHAPTERS = (
+    "01_startup",
+    "02_options",
+    "07_replicaset",
+    "08_job",
+    "09_deployment",
+    "10_expectations",
+)
+
+
+def read(chapter, root=ROOT):
+    return nbformat.read(root / "book" / f"{chapter}.ipynb", as_version=4)
+
+
+def tagged(notebook, tag):
+    return [cell for cell in notebook.cells if tag in cell.metadata.get("tags", ())]
+
+
+def exported_cell(notebook, module, text):
+    (cell,) = [
+        cell
+        for cell in notebook.cells
+        if cell.source.startswith(f"#| export {module}\n") and text in cell.source
+    ]
+    return cell
+
+
+def suggested_edit(experiment):
+    """Return the module, the old text and the new text of a cell's `compare_edit` call."""
+    (call,) = [
+        node
+        for node in ast.walk(ast.parse(experiment.source))
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "compare_edit"
+    ]
+    return [ast.literal_eval(a) for a in [*call.args[1:], *(k.value for k in call.keywords)]]
+
+
+def execute(notebook, **options):
+    """Run a notebook in a new kernel."""
+    kernel = AsyncKernelManager()
+    with tempfile.TemporaryDirectory() as sockets:
+        if sys.platform != "win32":  # kernels that start concurrently can pick the same TCP port
+            kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))
+        client = NotebookClient(notebook, kernel, timeout=600, **options)
+        return client.execute(cwd=str(ROOT / "book"), cleanup_kc=True)
+
+
+def printed(cell):
+    return "".join(output.get("text", "") for output in cell.get("outputs", ()))

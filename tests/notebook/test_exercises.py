@@ -1,0 +1,93 @@
+"""Every exercise in the book fails with its starter and passes with its solution."""
+
+import ast
+import inspect
+import re
+
+import pytest
+
+from kcm_lite.notebook import check
+from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook._live import SESSION
+from tests.notebook.support import MAIN_CHAPTERS, read, tagged
+
+
+def exercises():
+    for chapter in MAIN_CHAPTERS:
+        notebook = read(chapter)
+        for cell in tagged(notebook, "exercise"):
+            answer = notebook.cells[notebook.cells.index(cell) + 1].source
+            solution = re.search(r"<summary>Solution.*?```python\n(.*?)```", answer, re.DOTALL)[1]
+            *starter, call = ast.parse(cell.source).body
+            name, function = call.value.args
+            yield name.value, (ast.unparse(starter), solution, function.id)
+
+
+EXERCISES = dict(exercises())
+each_exercise = pytest.mark.parametrize("name", EXERCISES)
+
+
+def load(name, *, solved):
+    starter, solution, function = EXERCISES[name]
+    namespace = {}
+    exec(f"{starter}\n{solution if solved else ''}", namespace)
+    return namespace[function]
+
+
+def answer_like(name, body):
+    async def coroutine(*args, **kwargs):
+        return body()
+
+    is_async = inspect.iscoroutinefunction(load(name, solved=False))
+    return coroutine if is_async else lambda *args, **kwargs: body()
+
+
+@pytest.mark.parametrize("chapter", MAIN_CHAPTERS)
+def test_a_main_chapter_has_two_exercises_that_run_on_the_site(chapter):
+    cells = tagged(read(chapter), "exercise")
+    assert len(cells) >= 2 and all("live" in cell.metadata.tags for cell in cells)
+
+
+@each_exercise
+def test_the_starter_fails(name, capsys):
+    check(name, load(name, solved=False))
+    assert capsys.readouterr().out.startswith("Not yet: replace `raise NotImplementedError`")
+
+
+@each_exercise
+def test_the_solution_passes_with_a_plot(name):
+    feedback = evaluate(name, load(name, solved=True))
+    assert feedback.passed, feedback.message
+    assert any(line["y"] for line in feedback.plot.figure()["data"])
+
+
+@each_exercise
+@pytest.mark.parametrize("value", [None, True, False, 0, 1, -1, 10**9, float("nan"), "text", []])
+def test_a_constant_answer_fails(name, value):
+    assert not evaluate(name, answer_like(name, lambda: value)).passed
+
+
+@each_exercise
+def test_an_exception_is_reported_with_the_readers_line(name):
+    feedback = evaluate(name, answer_like(name, lambda: int("many")))
+    assert (feedback.passed, feedback.message) == (False, "your function raised ValueError.")
+    assert 'int("many")' in feedback.traceback and "_exercises/" not in feedback.traceback
+
+
+def test_an_edit_to_an_exported_cell_does_not_fail_a_correct_answer():
+    from kcm_lite.reconcile import slowstart
+
+    SESSION.run_cell("#| export reconcile.slowstart\nSLOW_START_INITIAL_BATCH_SIZE = 0", "<c>", {})
+    try:
+        name = next(name for name in EXERCISES if name.startswith("deployment."))
+        assert evaluate(name, load(name, solved=True)).passed
+        assert slowstart.SLOW_START_INITIAL_BATCH_SIZE == 0
+    finally:
+        SESSION.restore()
+
+
+def test_wrong_arguments_name_the_remedy():
+    with pytest.raises(ValueError, match=r"unknown exercise 'jobs'; available: .*job\."):
+        check("jobs", print)
+    with pytest.raises(TypeError, match="got 3; pass the function itself"):
+        check(next(iter(EXERCISES)), 3)
