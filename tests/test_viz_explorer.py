@@ -114,15 +114,15 @@ def test_labels_units_and_names() -> None:
 
 
 def test_live_controls_recompute(explorer: Explorer) -> None:
-    n, mode, figure, readout, caption = explorer.widget.children
+    n, mode, plot, readout, caption = explorer.widget.children
     assert (type(n).__name__, type(mode).__name__) == ("SelectionSlider", "Dropdown")
     assert "2 &amp; lines" in readout.value and "More &lt;is&gt; more." in caption.value
 
     def check(expected: go.Figure) -> None:
-        shown = json.loads(figure.to_json())
-        for trace in shown["data"]:
-            trace.pop("uid", None)
-        assert shown == json.loads(coloured(expected).to_json())
+        (output,) = plot.outputs
+        shown = output["data"]["application/vnd.plotly.v1+json"]
+        assert shown["data"] == json.loads(expected.to_json())["data"]
+        assert shown["layout"]["title"]["text"] == expected.layout.title.text
 
     check(build(2))
     mode.value = 1
@@ -134,6 +134,29 @@ def test_live_controls_recompute(explorer: Explorer) -> None:
     assert "4 &amp; lines" in readout.value
     n.value = 0
     check(build(0))
+
+
+@pytest.mark.parametrize("broken", ["build", "readout", "caption"])
+def test_an_error_replaces_the_plot_until_a_redraw_succeeds(broken):
+    parts = {"build": build, "readout": lambda n: f"n is {n}", "caption": lambda n: "It grows."}
+
+    def fail_at_one(n):
+        if n == 1:
+            raise ValueError("a <broken> edit")
+        return parts[broken](n)
+
+    explorer = Explorer(grid={"n": range(3)}, **{**parts, broken: fail_at_one})
+    n, plot, readout, caption = explorer.widget.children
+    n.value = 1
+    assert "ValueError: a &lt;broken&gt; edit" in readout.value and "fail_at_one" in readout.value
+    assert not plot.outputs and "It grows." not in caption.value
+    n.value = 2
+    assert plot.outputs and "n is 2" in readout.value and "It grows." in caption.value
+
+
+def test_an_error_in_the_first_figure_is_raised():
+    with pytest.raises(ZeroDivisionError):
+        _ = Explorer(lambda n: build(1 // n), {"n": range(2)}).widget
 
 
 def test_a_live_readout_needs_no_figure() -> None:

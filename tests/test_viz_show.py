@@ -91,7 +91,19 @@ def test_a_caption_goes_into_the_static_figure_and_below_the_live_one(
     monkeypatch.delenv("KCM_STATIC_BOOK")
     captioned(figure, "It grows.")
     assert figure.layout.meta["alt"] == "It grows."
-    assert getattr(shown[2], "data", None) == "It grows."
+    assert shown[2].data.startswith("It grows.\n")
+
+
+@pytest.mark.parametrize("template", ["plotly", "simple_white", {}])
+def test_jupyter_styles_a_copy_and_keeps_the_settings_of_the_figure(monkeypatch, template):
+    shown = []
+    monkeypatch.setattr("IPython.display.display", shown.append)
+    monkeypatch.delenv("KCM_STATIC_BOOK", raising=False)
+    figure = go.Figure(layout={"height": 200, "margin": {"r": 90}, "template": template})
+    captioned(figure, "It grows.")
+    layout = shown[0].layout
+    assert (layout.height, layout.margin.r, layout.template.layout.margin.t) == (200, 90, 24)
+    assert figure.layout.template.layout.margin.t != 24
 
 
 def test_traces_without_a_colour_get_the_books() -> None:

@@ -1,4 +1,4 @@
-"""One object, two lives: a figure with live controls in Jupyter, precomputed in the static book.
+"""A figure with controls, recomputed in Jupyter and precomputed for the static site.
 
 In a notebook with a kernel, moving a control runs Python. On a static page there is no kernel,
 so the book's build computes the figure for every choice, and a script shows the chosen one::
@@ -15,12 +15,14 @@ from __future__ import annotations
 import itertools
 import json
 import math
+import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any, Literal
 
+from kcm_lite.viz import _jupyter
 from kcm_lite.viz.show import coloured, is_static
 
 if TYPE_CHECKING:
@@ -143,45 +145,52 @@ class Explorer:
     def _label(self, name: str) -> str:
         return self._controls[name].label or name.replace("_", " ")
 
+    def _input(self, name: str) -> ipywidgets.ValueWidget:
+        """Return a parameter's slider or dropdown, whose value is the index of the choice."""
+        import ipywidgets
+
+        control = self._controls[name]
+        settings = {
+            "options": [(label, index) for index, (label, _) in enumerate(control.options)],
+            "value": self._start[name],
+            "description": self._label(name),
+            "style": {"description_width": "initial"},
+            "layout": {"width": "28rem", "max_width": "calc(100% - 4px)"},  # minus its margins
+        }
+        if control.slides:
+            # Every update runs a simulation, so a drag sends only its final value.
+            return ipywidgets.SelectionSlider(continuous_update=False, **settings)
+        return ipywidgets.Dropdown(**settings)
+
     @cached_property
     def widget(self) -> ipywidgets.VBox:
         """Live controls over a figure that Python recomputes."""
         import ipywidgets
 
-        figure, text = self._at(list(self._start.values()))
-        shown = _live(figure) if figure else None
-        readout = ipywidgets.HTML(_as_html(text))
-        inputs = []
-        for name, control in self._controls.items():
-            kind = ipywidgets.SelectionSlider if control.slides else ipywidgets.Dropdown
-            labels = [(label, index) for index, (label, _) in enumerate(control.options)]
-            inputs.append(
-                kind(
-                    options=labels,
-                    value=self._start[name],
-                    description=self._label(name),
-                    style={"description_width": "initial"},
-                    layout={"width": "28rem", "max_width": "100%"},
-                )
-            )
+        inputs = [self._input(name) for name in self._controls]
+        plot = ipywidgets.Output()
+        readout, caption = ipywidgets.HTML(), ipywidgets.HTML()
 
-        caption = ipywidgets.HTML()
-
-        def say(indexes: Iterable[int]) -> None:
-            caption.value = f"<em>{escape(self._caption_at(indexes))}</em>"
-
-        def redraw(_change: object) -> None:
+        def draw() -> None:
             chosen = [control.value for control in inputs]
             figure, text = self._at(chosen)
-            say(chosen)
-            if shown is not None:
-                _replace(shown, figure)
+            caption.value = f"<em>{escape(self._caption_at(chosen))}</em>{_jupyter.THEME_STYLE}"
             readout.value = _as_html(text)
+            _show(plot, figure)
 
+        def redraw(_change: object) -> None:
+            try:
+                draw()
+            except Exception:
+                # JupyterLab would only log the error, and leave a stale plot on the screen.
+                _show(plot, None)
+                readout.value = _as_html(traceback.format_exc())
+                caption.value = "<b role='alert'>Fix the error above, then move a control.</b>"
+
+        draw()
         for control in inputs:
             control.observe(redraw, names="value")
-        say(self._start.values())
-        parts = [*inputs, *([shown] if shown else []), readout, caption]
+        parts = [*inputs, *([plot] if self._build else []), readout, caption]
         if self._question:
             parts.insert(0, ipywidgets.HTML(f"<b>{escape(self._question)}</b>"))
         return ipywidgets.VBox(parts)
@@ -252,28 +261,20 @@ def _as_html(text: str) -> str:
     return f"<pre style='{style}'>{escape(text)}</pre>" if text else ""
 
 
-def _live(figure: go.Figure) -> go.FigureWidget:
-    """Return a live figure that the front end gets whole.
+def _show(plot: ipywidgets.Output, figure: go.Figure | None) -> None:
+    """Replace the content of ``plot`` with the figure, or clear it.
 
-    Plotly's own announces itself empty and sends its data afterwards. JupyterLab asks for the state
-    of all widgets when a notebook is opened; an answer in between would leave the plot empty.
+    Plotly's ``FigureWidget`` freezes on a busy machine: anywidget gives its 5 MB script two seconds
+    to load, and if that takes longer, draws the first figure but drops every later update.
     """
-    import plotly.graph_objects as go
-
-    silent = type("FigureWidget", (go.FigureWidget,), {"open": lambda self: None})
-    shown = silent(figure)
-    go.FigureWidget.open(shown)
-    return shown
-
-
-def _replace(shown: go.FigureWidget, new: go.Figure) -> None:
-    """Let a shown figure become the new one; with equal trace types it changes in place."""
-    with shown.batch_update():
-        if [trace.type for trace in shown.data] == [trace.type for trace in new.data]:
-            for old, trace in zip(shown.data, new.data, strict=True):
-                gone = {key: None for key in old.to_plotly_json() if key not in ("type", "uid")}
-                old.update({**gone, **trace.to_plotly_json()}, overwrite=True)
-        else:
-            shown.data = ()
-            shown.add_traces(new.data)
-        shown.layout = new.layout
+    if figure is None:
+        plot.outputs, plot.layout.min_height = (), None
+        return
+    content = {**_jupyter.styled(figure), "config": {"displaylogo": False}}
+    # Reserve the space, so that the page does not jump between two figures.
+    plot.layout.min_height = f"{content['layout']['height']}px"
+    data = {
+        "application/vnd.plotly.v1+json": content,
+        "text/plain": "To see this plot, install plotly in the environment that runs JupyterLab.",
+    }
+    plot.outputs = ({"output_type": "display_data", "data": data, "metadata": {}},)

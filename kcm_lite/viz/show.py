@@ -10,6 +10,8 @@ from contextlib import contextmanager
 from html import escape
 from typing import TYPE_CHECKING
 
+from kcm_lite.viz import _jupyter
+
 if TYPE_CHECKING:
     import plotly.graph_objects as go
 
@@ -94,12 +96,15 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
         caption: What the figure shows to be true, in a sentence.
         alt: What a reader who cannot see it should know; the caption by default.
     """
+    import plotly.graph_objects as go
     from IPython.display import Markdown, display
 
     coloured(figure).update_layout(meta={"caption": caption, "alt": alt or caption})
-    display(figure)
-    if not is_static():  # the static book puts the caption into the figure
-        display(Markdown(caption))
+    if is_static():  # the site styles the figure and reads the caption from it
+        display(figure)
+    else:
+        display(go.Figure(_jupyter.styled(figure)))
+        display(Markdown(f"{caption}\n\n{_jupyter.THEME_STYLE}"))
 
 
 class Lookup:

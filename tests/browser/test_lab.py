@@ -1,40 +1,69 @@
 """The notebooks in a real JupyterLab: they show what the book shows, and Explorers recompute."""
 
 import os
+import re
 import secrets
 import shutil
-import socket
 import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import nbformat
+import psutil
 import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page
-from playwright.sync_api import TimeoutError as StillWaiting
 
-from tests.tools_support import ROOT, code, write_notebook
+from kcm_lite.viz._jupyter import HEIGHT
+from tests.tools_support import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
 
 NOTEBOOKS = sorted(path.name for path in (ROOT / "book").glob("*.ipynb"))
-SMALL = [
+PLOTS = [
     code(
-        "a",
-        "import plotly.graph_objects as go\n"
-        "from kcm_lite.viz.explorer import Explorer\n"
-        "Explorer(\n"
-        "    lambda n, mode: go.Figure(go.Scatter(y=[n, 2 * n], mode=mode), {'title': f'n={n}'}),\n"
-        "    {'n': range(5), 'mode': ['lines', 'markers']},\n"
-        "    caption='It grows.',\n"
-        "    readout=lambda n, mode: f'readout {n} {mode}',\n"
-        ")",
-    )
+        "explorer",
+        """
+import plotly.graph_objects as go
+from kcm_lite.viz.explorer import Explorer
+from kcm_lite.viz.show import captioned
+
+calls = []
+
+def plot(n, mode):
+    calls.append(n)
+    return go.Figure(go.Scatter(y=[n, 2 * n], mode=mode), {"height": 200})
+
+Explorer(
+    plot,
+    {"n": range(50), "mode": ["lines", "markers", "broken"]},
+    caption="It grows.",
+    readout=lambda n, mode: f"n={n} after {len(calls)} calls",
+)""",
+    ),
+    code("figure", "captioned(go.Figure(go.Bar(y=[1, 2]), {'height': 200}), 'Two bars.')"),
+    text("link", "[A Markdown page](summary.md)"),
+]
+
+EDIT = [
+    code("live-cells", "from kcm_lite.notebook import enable_live_cells\nenable_live_cells()"),
+    next(
+        code(cell.id, cell.source)
+        for cell in nbformat.read(ROOT / "book/07b_victims.ipynb", as_version=4).cells
+        if "def logarithmic_rank(" in cell.source
+    ),
+    code(
+        "explorer",
+        """
+import plotly.graph_objects as go
+from kcm_lite.reconcile import victims
+from kcm_lite.viz.explorer import Explorer
+
+Explorer(lambda n: go.Figure(go.Scatter(y=[victims.logarithmic_rank(1024), n])), {"n": [0, 1]})""",
+    ),
 ]
 
 FILM = [
@@ -57,11 +86,9 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     home = tmp_path_factory.mktemp("lab")
     notebooks = home / "book"
     shutil.copytree(ROOT / "book", notebooks)
-    write_notebook(notebooks / "small.ipynb", SMALL)
+    write_notebook(notebooks / "plots.ipynb", PLOTS)
+    write_notebook(notebooks / "edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
     token = secrets.token_hex(8)
     settings = home / "settings/@jupyterlab/notebook-extension/tracker.jupyterlab-settings"
     settings.parent.mkdir(parents=True)
@@ -72,7 +99,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     environment.pop("KCM_STATIC_BOOK", None)
     command = [
         *(sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root", "--ip=127.0.0.1"),
-        *(f"--port={port}", "--ServerApp.port_retries=0", f"--IdentityProvider.token={token}"),
+        *("--port=0", "--ServerApp.port_retries=0", f"--IdentityProvider.token={token}"),
         *(f"--ServerApp.root_dir={notebooks}", "--expose-app-in-browser"),
         "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate",
         "--LabApp.news_url=None",
@@ -80,23 +107,23 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with (home / "log").open("w") as log:
         server = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
         try:
-            wait_for(f"http://127.0.0.1:{port}/api?token={token}", server, home / "log")
+            port = wait_for_port(server, home)
             yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
         finally:
             server.terminate()
             server.wait(timeout=20)
 
 
-def wait_for(address: str, server: subprocess.Popen[bytes], log: Path) -> None:
-    """Wait until the server answers."""
-    for _ in range(300):
-        assert server.poll() is None, log.read_text()
-        try:
-            urllib.request.urlopen(address, timeout=5).close()
-            return
-        except (urllib.error.URLError, OSError):
-            time.sleep(0.2)
-    raise TimeoutError(log.read_text())
+def wait_for_port(server: subprocess.Popen[bytes], home: Path) -> int:
+    """Wait until the server is listening, and return the port that the system chose."""
+    for _ in range(600):
+        log = (home / "log").read_text()
+        assert server.poll() is None, log
+        for connection in psutil.Process(server.pid).net_connections("tcp"):
+            if connection.status == psutil.CONN_LISTEN and "is running at" in log:
+                return connection.laddr.port
+        time.sleep(0.2)
+    raise TimeoutError(log)
 
 
 @pytest.fixture(scope="module")
@@ -104,6 +131,7 @@ def page(browser: Browser, lab: str) -> Iterator[Page]:
     """JupyterLab in a browser; loaded once, the notebooks come one after the other."""
     with browser.new_context(viewport={"width": 1400, "height": 1000}) as context:
         context.set_default_timeout(300_000)
+        context.add_init_script(SLOW_WIDGET_SCRIPTS)
         page = context.new_page()
         page.goto(lab)
         page.locator(".jp-Launcher").wait_for()
@@ -123,6 +151,12 @@ def run_all(page: Page) -> Iterator[Callable[[str], None]]:
     page.evaluate(CLOSE)
 
 
+# Simulates a busy machine without waiting: anywidget's two seconds for loading a widget's script
+# expire immediately. A plot that depends on that deadline is drawn once and then freezes.
+SLOW_WIDGET_SCRIPTS = """
+const timeout = AbortSignal.timeout.bind(AbortSignal);
+AbortSignal.timeout = (milliseconds) => timeout(milliseconds === 2000 ? 0 : milliseconds);
+"""
 OPEN = """
 async (path) => {
   const panel = await jupyterapp.commands.execute("docmanager:open", { path, factory: "Notebook" });
@@ -146,42 +180,90 @@ async () => {
 """
 CLOSE = """
 async () => {
-  const panel = jupyterapp.shell.currentWidget;
+  const panel = [...jupyterapp.shell.widgets("main")].find((widget) => widget.sessionContext);
   await panel.sessionContext.shutdown();
   panel.dispose();
 }
 """
 
 
-def press(page: Page, slider: Locator, key: str) -> bool:
-    """Move a slider by keyboard; report, when the kernel has answered, whether it moved."""
-    handle = slider.locator(".noUi-handle")
-    handle.scroll_into_view_if_needed()
-    before = handle.get_attribute("aria-valuenow")
-    handle.focus()
-    handle.press(key)
-    page.evaluate(ANSWERED)
-    return handle.get_attribute("aria-valuenow") != before
+def wait_until(element: Locator, predicate: str, argument: Any = None) -> None:
+    """Wait until a JavaScript function of the element and the argument returns true."""
+    element.page.wait_for_function(
+        f"(args) => ({predicate})(...args)",
+        arg=[element.element_handle(), argument],
+        timeout=60_000,
+    )
 
 
-ANSWERED = "() => jupyterapp.shell.currentWidget.sessionContext.session.kernel.requestKernelInfo()"
+def wait_for_plot(explorer: Locator, values: list[int]) -> None:
+    """Wait until plotly has drawn these y values as the first trace."""
+    drawn = "box.querySelector('.scatterlayer .trace')?.__data__.map((point) => point.y)"
+    wait_until(explorer, f"(box, values) => String({drawn}) === String(values)", values)
 
 
-def test_a_live_explorer_recomputes(page: Page, run_all: Callable[[str], None]) -> None:
-    run_all("small.ipynb")
-    output = page.locator(".jp-OutputArea")
-    title = output.locator(".gtitle")
-    title.filter(has_text="n=0").wait_for()
-    path = "document.querySelector('.jp-OutputArea .scatterlayer .js-line').getAttribute('d')"
-    before = page.evaluate(path)
-    assert press(page, output.locator(".widget-hslider"), "ArrowRight")
-    title.filter(has_text="n=1").wait_for()
-    page.wait_for_function(f"(before) => {path} !== before", arg=before)
-    output.get_by_text("readout 1 lines").wait_for()
-    output.locator("select").select_option("markers")
-    output.get_by_text("readout 1 markers").wait_for()
-    output.locator(".scatterlayer .point").first.wait_for()
-    output.get_by_text("It grows.").wait_for()
+def test_a_plot_follows_its_controls_on_a_busy_machine(page, run_all):
+    run_all("plots.ipynb")
+    explorer = page.locator(".widget-vbox")
+    handle = explorer.locator(".noUi-handle")
+    wait_for_plot(explorer, [0, 0])
+    handle.press("ArrowRight")
+    wait_for_plot(explorer, [1, 2])
+
+    # Dragging across all values runs one simulation.
+    handle.hover()
+    page.mouse.down()
+    page.mouse.move(1300, handle.bounding_box()["y"], steps=30)
+    page.mouse.up()
+    wait_for_plot(explorer, [49, 98])
+    assert explorer.get_by_text("n=49 after").inner_text() == "n=49 after 3 calls"
+
+    # An error replaces the plot until a redraw succeeds.
+    explorer.locator("select").select_option("broken")
+    explorer.get_by_text("ValueError").wait_for()
+    explorer.locator(".js-plotly-plot").wait_for(state="detached")
+    explorer.locator("select").select_option("markers")
+    explorer.locator(".scatterlayer .point").first.wait_for()
+    explorer.get_by_text("It grows.").wait_for()
+
+
+def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
+    run_all("plots.ipynb")
+    page.get_by_text("Two bars.", exact=True).wait_for()
+    for number in range(2):
+        cell = page.locator(".jp-CodeCell").nth(number)
+        wait_until(cell.locator(".jp-OutputArea-output").first, FILLED)
+        # This is how a theme sets the text colour.
+        cell.evaluate("(cell) => cell.style.setProperty('--jp-content-font-color1', 'white')")
+        white = "getComputedStyle(cell.querySelector('.xtick text')).fill === 'rgb(255, 255, 255)'"
+        wait_until(cell, f"(cell) => {white}")
+    page.get_by_role("link", name="A Markdown page").click()
+    page.locator(".jp-MarkdownViewer h1").wait_for()
+    page.evaluate(
+        "[...jupyterapp.shell.widgets('main')].find((w) => w.title.label === 'summary.md').dispose()"
+    )
+
+
+FILLED = """
+(output) => {
+  const area = output.querySelector(".nsewdrag")?.getBoundingClientRect();
+  const unused = output.clientWidth - area?.width;
+  return area?.height > 120 && unused >= 80 && unused < 130;
+}
+"""
+
+
+def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
+    run_all("edit.ipynb")
+    explorer = page.locator(".widget-vbox")
+    wait_for_plot(explorer, [10, 0])
+    page.locator(".cm-line", has_text="return exponent - 1").click()
+    page.keyboard.press("End")
+    page.keyboard.type(" + 20")
+    page.keyboard.press("Control+Enter")
+    page.locator(".jp-InputPrompt", has_text="[4]").wait_for()
+    explorer.locator(".noUi-handle").press("ArrowRight")
+    wait_for_plot(explorer, [30, 1])
 
 
 def test_a_film_plays_in_a_notebook(page: Page, run_all: Callable[[str], None]) -> None:
@@ -201,35 +283,74 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     for cell, outputs in enumerate(zip(in_the_book, page.evaluate(OUTPUTS), strict=True)):
         first, second = map(shown, outputs)
         assert first == second, f"code cell {cell}: the output depends on chance"
-    explorers = page.locator(".jp-OutputArea .widget-vbox")
-    assert explorers.count() == page.evaluate(WIDGETS)
-    for explorer in explorers.all():
+    check_markup_and_answers(page)
+    check_explorers(page)
+
+
+def check_markup_and_answers(page: Page) -> None:
+    """No site-only markup is visible, and running the notebook has revealed no answer."""
+    for cell in page.evaluate(CELLS):
+        assert not RAW_MARKUP.search(cell["prose"]), cell
+        assert cell["closedDetails"] == cell["details"], cell
+        if "solution" in cell["tags"]:
+            assert cell["placeholder"] == "# Solution" and not cell["outputs"], cell
+
+
+RAW_MARKUP = re.compile(r":::|\{[a-z:-]+\}<code|language-\{|&lt;(/?details|/?summary|!--)")
+CELLS = """
+() => Promise.all(jupyterapp.shell.currentWidget.content.widgets.map(async (cell) => {
+  await cell.ready;
+  const { model, node } = cell;
+  const markdown = model.type === "markdown" ? model.sharedModel.source : "";
+  while (markdown.trim() && !cell.renderer.node.innerHTML) await new Promise(requestAnimationFrame);
+  return {
+    id: model.id,
+    tags: model.getMetadata("tags") ?? [],
+    prose: markdown && cell.renderer.node.innerHTML,
+    details: markdown.split("<details").length - 1,
+    closedDetails: node.querySelectorAll(".jp-MarkdownOutput details:not([open])").length,
+    placeholder: node.querySelector(".jp-InputPlaceholder .jp-PlaceholderText")?.textContent,
+    outputs: model.outputs?.length,
+  };
+}))
+"""
+
+
+def check_explorers(page: Page) -> None:
+    """Every Explorer redraws its plot, or its readout if it has no plot."""
+    for number in range(page.evaluate(WIDGETS)):
+        explorer = page.locator(".jp-OutputArea .widget-vbox").nth(number)
         explorer.scroll_into_view_if_needed()
-        before = explorer.evaluate(RESULT)
-        assert any(follows(page, explorer, turn, before) for turn in range(4))
+        explorer.locator(".widget-html em").wait_for(state="attached")  # the caption comes last
+        before = result(explorer)
+        assert any(result(explorer) != before for _ in moves(explorer)), explorer.inner_text()
 
 
-def follows(page: Page, explorer: Locator, turn: int, before: str) -> bool:
-    """Move the first control; report whether the result changes, which takes a slow machine time.
-
-    A plot that is still being drawn misses a change, so one move proves little.
-    """
-    sliders, choices = explorer.locator(".widget-hslider"), explorer.locator("select")
-    if sliders.count():
-        press(page, sliders.first, "End" if turn % 2 else "Home")
-    else:
-        choices.first.select_option(index=(turn + 1) % 2)
-    try:
-        page.wait_for_function(
-            f"([explorer, before]) => ({RESULT})(explorer) !== before",
-            arg=[explorer.element_handle(), before],
-            timeout=60_000,
-        )
-    except StillWaiting:
-        return False
-    return True
+def moves(explorer: Locator) -> Iterator[None]:
+    """Move each control to both of its ends, and yield after every move."""
+    for control in explorer.locator(".noUi-handle, select").all():
+        for key in ("Home", "End"):
+            control.press(key)
+            yield
 
 
+def result(explorer: Locator) -> str:
+    """Return what the Explorer shows after the kernel has handled every move."""
+    explorer.page.evaluate(ANSWERED)
+    assert not explorer.get_by_role("alert").count(), explorer.inner_text()
+    return explorer.page.wait_for_function(RESULT, arg=explorer.element_handle()).json_value()
+
+
+# Widgets can use a subshell of the kernel, which an ordinary request would overtake.
+ANSWERED = """
+async () => {
+  const { kernel } = jupyterapp.shell.currentWidget.sessionContext.session;
+  await kernel.requestKernelInfo();
+  const pending = [...kernel._futures.values()];
+  await Promise.all(pending.filter(({ msg }) => msg.content.data?.state).map(({ done }) => done));
+  await new Promise(requestAnimationFrame);
+}
+"""
 PLOT = "application/vnd.plotly.v1+json"
 
 
@@ -245,7 +366,8 @@ def shown(outputs: list[dict[str, Any]]) -> list[Any]:
         if output["output_type"] == "stream":
             streams[output["name"]] = streams.get(output["name"], "") + "".join(output["text"])
         elif PLOT in data:
-            rest.append([data[PLOT]["data"], data[PLOT]["layout"]])
+            layout = {"height": HEIGHT, **data[PLOT]["layout"], "template": None}  # styles differ
+            rest.append([data[PLOT]["data"], layout])
         elif set(data) <= {"text/plain", "text/html"}:
             plain, html = ("".join(data.get(f"text/{kind}", "")) for kind in ("plain", "html"))
             rest.append([plain, html.replace('.ipynb"', '.html"')])  # links to pages or notebooks
@@ -263,6 +385,9 @@ WIDGETS = """
   .filter((output) => `${output.data["text/plain"]}`.startsWith("VBox")).length
 """
 RESULT = """
-(explorer) => [...explorer.querySelectorAll(".js-plotly-plot svg, .widget-html-content")]
-  .map((part) => part.innerHTML).join("|")
+(explorer) => {
+  if (!explorer.querySelector(".widget-output")) return explorer.querySelector("pre")?.textContent;
+  const plot = explorer.querySelector(".js-plotly-plot:has(.main-svg)");
+  return plot && JSON.stringify([plot.data, plot.layout.shapes, plot.layout.annotations]);
+}
 """

@@ -1,0 +1,51 @@
+"""Styles figures for JupyterLab. On the static site, ``kcm_book.js`` does the same job."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go
+
+HEIGHT = 380
+"""The default height of a figure in pixels."""
+
+# The kernel does not know the reader's theme. This grey is legible on both light and dark
+# backgrounds, and THEME_STYLE replaces it with the theme's text colour where CSS applies.
+_TEXT = "rgb(119, 120, 121)"
+_GRID = "rgba(128, 128, 128, 0.3)"
+_TRANSPARENT = "rgba(0, 0, 0, 0)"
+
+THEME_STYLE = (
+    f'<style>.js-plotly-plot text[style*="fill: {_TEXT}"]'
+    f" {{ fill: var(--jp-content-font-color1, {_TEXT}) !important }}</style>"
+)
+
+
+def styled(figure: go.Figure) -> dict[str, Any]:
+    """Return the figure's JSON with narrow margins and colours that suit any theme.
+
+    The style goes into the template, so the figure's own settings take precedence.
+    """
+    content: dict[str, Any] = json.loads(figure.to_json())
+    template = content["layout"].setdefault("template", {})
+    layout = template.setdefault("layout", {})
+    axis = {"gridcolor": _GRID, "zerolinecolor": _GRID, "linecolor": _GRID, "automargin": True}
+    for key, values in {
+        "margin": {"l": 64, "r": 16, "t": 56 if figure.layout.title.text else 24, "b": 48},
+        "font": {"color": _TEXT},
+        "xaxis": axis,
+        "yaxis": axis,
+        "shapedefaults": {"line": {"color": _TEXT}},
+        "annotationdefaults": {"arrowcolor": _TEXT},
+        "hoverlabel": {"bgcolor": "#333", "font": {"color": "white"}},
+        "modebar": {"bgcolor": _TRANSPARENT, "color": _TEXT, "activecolor": _TEXT},
+    }.items():
+        layout.setdefault(key, {}).update(values)
+    layout.update(paper_bgcolor=_TRANSPARENT, plot_bgcolor=_TRANSPARENT)
+    # Plotly chooses a label's colour as if its tile were opaque.
+    if any("rgba" in str(trace.get("colorscale")) for trace in content["data"]):
+        template.setdefault("data", {})["heatmap"] = [{"textfont": {"color": _TEXT}}]
+    content["layout"].setdefault("height", HEIGHT)  # JupyterLab ignores a template's height
+    return content
