@@ -7,6 +7,11 @@ repos:
         entry: nbstripout --keep-id --extra-keys metadata.language_info
         language: system
         types: [jupyter]
+      - id: collapse
+        name: collapsed cells match their tags
+        entry: python tools/collapse.py
+        language: system
+        files: '^book/.*\.ipynb$'
       - id: ruff-check
         name: ruff check
         entry: ruff check --force-exclude

@@ -4,7 +4,7 @@
 #                (PORT=8889 chooses another port, for both)
 # make test      run the unit tests on all cores
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
-# make export    write kcm_lite/ from the notebooks
+# make export    write kcm_lite/ from the notebooks, and set which cells JupyterLab collapses
 # make clean     remove what was built; make clean-all removes the environment too
 #
 # PYTHON=python3.14 selects the interpreter when .venv is first created.
@@ -42,6 +42,7 @@ test: $(VENV)/dev-ready
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
+	$(BIN)/python tools/collapse.py --check
 	$(BIN)/nbstripout --verify --keep-id --extra-keys metadata.language_info book/*.ipynb
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
@@ -50,6 +51,7 @@ lint: $(VENV)/dev-ready
 
 export: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py
+	$(BIN)/python tools/collapse.py
 
 clean:
 	rm -rf _build build dist *.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis
