@@ -1,6 +1,6 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""How long a Job waits before it replaces a pod that failed.
+"""Exponential backoff: how long a Job waits before it replaces a failed pod.
 
 >>> [remaining_time(failures, 0.0) for failures in range(1, 8)]
 [10.0, 20.0, 40.0, 80.0, 160.0, 320.0, 600.0]
@@ -22,7 +22,7 @@ from kcm_lite.reconcile.podutil import pod_ready_condition
 
 # %% book/08b_job_rules.ipynb#c036c895
 POD_FAILURE_BACKOFF, MAX_POD_FAILURE_BACKOFF = 10.0, 600.0
-"""Seconds to wait after the first failure, and at most."""
+"""The initial and the maximum delay, in seconds."""
 
 
 def remaining_time(
@@ -31,13 +31,13 @@ def remaining_time(
     base: float = POD_FAILURE_BACKOFF,
     maximum: float = MAX_POD_FAILURE_BACKOFF,
 ) -> float:
-    """Return how many seconds are left of the wait after so many failures in a row.
+    """Return the remaining backoff delay in seconds.
 
     Args:
-        failures: None, no wait; each doubles it.
+        failures: The number of consecutive failures. With 0, there is no delay.
         elapsed: Seconds since the last failure.
-        base: The wait after the first failure.
-        maximum: The longest that doubling leads to.
+        base: The delay after the first failure.
+        maximum: The delay at which doubling stops.
     """
     if failures == 0:
         return 0.0
@@ -50,12 +50,47 @@ def remaining_time(
     return max(round(wait - elapsed, 9), 0.0)
 
 
+# %% book/08b_job_rules.ipynb#af4d4e34
+@dataclass(frozen=True, slots=True)
+class BackoffRecord:
+    """A Job's consecutive pod failures.
+
+    Attributes:
+        failures: The number of failures since the last success.
+        last_failure: The time of the most recent one.
+    """
+
+    failures: int = 0
+    last_failure: datetime | None = None
+
+
+def next_record(
+    record: BackoffRecord, succeeded: Iterable[Pod], failed: Iterable[Pod]
+) -> BackoffRecord:
+    """Return the record, updated with newly finished pods."""
+    failures = sorted(map(finished_time, failed))
+    success = max(map(finished_time, succeeded), default=None)
+    if success is None:
+        if not failures:
+            return record
+        return BackoffRecord(record.failures + len(failures), failures[-1])
+    since = [time for time in failures if time > success]
+    return BackoffRecord(len(since), since[-1] if since else None)
+
+
+def remaining_time_of(record: BackoffRecord, now: datetime) -> float:
+    """Return a Job's remaining backoff delay in seconds."""
+    if record.last_failure is None:
+        return 0.0
+    return remaining_time(record.failures, (now - record.last_failure).total_seconds())
+
+
 # %% book/08b_job_rules.ipynb#ee89f0fb
 LONG_AGO = datetime.min.replace(tzinfo=UTC)  # Go's zero time
 
 
 def finished_time(pod: Pod) -> datetime:
-    """Return when a pod came to its end, as exactly as its status tells."""
+    """Return the best available estimate of when a pod finished."""
     if (end := _containers_finished(pod)) is not None:
         return end
     ready = pod_ready_condition(pod)
@@ -68,7 +103,7 @@ def finished_time(pod: Pod) -> datetime:
 
 
 def _containers_finished(pod: Pod) -> datetime | None:
-    """Return when the last container ended; None while one of them still runs."""
+    """Return when the last container terminated, or None if one is still running."""
     end = _latest(None, pod.status.container_statuses)
     sidecars = {c.name for c in pod.spec.init_containers if c.restart_policy == "Always"}
     return _latest(end, (s for s in pod.status.init_container_statuses if s.name in sidecars))
@@ -84,49 +119,14 @@ def _latest(end: datetime | None, statuses: Iterable[ContainerStatus]) -> dateti
     return end
 
 
-# %% book/08b_job_rules.ipynb#af4d4e34
-@dataclass(frozen=True, slots=True)
-class BackoffRecord:
-    """How often in a row pods have failed.
-
-    Attributes:
-        failures: Failures since the last success.
-        last_failure: When the last of them was.
-    """
-
-    failures: int = 0
-    last_failure: datetime | None = None
-
-
-def next_record(
-    record: BackoffRecord, succeeded: Iterable[Pod], failed: Iterable[Pod]
-) -> BackoffRecord:
-    """Return the record with pods that have just been found to have ended."""
-    failures = sorted(map(finished_time, failed))
-    success = max(map(finished_time, succeeded), default=None)
-    if success is None:
-        if not failures:
-            return record
-        return BackoffRecord(record.failures + len(failures), failures[-1])
-    since = [time for time in failures if time > success]
-    return BackoffRecord(len(since), since[-1] if since else None)
-
-
-def remaining_time_of(record: BackoffRecord, now: datetime) -> float:
-    """Return how many seconds of a Job's wait are left."""
-    if record.last_failure is None:
-        return 0.0
-    return remaining_time(record.failures, (now - record.last_failure).total_seconds())
-
-
 # %% book/08b_job_rules.ipynb#42e43081
 def index_failure_count(pod: Pod) -> int:
-    """Return how often this pod's index had failed, ignored failures aside."""
+    """Return the number of earlier failures of this pod's index, excluding ignored ones."""
     return _int32(number_in(pod.metadata.annotations, INDEX_FAILURE_COUNT))
 
 
 def index_absolute_failure_count(pod: Pod) -> int:
-    """Return how often this pod's index had failed, ignored failures included."""
+    """Return the number of earlier failures of this pod's index, including ignored ones."""
     ignored = _int32(number_in(pod.metadata.annotations, INDEX_IGNORED_FAILURE_COUNT))
     return index_failure_count(pod) + ignored
 
@@ -136,7 +136,7 @@ def _int32(number: int) -> int:
 
 
 def remaining_time_per_index(last: Pod | None, now: datetime) -> float:
-    """Return how many seconds an index must wait after the failure of its last pod."""
+    """Return an index's remaining backoff delay in seconds, given its last failed pod."""
     if last is None:
         return 0.0
     elapsed = (now - finished_time(last)).total_seconds()

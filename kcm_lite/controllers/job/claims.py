@@ -1,8 +1,8 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""Which pods are a Job's, and what becomes of pods whose Job is gone.
+"""Adopt and release a Job's pods, and remove the finalizer from orphaned pods.
 
-See: chapter *Job*; upstream ``getPodsForJob`` and ``syncOrphanPod``.
+See: chapter *Job: rules and pods*; upstream ``getPodsForJob`` and ``syncOrphanPod``.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from kcm_lite.reconcile.refmanager import (
 
 # %% book/08b_job_rules.ipynb#da809569
 async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
-    """Adopt orphans, release strangers, return the Job's pods.
+    """Adopt matching orphans, release pods that no longer match, and return the Job's pods.
 
     Raises:
         ValueError: The selector is not valid.
@@ -64,7 +64,7 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
 
 # %% book/08b_job_rules.ipynb#c1d68584
 def _all_mine(job: Job, selector: Selector, pods: list[Pod]) -> bool:
-    """Whether there is nothing to adopt or release. Pods of one template share their labels."""
+    """Whether there is nothing to adopt or release. Labels shared by pods are checked once."""
     uid, seen = job.metadata.uid, set[tuple[int, int]]()
     for pod in pods:
         meta = pod.metadata
@@ -78,7 +78,7 @@ def _all_mine(job: Job, selector: Selector, pods: list[Pod]) -> bool:
 
 
 def _as_adopted(job: Job, pod: Pod) -> Pod:
-    """Return a pod that has just been adopted as it will be: with the finalizer."""
+    """Add the finalizer to a just-adopted pod, because the cache does not show the patch yet."""
     meta = pod.metadata
     owned = any(ref.uid == job.metadata.uid for ref in meta.owner_references)
     if owned or has_tracking_finalizer(pod):
@@ -89,7 +89,7 @@ def _as_adopted(job: Job, pod: Pod) -> Pod:
 
 # %% book/08b_job_rules.ipynb#b969c75b
 async def sync_orphan_pod(jc: JobController, key: OrphanKey) -> None:
-    """Take the finalizer off pods whose Job is gone or finished."""
+    """Remove the finalizer from pods whose Job is deleted or finished."""
     if key.name:
         pod = jc.pods.indexer.get(f"{key.namespace}/{key.name}")
         if pod is not None:
@@ -102,7 +102,7 @@ async def sync_orphan_pod(jc: JobController, key: OrphanKey) -> None:
 
 
 async def free_orphan(jc: JobController, pod: Pod) -> None:
-    """Take the finalizer off one pod, unless a Job will count it."""
+    """Remove the finalizer from a pod, unless its owner may still count it."""
     ref, meta = controller_of(pod), pod.metadata
     if ref is not None:
         if (ref.kind, ref.api_version) != (Job.KIND, Job.API_VERSION):

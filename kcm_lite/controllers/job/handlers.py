@@ -1,8 +1,8 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""What happens in the cluster, and which Job must be looked at because of it, and when.
+"""Event handlers, which decide which Job to enqueue for a watch event, and with what delay.
 
-See: chapter *Job*; upstream ``pkg/controller/job``.
+See: chapter *Job: rules and pods*; upstream ``pkg/controller/job``.
 """
 
 from __future__ import annotations
@@ -17,13 +17,14 @@ from kcm_lite.controllers.job.types import JobController, OrphanKey
 
 # %% book/08b_job_rules.ipynb#237c4b3f
 SYNC_BATCH_PERIOD = 1.0
-"""Seconds in which what happens to the pods of a Job leads to one sync."""
+"""Seconds for which a Job's pod events are batched into one sync."""
 
 
 def wake(jc: JobController, job: Job, *, failed: bool = False) -> None:
-    """Have a Job synced soon because of its pods.
+    """Enqueue a Job after a pod event.
 
-    Today: in a second. Up to 1.26: at once, or if a pod has ``failed``, after the Job's back-off.
+    The sync is delayed by `SYNC_BATCH_PERIOD`. Up to v1.26 it is immediate, unless a pod has
+    ``failed``, in which case the work queue's backoff applies.
     """
     key = object_key(job)
     if jc.gates.pod_failure_backoff:
@@ -35,12 +36,12 @@ def wake(jc: JobController, job: Job, *, failed: bool = False) -> None:
 
 
 def enqueue_orphan(jc: JobController, pod: Pod) -> None:
-    """Have a pod looked at that has a finalizer and maybe no Job any more."""
+    """Enqueue a pod that has the finalizer but may no longer have a Job."""
     jc.orphan_queue.add(OrphanKey(pod.metadata.namespace, name=pod.metadata.name))
 
 
 def enqueue_orphans_of(jc: JobController, job: Job) -> None:
-    """Have all pods looked at that a Job selects which will not be synced any more."""
+    """Enqueue the pods of a finished or deleted Job for finalizer removal."""
     try:
         selector = label_selector_as_selector(job.spec.selector)
     except SelectorError:
@@ -50,7 +51,7 @@ def enqueue_orphans_of(jc: JobController, job: Job) -> None:
 
 # %% book/08b_job_rules.ipynb#f0f5305b
 def add_job(jc: JobController, job: Job, initial: bool = False) -> None:
-    """A Job is new: sync it at once."""
+    """Enqueue a new Job immediately."""
     jc.queue.add(object_key(job))
     manager = job.spec.managed_by
     if jc.metrics is not None and manager not in (None, JOB_CONTROLLER):
@@ -58,7 +59,7 @@ def add_job(jc: JobController, job: Job, initial: bool = False) -> None:
 
 
 def update_job(jc: JobController, old: Job, cur: Job) -> None:
-    """A Job has changed: at once if it was its spec, else batched; and mind a new deadline."""
+    """Enqueue a Job, immediately if its spec changed, and schedule a sync for a new deadline."""
     if jc.gates.tracking_with_finalizers and is_job_finished(cur):
         enqueue_orphans_of(jc, cur)
         return
@@ -75,7 +76,7 @@ def update_job(jc: JobController, old: Job, cur: Job) -> None:
 
 
 def delete_job(jc: JobController, obj: Job | Tombstone[Job]) -> None:
-    """A Job is gone: forget it, and free the pods that it leaves behind."""
+    """Drop a deleted Job's state, and enqueue its pods for finalizer removal."""
     job = last_state(obj)
     key = object_key(job)
     jc.queue.add(key)
@@ -85,45 +86,9 @@ def delete_job(jc: JobController, obj: Job | Tombstone[Job]) -> None:
     jc.backoff.pop(key, None)
 
 
-# %% book/08b_job_rules.ipynb#091eb8f5
-def resolve_controller_ref(jc: JobController, namespace: str, ref: OwnerReference) -> Job | None:
-    """Find the Job that a reference means: by name, then make sure that it is the same one."""
-    if ref.kind != Job.KIND:
-        return None
-    job = jc.jobs.indexer.get(f"{namespace}/{ref.name}")
-    return job if job is not None and job.metadata.uid == ref.uid else None
-
-
-def get_pod_jobs(jc: JobController, pod: Pod) -> list[Job]:
-    """Return the Jobs that would take an orphan."""
-    meta, found = pod.metadata, list[Job]()
-    for job in jc.jobs.indexer.by_index(NAMESPACE_INDEX, meta.namespace) if meta.labels else ():
-        try:
-            if label_selector_as_selector(job.spec.selector).matches(meta.labels):
-                found.append(job)
-        except SelectorError:
-            return []
-    return found
-
-
-# %% book/08b_job_rules.ipynb#40a1ddcf
-def note_tracked(jc: JobController, old: Pod | None, new: Pod | None) -> None:
-    """Count a pod that joins or leaves those that have ended and still have the finalizer."""
-    if jc.metrics is not None and (is_held(new) != is_held(old)):
-        event = "add" if is_held(new) else "delete"
-        jc.metrics.count("terminated_pods_tracking_finalizer_total", event)
-
-
-def is_held(pod: Pod | None) -> bool:
-    """Whether a pod has ended and only the finalizer keeps it."""
-    if pod is None or pod.status.phase not in ("Succeeded", "Failed"):
-        return False
-    return has_tracking_finalizer(pod)
-
-
 # %% book/08b_job_rules.ipynb#4ea2cd55
 def add_pod(jc: JobController, pod: Pod, initial: bool = False) -> None:
-    """A pod is new: one creation less to expect."""
+    """Observe a pod's creation, and enqueue its Job or the Jobs that could adopt it."""
     note_tracked(jc, None, pod)
     if pod.metadata.deletion_timestamp is not None:
         delete_pod(jc, pod, final=False)
@@ -140,7 +105,7 @@ def add_pod(jc: JobController, pod: Pod, initial: bool = False) -> None:
 
 
 def delete_pod(jc: JobController, obj: Pod | Tombstone[Pod], *, final: bool = True) -> None:
-    """A pod is gone (``final``) or going: one deletion, and maybe one finalizer, less to expect."""
+    """Observe that a pod is terminating or, if ``final``, removed, and enqueue its Job."""
     pod = last_state(obj)
     if final and pod is obj:
         note_tracked(jc, pod, None)
@@ -161,19 +126,19 @@ def delete_pod(jc: JobController, obj: Pod | Tombstone[Pod], *, final: bool = Tr
 
 # %% book/08b_job_rules.ipynb#e4f81f65
 def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
-    """A pod has changed: wake its Job, and the one it had before if that is another."""
+    """Enqueue a changed pod's Job, and also its previous Job if the owner changed."""
     before, after = old.metadata, cur.metadata
     note_tracked(jc, old, cur)
     if before.resource_version == after.resource_version:
-        return  # only a reminder
+        return  # a resync: nothing has changed
     if after.deletion_timestamp is not None:
         delete_pod(jc, cur, final=False)
         return
     ref = controller_of(cur)
     old_ref = ref if before.owner_references is after.owner_references else controller_of(old)
     if ref is old_ref and ref is not None and ref.kind != "Job":
-        return  # another controller's, as most pods are
-    failed = cur.status.phase == "Failed" != old.status.phase  # not when its finalizer goes
+        return  # fast path: most pods belong to other controllers
+    failed = cur.status.phase == "Failed" != old.status.phase  # only on the transition
     for owner in (old_ref if ref != old_ref else None, ref):
         if owner is None:
             continue
@@ -188,3 +153,39 @@ def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
         if before.labels != after.labels or old_ref is not None:
             for job in get_pod_jobs(jc, cur):
                 wake(jc, job, failed=failed)
+
+
+# %% book/08b_job_rules.ipynb#091eb8f5
+def resolve_controller_ref(jc: JobController, namespace: str, ref: OwnerReference) -> Job | None:
+    """Return the Job that an owner reference points to, if both its name and its UID match."""
+    if ref.kind != Job.KIND:
+        return None
+    job = jc.jobs.indexer.get(f"{namespace}/{ref.name}")
+    return job if job is not None and job.metadata.uid == ref.uid else None
+
+
+def get_pod_jobs(jc: JobController, pod: Pod) -> list[Job]:
+    """Return the Jobs whose selector matches an orphaned pod."""
+    meta, found = pod.metadata, list[Job]()
+    for job in jc.jobs.indexer.by_index(NAMESPACE_INDEX, meta.namespace) if meta.labels else ():
+        try:
+            if label_selector_as_selector(job.spec.selector).matches(meta.labels):
+                found.append(job)
+        except SelectorError:
+            return []
+    return found
+
+
+# %% book/08b_job_rules.ipynb#40a1ddcf
+def note_tracked(jc: JobController, old: Pod | None, new: Pod | None) -> None:
+    """Update the metric for finished pods that still have the finalizer."""
+    if jc.metrics is not None and (is_held(new) != is_held(old)):
+        event = "add" if is_held(new) else "delete"
+        jc.metrics.count("terminated_pods_tracking_finalizer_total", event)
+
+
+def is_held(pod: Pod | None) -> bool:
+    """Whether a pod has finished and still has the finalizer."""
+    if pod is None or pod.status.phase not in ("Succeeded", "Failed"):
+        return False
+    return has_tracking_finalizer(pod)

@@ -1,6 +1,6 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""Completion indexes: sets of numbers, kept and written as intervals.
+"""Sets of completion indexes, stored and serialized as intervals.
 
 >>> done = parse_indexes("1,3-5", completions=10)
 >>> format_indexes(with_indexes(done, [2, 7]))
@@ -21,11 +21,11 @@ from kcm_lite.api.golang import parse_int
 # %% book/08b_job_rules.ipynb#7a7c0e93
 Interval = tuple[int, int]
 Intervals = tuple[Interval, ...]
-"""First and last index of each run, in order, with gaps between them."""
+"""Sorted, non-adjacent ranges of indexes. Both ends of a range are inclusive."""
 
 
 def merge(a: Intervals, b: Intervals) -> Intervals:
-    """Return the union of two ordered lists of intervals; neighbours become one."""
+    """Return the union of two sorted lists of intervals, joining adjacent intervals."""
     out: list[Interval] = []
     i = j = 0
     while i < len(a) or j < len(b):
@@ -43,12 +43,12 @@ def merge(a: Intervals, b: Intervals) -> Intervals:
 
 
 def with_indexes(intervals: Intervals, indexes: Iterable[int]) -> Intervals:
-    """Return the intervals with more indexes, given in any order."""
+    """Return the intervals with ``indexes`` added. The indexes need not be sorted."""
     return merge(intervals, tuple((index, index) for index in sorted(set(indexes))))
 
 
 def total(intervals: Intervals) -> int:
-    """Return how many indexes there are."""
+    """Return the number of indexes in the intervals."""
     return sum(last - first + 1 for first, last in intervals)
 
 
@@ -60,7 +60,7 @@ def has_index(intervals: Intervals, index: int) -> bool:
 
 # %% book/08b_job_rules.ipynb#f11537c6
 def format_indexes(intervals: Intervals) -> str:
-    """Return the text that the status holds: ``0,2,3,5-7`` (two neighbours are not a range)."""
+    """Format intervals for the status, such as ``0,2,3,5-7``. A range has three or more indexes."""
     return ",".join(
         str(first) if first >= last else f"{first}{',' if last == first + 1 else '-'}{last}"
         for first, last in intervals
@@ -68,7 +68,7 @@ def format_indexes(intervals: Intervals) -> str:
 
 
 def parse_indexes(text: str, completions: int) -> Intervals:
-    """Read such a text; other words are skipped, and numbers that are too large are cut off."""
+    """Parse a string like ``0,2,5-7``, dropping invalid entries and out-of-range indexes."""
     out: list[Interval] = []
     for part in text.split(",") if text else ():
         ends = part.split("-")
@@ -86,13 +86,13 @@ def parse_indexes(text: str, completions: int) -> Intervals:
     return tuple(out)
 
 
-# %% book/08b_job_rules.ipynb#3835ef43
+# %% book/08b_job_rules.ipynb#pod-index
 UNKNOWN = -1
-"""The index of a pod that has none, or none that can be read."""
+"""The index of a pod whose annotation is missing or invalid."""
 
 
 def number_in(annotations: Mapping[str, str], name: str, default: int = 0) -> int:
-    """Return the number that an annotation holds; the default if there is none or it is bad."""
+    """Return an annotation as a non-negative integer, or ``default`` if missing or invalid."""
     text = annotations.get(name)
     if text is None:
         return default
@@ -104,16 +104,17 @@ def number_in(annotations: Mapping[str, str], name: str, default: int = 0) -> in
 
 
 def completion_index(pod: Pod) -> int:
-    """Return the index that a pod works on."""
+    """Return a pod's completion index, or `UNKNOWN`."""
     return number_in(pod.metadata.annotations, COMPLETION_INDEX, UNKNOWN)
 
 
 def indexes_of(pods: Iterable[Pod]) -> set[int]:
-    """Return the indexes of some pods."""
+    """Return the completion indexes of the pods that have one."""
     found = {completion_index(pod) for pod in pods}
     return found - {UNKNOWN}
 
 
+# %% book/08b_job_rules.ipynb#3835ef43
 def first_pending(taken: Intervals, count: int, completions: int) -> list[int]:
     """Return the first ``count`` indexes below ``completions`` that are not taken."""
     found: list[int] = []

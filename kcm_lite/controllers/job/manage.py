@@ -1,8 +1,8 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""Too few pods or too many: how many a Job wants now, and which ones.
+"""Create and delete pods until a Job has the desired number of active pods.
 
-See: chapter *Job*; upstream ``manageJob``.
+See: chapter *Job: rules and pods*; upstream ``manageJob``.
 """
 
 from __future__ import annotations
@@ -56,9 +56,9 @@ MAX_POD_CREATE_DELETE_PER_SYNC = 500
 
 
 def wanted_active(view: View) -> int:
-    """Return how many pods should be active: as many as allowed, but no more than are missing.
+    """Return the desired number of active pods: parallelism, capped by the remaining completions.
 
-    A Job without completions is over with its first success: it starts no pods after that.
+    A Job without ``completions`` starts no more pods after its first success.
     """
     spec = view.job.spec
     parallelism = spec.parallelism or 0
@@ -68,10 +68,10 @@ def wanted_active(view: View) -> int:
 
 
 async def manage_job(jc: JobController, view: View) -> Exception | None:
-    """Create what is missing, or delete what is too much; return the first error."""
+    """Create missing pods or delete excess pods. Return the first error."""
     job, active = view.job, len(view.active)
-    going = active if job.spec.suspend else max(active - wanted_active(view), 0)
-    surplus = active_pods_for_removal(job, view.active, going)
+    excess = active if job.spec.suspend else max(active - wanted_active(view), 0)
+    surplus = active_pods_for_removal(job, view.active, excess)
     if job.spec.suspend or surplus:
         note_action(jc, view, PODS_DELETED)
         most = len(surplus) if job.spec.suspend else MAX_POD_CREATE_DELETE_PER_SYNC
@@ -86,53 +86,16 @@ async def manage_job(jc: JobController, view: View) -> Exception | None:
 
 
 def note_action(jc: JobController, view: View, action: str) -> None:
-    """Remember what this sync does."""
+    """Record this sync's action, which becomes a metric label."""
     if jc.metrics is not None:
         jc.metrics.actions[view.key] = action
-
-
-# %% book/08b_job_rules.ipynb#718f6bff
-async def create_missing(jc: JobController, view: View, missing: int) -> Exception | None:
-    """Create pods by slow start, unless a back-off says to wait."""
-    job, now = view.job, jc.clock.now()
-    indexes: list[int] = []
-    missing = min(missing, MAX_POD_CREATE_DELETE_PER_SYNC)
-    wait = 0.0
-    if job.spec.backoff_limit_per_index is None and jc.gates.pod_failure_backoff:
-        wait = remaining_time_of(view.record, now)
-    if not wait and is_indexed(job):
-        pending = pending_indexes(view, missing)
-        if job.spec.backoff_limit_per_index is not None:
-            waits = {i: remaining_time_per_index(view.delayed.get(i), now) for i in pending}
-            indexes = [i for i in pending if not waits[i]]
-            wait = min(waits.values(), default=0.0) if not indexes else 0.0
-        else:
-            indexes = pending
-        missing = len(indexes)
-    if wait:
-        why = f"{view.record.failures} failures in a row" if view.record.failures else "per index"
-        decide(jc, view.key, "back-off", view.key, f"{why}: no new pod for {wait:g} s")
-        jc.queue.add_after(view.key, max(wait, 1.0))
-        view.active_count = 0  # as upstream: see the chapter
-        return None
-    return await create_pods(jc, view, missing, indexes)
-
-
-def pending_indexes(view: View, count: int) -> list[int]:
-    """Return the first ``count`` indexes that are not done and that no pod works on."""
-    taken = with_indexes(view.indexes, indexes_of(view.active))
-    if only_replace_failed_pods(view.job):
-        taken = with_indexes(taken, indexes_of(filter_terminating_pods(view.pods)))
-    if view.failed_indexes is not None:
-        taken = merge(taken, view.failed_indexes)
-    return first_pending(taken, count, view.job.spec.completions or 0)
 
 
 # %% book/08b_job_rules.ipynb#5a452226
 async def create_pods(
     jc: JobController, view: View, count: int, indexes: Sequence[int]
 ) -> Exception | None:
-    """Create ``count`` pods, for these indexes if there are any; expect no more than succeed."""
+    """Create ``count`` pods with slow start, one per index if given. Return the first error."""
     job, key, ref = view.job, view.key, new_controller_ref(view.job)
     tracked = jc.gates.tracking_with_finalizers
     template = pod_template(job.spec.template, is_indexed(job), tracked)
@@ -142,12 +105,12 @@ async def create_pods(
     async def create() -> None:
         nonlocal made, refused
         index = next(left, UNKNOWN)
-        mould, name = template, ""
+        pod_source, name = template, ""
         if index != UNKNOWN:
-            mould = template_of_index(job, template, index, view.delayed.get(index))
+            pod_source = template_of_index(job, template, index, view.delayed.get(index))
             name = pod_generate_name(job.metadata.name, index)
         try:
-            await jc.pod_control.create_pods(job.metadata.namespace, mould, job, ref, name)
+            await jc.pod_control.create_pods(job.metadata.namespace, pod_source, job, ref, name)
             made += 1
         except Exception as error:
             if not is_namespace_terminating(error):
@@ -180,9 +143,9 @@ ENV = {
 
 @by_identity
 def pod_template(template: PodTemplateSpec, indexed: bool, tracked: bool) -> PodTemplateSpec:
-    """Return the mould of a Job's pods: its template with the finalizer and, if need be, the env.
+    """Return the template with the tracking finalizer and the index variable, as requested.
 
-    The same one for the same template, so that all pods share its parts.
+    The result is cached, so that all pods of a Job share its parts in memory.
     """
     meta, spec = template.metadata, template.spec
     if tracked and TRACKING_FINALIZER not in meta.finalizers:
@@ -204,11 +167,11 @@ def _with_index_env(container: Container) -> Container:
 
 
 # %% book/08b_job_rules.ipynb#a43710f1
-MAX_GENERATED_NAME_LENGTH = 58  # 63 less the five letters that the server adds
+MAX_GENERATED_NAME_LENGTH = 58  # 63 minus the five characters that the API server appends
 
 
 def pod_generate_name(job: str, index: int) -> str:
-    """Return the prefix of an indexed pod's name; a long name is cut, the index never."""
+    """Return an indexed pod's ``generateName``, truncating the Job's name to fit the index."""
     suffix = f"-{index}-"
     return job[: MAX_GENERATED_NAME_LENGTH - len(suffix)] + suffix
 
@@ -216,10 +179,10 @@ def pod_generate_name(job: str, index: int) -> str:
 def template_of_index(
     job: Job, template: PodTemplateSpec, index: int, replaced: Pod | None
 ) -> PodTemplateSpec:
-    """Return the mould of the pod that works on an index.
+    """Return the pod template for one index.
 
     Args:
-        replaced: The failed pod in whose place it comes; its failures are handed down.
+        replaced: The failed pod that the new pod replaces and inherits its failure counts from.
     """
     meta, number = template.metadata, {COMPLETION_INDEX: str(index)}
     annotations = {**meta.annotations, **number}
@@ -235,40 +198,37 @@ def template_of_index(
 
 # %% book/08b_job_rules.ipynb#c2944eb4
 def active_pods_for_removal(job: Job, pods: Sequence[Pod], at_least: int) -> list[Pod]:
-    """Return the pods that go: first those that an Indexed Job has no use for, then the youngest.
-
-    Without use are pods without index or with one too large, and all but one of the same index.
-    """
+    """Choose pods to delete: invalid or duplicate indexes first, then in scale-down order."""
     rules = VictimRules(None, pod_deletion_cost=False, logarithmic_scale_down=False)
 
     def in_order(some: Sequence[Pod]) -> list[Pod]:
         found = order_of_victims(candidates(some, [0] * len(some), rules))
         return [candidate.pod for candidate in found]
 
-    going, staying = list[Pod](), list(pods)
+    excess, kept = list[Pod](), list(pods)
     if is_indexed(job):
         groups: dict[int, list[Pod]] = {}
         for pod in sorted(pods, key=completion_index):
             groups.setdefault(completion_index(pod), []).append(pod)
-        staying = []
+        kept = []
         for index, group in groups.items():
             if UNKNOWN < index < (job.spec.completions or 0):
                 *group, best = in_order(group)
-                staying.append(best)
-            going += group
-    if len(going) < at_least:
-        going += in_order(staying)[: at_least - len(going)]
-    return going
+                kept.append(best)
+            excess += group
+    if len(excess) < at_least:
+        excess += in_order(kept)[: at_least - len(excess)]
+    return excess
 
 
 # %% book/08b_job_rules.ipynb#95c846ea
 async def delete_surplus(jc: JobController, view: View, pods: Sequence[Pod]) -> Exception | None:
-    """Delete pods that are not to be counted: the finalizer goes first, then the pod."""
+    """Delete pods without counting them as failed, by removing their finalizer first."""
     key, errors = view.key, list[Exception]()
     jc.expectations.expect_deletions(key, len(pods))
     if pods:
-        wanted = 0 if view.job.spec.suspend else wanted_active(view)
-        text = f"{len(view.active)} active, {wanted} wanted: {len(pods)} go uncounted"
+        desired = 0 if view.job.spec.suspend else wanted_active(view)
+        text = f"{len(view.active)} active, {desired} wanted: {len(pods)} go uncounted"
         decide(jc, key, "remove", key, text)
 
     async def delete(pod: Pod) -> None:
@@ -321,6 +281,43 @@ async def delete_active_pods(jc: JobController, view: View) -> tuple[int, Except
 
 
 def leave(view: View, deleted: int) -> None:
-    """Count pods that were just deleted as on their way out."""
+    """Move just-deleted pods from the active count to the terminating count."""
     view.active_count -= deleted
     view.terminating += deleted
+
+
+# %% book/08b_job_rules.ipynb#718f6bff
+async def create_missing(jc: JobController, view: View, missing: int) -> Exception | None:
+    """Create the missing pods, or requeue the Job if it is in backoff."""
+    job, now = view.job, jc.clock.now()
+    indexes: list[int] = []
+    missing = min(missing, MAX_POD_CREATE_DELETE_PER_SYNC)
+    wait = 0.0
+    if job.spec.backoff_limit_per_index is None and jc.gates.pod_failure_backoff:
+        wait = remaining_time_of(view.record, now)
+    if not wait and is_indexed(job):
+        pending = pending_indexes(view, missing)
+        if job.spec.backoff_limit_per_index is not None:
+            waits = {i: remaining_time_per_index(view.delayed.get(i), now) for i in pending}
+            indexes = [i for i in pending if not waits[i]]
+            wait = min(waits.values(), default=0.0) if not indexes else 0.0
+        else:
+            indexes = pending
+        missing = len(indexes)
+    if wait:
+        why = f"{view.record.failures} failures in a row" if view.record.failures else "per index"
+        decide(jc, view.key, "back-off", view.key, f"{why}: no new pod for {wait:g} s")
+        jc.queue.add_after(view.key, max(wait, 1.0))
+        view.active_count = 0  # upstream also reports 0 here, even if pods are running
+        return None
+    return await create_pods(jc, view, missing, indexes)
+
+
+def pending_indexes(view: View, count: int) -> list[int]:
+    """Return the first ``count`` indexes that are unfinished and have no pod."""
+    taken = with_indexes(view.indexes, indexes_of(view.active))
+    if only_replace_failed_pods(view.job):
+        taken = with_indexes(taken, indexes_of(filter_terminating_pods(view.pods)))
+    if view.failed_indexes is not None:
+        taken = merge(taken, view.failed_indexes)
+    return first_pending(taken, count, view.job.spec.completions or 0)

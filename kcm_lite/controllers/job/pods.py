@@ -1,6 +1,6 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""Questions about a Job and its pods: which failed, which are new, which indexes are done.
+"""Classify a Job's pods: which have failed, which are uncounted, and which indexes are finished.
 
 See: chapter *Job: rules and pods*; upstream ``pkg/controller/job``.
 """
@@ -30,18 +30,18 @@ from kcm_lite.controllers.job.policies import match_pod_failure_policy
 
 # %% book/08b_job_rules.ipynb#161586b8
 def has_tracking_finalizer(pod: Pod) -> bool:
-    """Whether a pod still has to be counted: nothing takes it away before that."""
+    """Whether a pod has the finalizer that keeps it until its Job has recorded it."""
     return TRACKING_FINALIZER in pod.metadata.finalizers
 
 
 def only_replace_failed_pods(job: Job) -> bool:
-    """Whether a pod on its way out is replaced only when it has ended."""
+    """Whether the Job waits for a terminating pod to finish before replacing it."""
     spec = job.spec
     return spec.pod_replacement_policy == "Failed" or spec.pod_failure_policy is not None
 
 
 def is_pod_failed(pod: Pod, job: Job) -> bool:
-    """Whether a pod counts as failed: as a rule, one that is being deleted does."""
+    """Whether a pod counts as failed. By default, a terminating pod does."""
     phase = pod.status.phase
     if phase == "Failed":
         return True
@@ -51,10 +51,25 @@ def is_pod_failed(pod: Pod, job: Job) -> bool:
 
 
 def has_valid_index(pod: Pod, job: Job) -> bool:
-    """Whether a pod's index is one of the Job's; true of any pod if the Job has no indexes."""
+    """Whether a pod's index is in range. Always true if the Job is not Indexed."""
     if not is_indexed(job):
         return True
     return UNKNOWN < completion_index(pod) < (job.spec.completions or 0)
+
+
+# %% book/08b_job_rules.ipynb#4a6f5afd
+def past_backoff_limit_on_failure(job: Job, pods: Iterable[Pod]) -> bool:
+    """Whether container restarts under ``restartPolicy: OnFailure`` have reached the limit."""
+    if job.spec.template.spec.restart_policy != "OnFailure":
+        return False
+    restarts = 0
+    for pod in pods:
+        status = pod.status
+        if status.phase in ("Running", "Pending"):
+            both = (*status.init_container_statuses, *status.container_statuses)
+            restarts += sum(container.restart_count for container in both)
+    limit = job.spec.backoff_limit or 0
+    return restarts >= max(limit, 1)
 
 
 # %% book/08b_job_rules.ipynb#af00d19a
@@ -65,14 +80,14 @@ def new_finished_pods(
     counted_as_failed: Container[str] = (),
     removals: Container[str] = (),
 ) -> tuple[list[Pod], list[Pod]]:
-    """Return the pods that have succeeded, and failed, and that no status mentions yet.
+    """Return the succeeded pods and the failed pods that are not yet recorded in the status.
 
     Args:
-        job: Whose pods they are.
-        pods: All of them.
-        counted_as_succeeded: UIDs that are on their way into the counts.
-        counted_as_failed: Likewise.
-        removals: UIDs whose finalizer was taken off already.
+        job: The pods' owner.
+        pods: All of the Job's pods.
+        counted_as_succeeded: The UIDs in ``uncountedTerminatedPods.succeeded``.
+        counted_as_failed: The UIDs in ``uncountedTerminatedPods.failed``.
+        removals: UIDs of pods whose finalizer has already been removed.
     """
     succeeded, failed = [], []
     for pod in pods:
@@ -86,9 +101,32 @@ def new_finished_pods(
     return succeeded, failed
 
 
+def deadline_of(job: Job) -> datetime | None:
+    """Return a Job's deadline, or None if it has none, has not started or is suspended."""
+    seconds, start = job.spec.active_deadline_seconds, job.status.start_time
+    if seconds is None or start is None or job.spec.suspend:
+        return None
+    try:
+        return start + timedelta(seconds=seconds)
+    except OverflowError:
+        return None  # beyond the range of datetime
+
+
+def fail_job_message(job: Job, pods: Sequence[Pod]) -> str:
+    """Return the message for the first pod that matches a FailJob rule, or an empty string."""
+    if job.spec.pod_failure_policy is None:
+        return ""
+    for pod in pods:
+        if is_pod_failed(pod, job):
+            match = match_pod_failure_policy(job.spec.pod_failure_policy, pod)
+            if match.message:
+                return match.message
+    return ""
+
+
 # %% book/08b_job_rules.ipynb#772892ce
 def succeeded_indexes(job: Job, pods: Iterable[Pod]) -> tuple[Intervals, Intervals]:
-    """Return the indexes that were done before, and those that are done now."""
+    """Return the succeeded indexes, first without and then with newly succeeded pods."""
     before = parse_indexes(job.status.completed_indexes, job.spec.completions or 0)
     new = (
         completion_index(pod)
@@ -101,7 +139,7 @@ def succeeded_indexes(job: Job, pods: Iterable[Pod]) -> tuple[Intervals, Interva
 
 
 def failed_indexes(job: Job, pods: Iterable[Pod]) -> Intervals:
-    """Return the indexes that have used up their own limit."""
+    """Return the indexes that have failed permanently."""
     before = parse_indexes(job.status.failed_indexes or "", job.spec.completions or 0)
     new = (
         completion_index(pod)
@@ -112,7 +150,7 @@ def failed_indexes(job: Job, pods: Iterable[Pod]) -> Intervals:
 
 
 def is_index_failed(pod: Pod, job: Job) -> bool:
-    """Whether a pod's failure is the one too many of its index."""
+    """Whether a pod fails its index, through a FailIndex rule or ``backoffLimitPerIndex``."""
     if not is_pod_failed(pod, job):
         return False
     match = match_pod_failure_policy(job.spec.pod_failure_policy, pod)
@@ -121,47 +159,9 @@ def is_index_failed(pod: Pod, job: Job) -> bool:
     return match.counts and index_failure_count(pod) >= (job.spec.backoff_limit_per_index or 0)
 
 
-# %% book/08b_job_rules.ipynb#4a6f5afd
-def past_backoff_limit_on_failure(job: Job, pods: Iterable[Pod]) -> bool:
-    """Whether containers were restarted in place as often as the limit allows."""
-    if job.spec.template.spec.restart_policy != "OnFailure":
-        return False
-    restarts = 0
-    for pod in pods:
-        status = pod.status
-        if status.phase in ("Running", "Pending"):
-            both = (*status.init_container_statuses, *status.container_statuses)
-            restarts += sum(container.restart_count for container in both)
-    limit = job.spec.backoff_limit or 0
-    return restarts >= max(limit, 1)
-
-
-def deadline_of(job: Job) -> datetime | None:
-    """Return when a running Job has taken too long; None without a limit or while suspended."""
-    seconds, start = job.spec.active_deadline_seconds, job.status.start_time
-    if seconds is None or start is None or job.spec.suspend:
-        return None
-    try:
-        return start + timedelta(seconds=seconds)
-    except OverflowError:
-        return None  # later than dates go
-
-
-def fail_job_message(job: Job, pods: Sequence[Pod]) -> str:
-    """Say which pod's failure is the end of the whole Job; nothing if none is."""
-    if job.spec.pod_failure_policy is None:
-        return ""
-    for pod in pods:
-        if is_pod_failed(pod, job):
-            match = match_pod_failure_policy(job.spec.pod_failure_policy, pod)
-            if match.message:
-                return match.message
-    return ""
-
-
 # %% book/08b_job_rules.ipynb#c3daa877
 def new_index_failure_counts(job: Job, replaced: Pod | None) -> tuple[int, int]:
-    """Return the failures, and the ignored ones, that the next pod of an index inherits."""
+    """Return the numbers of counted and ignored failures that a replacement pod inherits."""
     if replaced is None:
         return 0, 0
     failures = index_failure_count(replaced)
@@ -174,15 +174,15 @@ def new_index_failure_counts(job: Job, replaced: Pod | None) -> tuple[int, int]:
 def delayed_pods(
     job: Job, pods: Iterable[Pod], removals: Container[str], taken: Intervals
 ) -> dict[int, Pod]:
-    """Return, by index, the last failed pod of each index that has no pod now and is not done.
+    """Return the last failed pod of each index that is waiting for a replacement pod.
 
-    It keeps its finalizer until the next pod exists, which takes over its count of failures.
+    Such a pod keeps its finalizer until the replacement has inherited its failure counts.
 
     Args:
-        job: Whose pods they are.
-        pods: All of them.
-        removals: UIDs whose finalizer was taken off already.
-        taken: Indexes that are done, have failed for good, or are being worked on.
+        job: The pods' owner.
+        pods: All of the Job's pods.
+        removals: UIDs of pods whose finalizer has already been removed.
+        taken: Indexes that have succeeded, have failed permanently, or have an active pod.
     """
     last: dict[int, Pod] = {}
     for pod in pods:

@@ -1,6 +1,6 @@
 # Generated from book/08b_job_rules.ipynb by tools/tangle.py; edit it there.
 
-"""What a Job's policies say about a failed pod, and about the indexes that have succeeded.
+"""Evaluate a Job's pod failure policy and success policy.
 
 See: chapter *Job: rules and pods*; upstream ``pkg/controller/job/pod_failure_policy.go`` and
 ``success_policy.go``.
@@ -16,15 +16,15 @@ from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.controllers.job.indexes import Intervals, parse_indexes, total
 
 
-# %% book/08b_job_rules.ipynb#273af5cf
+# %% book/08b_job_rules.ipynb#failure-match
 @dataclass(frozen=True, slots=True)
 class FailureMatch:
-    """What a failure policy makes of a failed pod.
+    """The result of matching a failed pod against a pod failure policy.
 
     Attributes:
-        action: Of the rule that matched; empty if none did.
-        message: Why the whole Job fails, if it does.
-        rule: The number of the rule.
+        action: The action of the matching rule, or an empty string if no rule matched.
+        message: The Job's failure message, if the action is FailJob.
+        rule: The index of the matching rule.
     """
 
     action: str = ""
@@ -33,7 +33,7 @@ class FailureMatch:
 
     @property
     def text(self) -> str:
-        """The same in words."""
+        """A description of the match for the trace."""
         return f"rule {self.rule} says {self.action}" if self.action else "no rule: it counts"
 
     @property
@@ -42,6 +42,7 @@ class FailureMatch:
         return self.action != "Ignore"
 
 
+# %% book/08b_job_rules.ipynb#273af5cf
 def match_pod_failure_policy(policy: PodFailurePolicy | None, pod: Pod) -> FailureMatch:
     """Find the first rule that a failed pod matches."""
     for number, rule in enumerate(policy.rules if policy is not None else ()):
@@ -56,7 +57,7 @@ def match_pod_failure_policy(policy: PodFailurePolicy | None, pod: Pod) -> Failu
 
 # %% book/08b_job_rules.ipynb#2be1ecb6
 def _why(rule: PodFailurePolicyRule, pod: Pod) -> str:
-    """Say how a pod matches a rule; nothing if it does not."""
+    """Describe how a pod matches a rule, or return an empty string if it does not."""
     name = f"{pod.metadata.namespace}/{pod.metadata.name}"
     status = pod.status
     if rule.on_exit_codes is not None:
@@ -74,17 +75,17 @@ def _why(rule: PodFailurePolicyRule, pod: Pod) -> str:
 
 
 def _failed_container(
-    statuses: Iterable[ContainerStatus], wanted: OnExitCodes
+    statuses: Iterable[ContainerStatus], required: OnExitCodes
 ) -> ContainerStatus | None:
-    """Return the first container whose exit code matches; 0 and a running one never do."""
+    """Return the first terminated container with a matching, nonzero exit code."""
     for status in statuses:
         ended = status.state.terminated
         if ended is None or ended.exit_code == 0:
             continue
-        if wanted.container_name not in (None, status.name):
+        if required.container_name not in (None, status.name):
             continue
-        listed = ended.exit_code in wanted.values
-        if (wanted.operator == "In" and listed) or (wanted.operator == "NotIn" and not listed):
+        listed = ended.exit_code in required.values
+        if (required.operator == "In" and listed) or (required.operator == "NotIn" and not listed):
             return status
     return None
 
@@ -93,16 +94,16 @@ def _failed_container(
 def match_success_policy(
     policy: SuccessPolicy | None, completions: int, succeeded: Intervals
 ) -> str:
-    """Say which rule is met by the indexes that have succeeded; nothing if none is."""
+    """Return a message that names the first satisfied rule, or an empty string."""
     for number, rule in enumerate(policy.rules if policy is not None and succeeded else ()):
         count = rule.succeeded_count
         if rule.succeeded_indexes is None:
             met = count is not None and total(succeeded) >= count
         else:
-            wanted = parse_indexes(rule.succeeded_indexes, completions)
-            both = _overlap(wanted, succeeded)
-            enough = both == total(wanted) or (count is not None and both >= count)
-            met = bool(wanted) and enough
+            required = parse_indexes(rule.succeeded_indexes, completions)
+            both = _overlap(required, succeeded)
+            enough = both == total(required) or (count is not None and both >= count)
+            met = bool(required) and enough
         if met:
             return f"Matched rules at index {number}"
     return ""

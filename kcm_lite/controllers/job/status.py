@@ -1,6 +1,6 @@
 # Generated from book/08_job.ipynb by tools/tangle.py; edit it there.
 
-"""How a Job ends, and what its status says of it: complete, failed, suspended.
+"""Decide whether a Job has succeeded, failed or been suspended, and set its conditions.
 
 See: chapter *Job*; upstream ``syncJob`` and ``enactJobFinished`` in ``pkg/controller/job``.
 """
@@ -33,74 +33,9 @@ from kcm_lite.controllers.job.types import (
 )
 
 
-# %% book/08_job.ipynb#c989ff99
-def announce_end(jc: JobController, view: View) -> None:
-    """Put the forerunner of Complete or Failed into the status: first it is known, then done."""
-    end = view.end
-    if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
-        return
-    known = end.type == CRITERIA_MET and true_condition(view.status.conditions, CRITERIA_MET)
-    if not known:
-        view.status = replace(view.status, conditions=(*view.status.conditions, end))
-    type = FAILED if end.type == FAILURE_TARGET else COMPLETE
-    view.end = condition(type, "True", end.reason, end.message, jc.clock.timestamp())
-
-
-def enact_end(jc: JobController, view: View) -> bool:
-    """Put Complete or Failed into the status, unless pods are still to be counted or to go."""
-    end, status = view.end, view.status
-    if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
-        return False
-    if view.terminating > 0:
-        text = f"{end.type} waits for {view.terminating} pods on their way out"
-        decide(jc, view.key, "wait", view.key, text)
-        return False
-    status = replace(status, conditions=with_condition(status.conditions, end) or status.conditions)
-    if end.type == COMPLETE:
-        status = replace(status, completion_time=end.last_transition_time)
-    view.status = status
-    return True
-
-
-# %% book/08_job.ipynb#b17874b1
-def note_suspension(jc: JobController, view: View) -> bool:
-    """Keep the Suspended condition and the start time as the spec has it; tell a change."""
-    now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
-    what = "suspended" if on else "resumed"
-    new = condition(SUSPENDED, str(on), f"Job{what.capitalize()}", f"Job {what}", now)
-    conditions = with_condition(view.status.conditions, new)
-    if conditions is None:
-        return False
-    start = view.status.start_time
-    if not on or jc.gates.clear_start_time:
-        start = None if on else now
-    view.status = replace(view.status, conditions=conditions, start_time=start)
-    decide(jc, view.key, what, view.key, f"spec.suspend is {str(on).lower()}")
-    jc.recorder.event(view.job, "Normal", what.capitalize(), f"Job {what}")
-    return True
-
-
-def tell_end(jc: JobController, view: View) -> None:
-    """Tell people how the Job has ended, and do not look at it again."""
-    job, end = view.job, view.end
-    assert end is not None
-    jc.finished.add(job.metadata.uid)
-    if jc.metrics is not None:
-        result = "succeeded" if end.type == COMPLETE else "failed"
-        jc.metrics.count("jobs_finished_total", mode(job), result, end.reason)
-    if end.type != COMPLETE:
-        jc.recorder.event(job, "Warning", end.reason, end.message)
-        return
-    wanted = job.spec.completions
-    if wanted is not None and job.status.succeeded > wanted:
-        message = "Too many succeeded pods running after completion count reached"
-        jc.recorder.event(job, "Warning", "TooManySucceededPods", message)
-    jc.recorder.event(job, "Normal", "Completed", "Job completed")
-
-
 # %% book/08_job.ipynb#700f736c
 def judge(jc: JobController, view: View) -> Condition | None:
-    """Say how the Job ends, if what has been seen decides it. The order matters."""
+    """Return the condition with which the Job must stop, or None if it can continue."""
     job, conditions, now = view.job, view.status.conditions, jc.clock.timestamp()
     if (met := true_condition(conditions, CRITERIA_MET)) is not None:
         return met
@@ -119,7 +54,7 @@ def judge(jc: JobController, view: View) -> Condition | None:
 
 # %% book/08_job.ipynb#700f7301
 def _failure(jc: JobController, view: View) -> tuple[str, str]:
-    """Return the reason and the message of a failure; empty if there is none."""
+    """Return the reason and message of the Job's failure, or two empty strings."""
     job, spec = view.job, view.job.spec
     if message := fail_job_message(job, view.pods):
         return "PodFailurePolicy", message
@@ -141,3 +76,69 @@ def _failure(jc: JobController, view: View) -> tuple[str, str]:
         if bad > 0 and bad + view.succeeded >= (spec.completions or 0):
             return "FailedIndexes", "Job has failed indexes"
     return "", ""
+
+
+# %% book/08_job.ipynb#c989ff99
+def announce_end(jc: JobController, view: View) -> None:
+    """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
+    end = view.end
+    if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
+        return
+    known = end.type == CRITERIA_MET and true_condition(view.status.conditions, CRITERIA_MET)
+    if not known:
+        view.status = replace(view.status, conditions=(*view.status.conditions, end))
+    type = FAILED if end.type == FAILURE_TARGET else COMPLETE
+    view.end = condition(type, "True", end.reason, end.message, jc.clock.timestamp())
+
+
+def enact_end(jc: JobController, view: View) -> bool:
+    """Add Complete or Failed and return True, unless pods are still uncounted or terminating."""
+    end, status = view.end, view.status
+    if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
+        return False
+    if view.terminating > 0:
+        text = f"{end.type} waits for {view.terminating} pods on their way out"
+        decide(jc, view.key, "wait", view.key, text)
+        return False
+    status = replace(status, conditions=with_condition(status.conditions, end) or status.conditions)
+    if end.type == COMPLETE:
+        status = replace(status, completion_time=end.last_transition_time)
+    view.status = status
+    return True
+
+
+# %% book/08_job.ipynb#b17874b1
+def note_suspension(jc: JobController, view: View) -> bool:
+    """Update the Suspended condition and the start time. Return whether they changed."""
+    now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
+    what = "suspended" if on else "resumed"
+    new = condition(SUSPENDED, str(on), f"Job{what.capitalize()}", f"Job {what}", now)
+    conditions = with_condition(view.status.conditions, new)
+    if conditions is None:
+        return False
+    start = view.status.start_time
+    if not on or jc.gates.clear_start_time:
+        start = None if on else now
+    view.status = replace(view.status, conditions=conditions, start_time=start)
+    decide(jc, view.key, what, view.key, f"spec.suspend is {str(on).lower()}")
+    jc.recorder.event(view.job, "Normal", what.capitalize(), f"Job {what}")
+    return True
+
+
+# %% book/08_job.ipynb#b6d07301
+def tell_end(jc: JobController, view: View) -> None:
+    """Record a finished Job's events and metrics, and exclude the Job from further syncs."""
+    job, end = view.job, view.end
+    assert end is not None
+    jc.finished.add(job.metadata.uid)
+    if jc.metrics is not None:
+        result = "succeeded" if end.type == COMPLETE else "failed"
+        jc.metrics.count("jobs_finished_total", mode(job), result, end.reason)
+    if end.type != COMPLETE:
+        jc.recorder.event(job, "Warning", end.reason, end.message)
+        return
+    completions = job.spec.completions
+    if completions is not None and job.status.succeeded > completions:
+        message = "Too many succeeded pods running after completion count reached"
+        jc.recorder.event(job, "Warning", "TooManySucceededPods", message)
+    jc.recorder.event(job, "Normal", "Completed", "Job completed")

@@ -1,6 +1,6 @@
 # Generated from book/08_job.ipynb by tools/tangle.py; edit it there.
 
-"""The Job controller: pods that run to their end, each counted once.
+"""The Job controller, which runs pods to completion and counts each pod exactly once.
 
 See: chapter *Job*; upstream ``pkg/controller/job``.
 """
@@ -76,67 +76,9 @@ from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import Trace
 
 
-# %% book/08_job.ipynb#0ba5a67a
-async def sync_job(jc: JobController, key: str) -> None:
-    """Bring one Job a step further: its pods, its counts, its end.
-
-    Raises:
-        ConsistencyError: The caches have not yet seen the last sync's writes; nothing was done.
-        RuntimeError: A pod has failed, and the queue does the waiting, as it did up to v1.26.
-        Exception: What a claim, a write or the removal of a finalizer failed with.
-    """
-    stale = None if jc.metrics is None else jc.metrics.counters["stale_sync_skips_total"]
-    ensure_ready(jc.consistency, key, stale)
-    job = jc.jobs.indexer.get(key)
-    if job is None:
-        jc.expectations.delete_expectations(key)
-        jc.removals.delete(key)
-        jc.consistency.clear(key)
-        jc.backoff.pop(key, None)
-        forget(jc, key)
-    elif job.spec.managed_by not in (None, JOB_CONTROLLER):
-        decide(jc, key, "skip", key, f"spec.managedBy is {job.spec.managed_by}")
-    elif is_job_finished(job):
-        jc.backoff.pop(key, None)
-        forget(jc, key)
-        jc.consistency.clear(key, job.metadata.uid)
-        jc.finished.discard(job.metadata.uid)
-    elif job.spec.completion_mode not in (None, INDEXED, NON_INDEXED):
-        message = "Skipped Job sync because completion mode is unknown"
-        jc.recorder.event(job, "Warning", "UnknownCompletionMode", message)
-    elif job.metadata.uid not in jc.finished:
-        await measured(jc.metrics, jc.clock, job, key, step(jc, job))
-
-
-# %% book/08_job.ipynb#b2a55883
-async def step(jc: JobController, job: Job) -> None:
-    """Look, judge, act on the pods, count."""
-    may_act = jc.expectations.satisfied_expectations(object_key(job))
-    if not may_act:
-        record_wait(jc, object_key(job))
-    view = look(jc, job, await claim_pods(jc, job))
-    view.end = judge(jc, view)
-    before, suspended = view.status, False
-    if view.end is not None:
-        error = await stop(jc, view, may_act)
-    else:
-        error, suspended = await go_on(jc, view, may_act)
-    status = replace(
-        view.status, active=view.active_count, ready=view.ready, terminating=view.terminating
-    )
-    counts = (status.active, status.ready, status.terminating)
-    changed = suspended or counts != (before.active, before.ready, before.terminating)
-    view.status = status
-    await track(jc, view, flush=changed)
-    if not jc.gates.pod_failure_backoff:
-        leave_to_queue(jc, view, job)
-    if error is not None:
-        raise error
-
-
 # %% book/08_job.ipynb#6d260209
 def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
-    """Count what the pods say and no status mentions yet."""
+    """Build a sync's view from the status and from the pods that it does not cover yet."""
     active, status = filter_active_pods(pods), job.status
     uncounted = status.uncounted_terminated_pods or NOTHING
     if status.uncounted_terminated_pods is None:
@@ -171,8 +113,89 @@ def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
 
 
 # %% book/08_job.ipynb#6c3b93bc
+async def go_on(jc: JobController, view: View, may_act: bool) -> tuple[Exception | None, bool]:
+    """Create or delete pods, then check whether the Job is complete, suspended or resumed.
+
+    Returns:
+        The first error, and whether the Suspended condition has changed.
+    """
+    error, managed = None, may_act and view.job.metadata.deletion_timestamp is None
+    if managed:
+        error = await manage_job(jc, view)
+    desired = view.job.spec.completions
+    enough = view.succeeded > 0 if desired is None else view.succeeded >= desired
+    if enough and view.active_count == 0:
+        message = "Reached expected number of succeeded pods"
+        now = jc.clock.timestamp()
+        view.end = condition(CRITERIA_MET, "True", "CompletionsReached", message, now)
+        text = f"CompletionsReached: {view.succeeded} of {'any' if desired is None else desired}"
+        decide(jc, view.key, "end", view.key, text)
+        return error, False
+    return error, managed and note_suspension(jc, view)
+
+
+# %% book/08_job.ipynb#b2a55883
+async def step(jc: JobController, job: Job) -> None:
+    """Reconcile an unfinished Job: read its pods, check its limits, manage pods, update status."""
+    # Check before listing pods, or a pod that arrives in between would be created twice.
+    may_act = jc.expectations.satisfied_expectations(object_key(job))
+    if not may_act:
+        record_wait(jc, object_key(job))
+    view = look(jc, job, await claim_pods(jc, job))
+    view.end = judge(jc, view)
+    before, suspended = view.status, False
+    if view.end is not None:
+        error = await stop(jc, view, may_act)
+    else:
+        error, suspended = await go_on(jc, view, may_act)
+    status = replace(
+        view.status, active=view.active_count, ready=view.ready, terminating=view.terminating
+    )
+    counts = (status.active, status.ready, status.terminating)
+    changed = suspended or counts != (before.active, before.ready, before.terminating)
+    view.status = status
+    await track(jc, view, flush=changed)
+    if not jc.gates.pod_failure_backoff:
+        leave_to_queue(jc, view, job)
+    if error is not None:
+        raise error
+
+
+# %% book/08_job.ipynb#0ba5a67a
+async def sync_job(jc: JobController, key: str) -> None:
+    """Reconcile the Job with this key.
+
+    Raises:
+        ConsistencyError: The sync was skipped because the caches are stale.
+        RuntimeError: A pod has failed, and the work queue must apply the backoff (up to v1.26).
+        Exception: An API request failed.
+    """
+    stale = None if jc.metrics is None else jc.metrics.counters["stale_sync_skips_total"]
+    ensure_ready(jc.consistency, key, stale)
+    job = jc.jobs.indexer.get(key)
+    if job is None:
+        jc.expectations.delete_expectations(key)
+        jc.removals.delete(key)
+        jc.consistency.clear(key)
+        jc.backoff.pop(key, None)
+        forget(jc, key)
+    elif job.spec.managed_by not in (None, JOB_CONTROLLER):
+        decide(jc, key, "skip", key, f"spec.managedBy is {job.spec.managed_by}")
+    elif is_job_finished(job):
+        jc.backoff.pop(key, None)
+        forget(jc, key)
+        jc.consistency.clear(key, job.metadata.uid)
+        jc.finished.discard(job.metadata.uid)
+    elif job.spec.completion_mode not in (None, INDEXED, NON_INDEXED):
+        message = "Skipped Job sync because completion mode is unknown"
+        jc.recorder.event(job, "Warning", "UnknownCompletionMode", message)
+    elif job.metadata.uid not in jc.finished:
+        await measured(jc.metrics, jc.clock, job, key, step(jc, job))
+
+
+# %% book/08_job.ipynb#stop
 async def stop(jc: JobController, view: View, may_act: bool) -> Exception | None:
-    """Delete the active pods of a Job that ends; it ends later if some are left or unseen."""
+    """Delete the active pods. Postpone the outcome if that fails or expectations are pending."""
     assert view.end is not None
     decide(jc, view.key, "end", view.key, f"{view.end.reason}: {view.end.message}")
     deleted, error = await delete_active_pods(jc, view)
@@ -181,30 +204,9 @@ async def stop(jc: JobController, view: View, may_act: bool) -> Exception | None
     return error
 
 
-async def go_on(jc: JobController, view: View, may_act: bool) -> tuple[Exception | None, bool]:
-    """Manage the pods; then see whether the Job is complete, suspended or resumed.
-
-    Returns:
-        The first error, and whether the Suspended condition has changed.
-    """
-    error, managed = None, may_act and view.job.metadata.deletion_timestamp is None
-    if managed:
-        error = await manage_job(jc, view)
-    wanted = view.job.spec.completions
-    enough = view.succeeded > 0 if wanted is None else view.succeeded >= wanted
-    if enough and view.active_count == 0:
-        message = "Reached expected number of succeeded pods"
-        now = jc.clock.timestamp()
-        view.end = condition(CRITERIA_MET, "True", "CompletionsReached", message, now)
-        text = f"CompletionsReached: {view.succeeded} of {'any' if wanted is None else wanted}"
-        decide(jc, view.key, "end", view.key, text)
-        return error, False
-    return error, managed and note_suspension(jc, view)
-
-
 # %% book/08_job.ipynb#e5de6929
 TIMER_LAG = 0.001
-"""Seconds by which the queue's timer is late: pods tend to change on the second, as syncs do."""
+"""Seconds by which queue timers fire late, so that a sync never ties with a simulated pod event."""
 
 
 def new_job_controller(
@@ -216,7 +218,7 @@ def new_job_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> JobController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and register its event handlers. Call ``run`` to start it."""
     jobs, pods = informers.informer(Job), informers.informer(Pod)
     caches = {
         "pods": lambda: pods.last_resource_version,
@@ -228,16 +230,16 @@ def new_job_controller(
     base, maximum = gates.queue_base, gates.queue_maximum
     limiter = partial(ItemExponentialFailureRateLimiter[Any], base, maximum)
     rest: dict[str, Any] = {"clock": clock, "trace": trace}
-    told = [queue_metrics(metrics, name, clock) for name in ("job", "job_orphan_pod")]
+    meters = [queue_metrics(metrics, name, clock) for name in ("job", "job_orphan_pod")]
     jc = JobController(
         client=client,
         pod_control=RealPodControl(client, recorder, partial(note_write, consistency)),
         recorder=recorder,
         jobs=jobs,
         pods=pods,
-        queue=kind("job", limiter=limiter(), metrics=told[0], **rest),
+        queue=kind("job", limiter=limiter(), metrics=meters[0], **rest),
         orphan_queue=RateLimitingQueue(
-            "job_orphan_pod", limiter=limiter(), metrics=told[1], **rest
+            "job_orphan_pod", limiter=limiter(), metrics=meters[1], **rest
         ),
         expectations=ControllerExpectations(clock, trace=trace, controller=AGENT),
         removals=FinalizerExpectations(),
@@ -253,7 +255,7 @@ def new_job_controller(
 
 # %% book/08_job.ipynb#0ff13059
 def subscribe(jc: JobController, jobs: SharedInformer[Job], pods: SharedInformer[Pod]) -> None:
-    """Have the pods indexed as the controller reads them, and the handlers called."""
+    """Index pods by their controller, and register the event handlers."""
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
     jobs.add_event_handler(
         partial(handlers.add_job, jc),
@@ -268,7 +270,7 @@ def subscribe(jc: JobController, jobs: SharedInformer[Job], pods: SharedInformer
 
 
 async def run(jc: JobController, workers: int = 5) -> None:
-    """Start the workers of both queues once the caches hold their first list."""
+    """Start the workers of both queues once the caches have synced."""
     await jc.jobs.processor.synced.wait()
     await jc.pods.processor.synced.wait()
     rest: dict[str, Any] = {"clock": jc.clock, "trace": jc.trace}

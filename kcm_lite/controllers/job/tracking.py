@@ -1,6 +1,6 @@
 # Generated from book/08_job.ipynb by tools/tangle.py; edit it there.
 
-"""Count every pod once: note its UID, take its finalizer off, then move the counter.
+"""Count every pod exactly once: record its UID, remove its finalizer, then increment the counter.
 
 See: chapter *Job*; upstream ``trackJobStatusAndRemoveFinalizers``.
 """
@@ -34,89 +34,17 @@ from kcm_lite.controllers.job.types import (
     write_status,
 )
 
-# %% book/08_job.ipynb#793b5525
-MAX_UNCOUNTED_PODS = 500
-"""How many pods one sync counts at most: their UIDs must fit into the status."""
-REMOVE_FINALIZER: dict[str, Any] = {
-    "metadata": {"$deleteFromPrimitiveList/finalizers": [TRACKING_FINALIZER]}
-}
-
-
-def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
-    """Move the pods that wait no longer from the lists of UIDs into the counts.
-
-    Args:
-        status: The old one.
-        waiting: UIDs of the pods that still have their finalizer.
-    """
-    uncounted = status.uncounted_terminated_pods or NOTHING
-    succeeded = tuple(uid for uid in uncounted.succeeded if uid in waiting)
-    failed = tuple(uid for uid in uncounted.failed if uid in waiting)
-    new = (len(uncounted.succeeded) - len(succeeded), len(uncounted.failed) - len(failed))
-    if new == (0, 0):
-        return status
-    return replace(
-        status,
-        succeeded=status.succeeded + new[0],
-        failed=status.failed + new[1],
-        uncounted_terminated_pods=UncountedTerminatedPods(succeeded=succeeded, failed=failed),
-    )
-
-
-# %% book/08_job.ipynb#b6d07375
-async def track(jc: JobController, view: View, *, flush: bool) -> None:
-    """Count the pods that have ended, free them, and end the Job if it is over.
-
-    Args:
-        flush: Whether the status has to be written anyway.
-
-    Raises:
-        Exception: What a status write or the removal of a finalizer failed with.
-    """
-    waiting = {
-        pod.metadata.uid
-        for pod in view.pods
-        if pod.metadata.uid not in view.removals and has_tracking_finalizer(pod)
-    }
-    before = view.status
-    view.status = with_counted(view.status, waiting)
-    ended, full, new = note_ended_pods(view, waiting)
-    note_indexes(view)
-    announce_end(jc, view)
-    if flush or new or view.status != before:
-        await write_and_count(jc, view, before)
-        jc.backoff[view.key] = view.record
-        before = view.status
-    if jc.metrics is not None:
-        count_policy_actions(jc.metrics, view.actions)
-    written = view.status
-    freed, error = await remove_tracking_finalizers(jc, view.key, ended)
-    view.status = with_counted(view.status, waiting - freed)
-    if error is not None:
-        if view.status is not written:
-            await write_status(jc, view)
-        raise error
-    finished = not full and enact_end(jc, view)
-    if view.status is not written:
-        await write_and_count(jc, view, before)
-        if finished:
-            tell_end(jc, view)
-
-
-# %% book/08_job.ipynb#b6d07301
-async def write_and_count(jc: JobController, view: View, before: JobStatus) -> None:
-    """Write the status, as `write_status` does, and count how its counts have grown."""
-    await write_status(jc, view)
-    if jc.metrics is not None:
-        count_ended_pods(jc.metrics, view.job, before)
-
-
 # %% book/08_job.ipynb#0d46c7c8
+MAX_UNCOUNTED_PODS = 500
+"""The most pods that one sync counts, because their UIDs must fit into the status."""
+
+
 def note_ended_pods(view: View, waiting: Container[str]) -> tuple[list[Pod], bool, bool]:
-    """Put pods that have ended into the lists of UIDs.
+    """Add the UIDs of finished pods to ``uncountedTerminatedPods`` in ``view.status``.
 
     Returns:
-        The pods that may be freed; whether there was no room for more; whether one is new.
+        The pods whose finalizer can be removed, whether `MAX_UNCOUNTED_PODS` was reached, and
+        whether a new index has succeeded.
     """
     job, indexed = view.job, is_indexed(view.job)
     lists = view.status.uncounted_terminated_pods or NOTHING
@@ -147,47 +75,19 @@ def note_ended_pods(view: View, waiting: Container[str]) -> tuple[list[Pod], boo
     return free, full, new_indexes > 0
 
 
-# %% book/08_job.ipynb#f5e6a102
-def counts_as_failed(view: View, pod: Pod) -> bool:
-    """Whether a failed pod is counted: not without a valid index, nor if a policy ignores it."""
-    if not has_valid_index(pod, view.job):
-        return False
-    match = match_pod_failure_policy(view.job.spec.pod_failure_policy, pod)
-    if match.action:
-        view.actions.append(match.action)
-    return match.counts
-
-
-def may_free(view: View, pod: Pod, failed: bool) -> bool:
-    """Whether a pod may lose its finalizer: it has ended, or everything has."""
-    if view.job.metadata.deletion_timestamp is not None or view.end is not None:
-        return True
-    if pod.status.phase == "Succeeded":
-        return True
-    return failed and view.delayed.get(completion_index(pod)) is not pod
-
-
-def note_indexes(view: View) -> None:
-    """Write the indexes that are done, and those that have failed, into the status."""
-    if not is_indexed(view.job):
-        return
-    failed = None if view.failed_indexes is None else format_indexes(view.failed_indexes)
-    view.status = replace(
-        view.status,
-        succeeded=total(view.indexes),
-        completed_indexes=format_indexes(view.indexes),
-        failed_indexes=failed,
-    )
-
-
 # %% book/08_job.ipynb#022d4efe
+REMOVE_FINALIZER: dict[str, Any] = {
+    "metadata": {"$deleteFromPrimitiveList/finalizers": [TRACKING_FINALIZER]}
+}
+
+
 async def remove_tracking_finalizers(
     jc: JobController, key: str, pods: Collection[Pod]
 ) -> tuple[set[str], Exception | None]:
-    """Take the finalizer off some pods; a pod that is gone has none.
+    """Remove the finalizer from pods concurrently. A pod that no longer exists is not an error.
 
     Returns:
-        The UIDs of the pods that have none now, and the first error.
+        The UIDs of the pods that no longer have the finalizer, and the first error.
     """
     jc.removals.expect(key, (pod.metadata.uid for pod in pods))
     freed, errors = set[str](), list[Exception]()
@@ -206,6 +106,109 @@ async def remove_tracking_finalizers(
 
     await asyncio.gather(*[remove(pod) for pod in pods])
     return freed, errors[0] if errors else None
+
+
+# %% book/08_job.ipynb#793b5525
+def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
+    """Return the status with UIDs moved into the counters, except those in ``waiting``.
+
+    Args:
+        status: The current status.
+        waiting: UIDs of the pods that still have their finalizer.
+    """
+    uncounted = status.uncounted_terminated_pods or NOTHING
+    succeeded = tuple(uid for uid in uncounted.succeeded if uid in waiting)
+    failed = tuple(uid for uid in uncounted.failed if uid in waiting)
+    new = (len(uncounted.succeeded) - len(succeeded), len(uncounted.failed) - len(failed))
+    if new == (0, 0):
+        return status
+    return replace(
+        status,
+        succeeded=status.succeeded + new[0],
+        failed=status.failed + new[1],
+        uncounted_terminated_pods=UncountedTerminatedPods(succeeded=succeeded, failed=failed),
+    )
+
+
+# %% book/08_job.ipynb#b6d07375
+async def track(jc: JobController, view: View, *, flush: bool) -> None:
+    """Count finished pods, remove their finalizers, and finish the Job if it is done.
+
+    Args:
+        flush: Write the status even if there is nothing to count.
+
+    Raises:
+        Exception: A status write or a finalizer removal failed.
+    """
+    waiting = {
+        pod.metadata.uid
+        for pod in view.pods
+        if pod.metadata.uid not in view.removals and has_tracking_finalizer(pod)
+    }
+    before = view.status
+    # An interrupted sync may have left UIDs that only need write 3.
+    view.status = with_counted(view.status, waiting)
+    ended, full, new = note_ended_pods(view, waiting)
+    note_indexes(view)
+    announce_end(jc, view)
+    if flush or new or view.status != before:
+        await write_and_count(jc, view, before)  # write 1
+        jc.backoff[view.key] = view.record
+        before = view.status
+    if jc.metrics is not None:
+        count_policy_actions(jc.metrics, view.actions)
+    written = view.status
+    freed, error = await remove_tracking_finalizers(jc, view.key, ended)  # write 2
+    view.status = with_counted(view.status, waiting - freed)
+    if error is not None:
+        if view.status is not written:
+            await write_status(jc, view)
+        raise error
+    finished = not full and enact_end(jc, view)
+    if view.status is not written:
+        await write_and_count(jc, view, before)  # write 3
+        if finished:
+            tell_end(jc, view)
+
+
+# %% book/08_job.ipynb#f5e6a102
+def may_free(view: View, pod: Pod, failed: bool) -> bool:
+    """Whether a pod's finalizer can be removed, because the pod or its whole Job is done."""
+    if view.job.metadata.deletion_timestamp is not None or view.end is not None:
+        return True
+    if pod.status.phase == "Succeeded":
+        return True
+    return failed and view.delayed.get(completion_index(pod)) is not pod
+
+
+def counts_as_failed(view: View, pod: Pod) -> bool:
+    """Whether a failed pod counts: its index must be valid, and no policy rule may ignore it."""
+    if not has_valid_index(pod, view.job):
+        return False
+    match = match_pod_failure_policy(view.job.spec.pod_failure_policy, pod)
+    if match.action:
+        view.actions.append(match.action)
+    return match.counts
+
+
+def note_indexes(view: View) -> None:
+    """Record an Indexed Job's succeeded and failed indexes in ``view.status``."""
+    if not is_indexed(view.job):
+        return
+    failed = None if view.failed_indexes is None else format_indexes(view.failed_indexes)
+    view.status = replace(
+        view.status,
+        succeeded=total(view.indexes),
+        completed_indexes=format_indexes(view.indexes),
+        failed_indexes=failed,
+    )
+
+
+async def write_and_count(jc: JobController, view: View, before: JobStatus) -> None:
+    """Write the status, and add the newly counted pods to the metrics."""
+    await write_status(jc, view)
+    if jc.metrics is not None:
+        count_ended_pods(jc.metrics, view.job, before)
 
 
 def _why_free(pod: Pod) -> str:

@@ -1,6 +1,6 @@
 # Generated from book/08_job.ipynb by tools/tangle.py; edit it there.
 
-"""What a Job controller is: its gates, its fields, and what one sync has found.
+"""The Job controller's state, its feature gates, and the working state of one sync.
 
 See: chapter *Job*; upstream ``pkg/controller/job``.
 """
@@ -33,18 +33,18 @@ AGENT = "job-controller"
 
 @dataclass(frozen=True, slots=True)
 class JobGates:
-    """What changed over the releases; by default as in v1.36.
+    """Behaviour that differs between Kubernetes releases. The defaults match v1.36.
 
     Attributes:
-        indexed_job: Jobs may be Indexed (IndexedJob, on since v1.22).
-        tracking_with_finalizers: Pods are counted before they may go (JobTrackingWithFinalizers).
-            Without it, those are counted that are there.
-        pod_failure_backoff: A failed pod delays the pods that follow; without it, it delays the
-            syncs of its Job, by the retries of the queue.
-        queue_base, queue_maximum: Seconds between the retries of a key, the first and the longest.
-        clear_start_time: A suspended Job has no start time
+        indexed_job: Support Indexed Jobs (IndexedJob, enabled since v1.22).
+        tracking_with_finalizers: Keep each pod until it is counted (JobTrackingWithFinalizers).
+            If false, the controller counts the pods that currently exist.
+        pod_failure_backoff: After a pod fails, delay the creation of pods. If false, the work
+            queue's rate limiter delays the whole sync instead.
+        queue_base, queue_maximum: The work queue's initial and maximum retry delay, in seconds.
+        clear_start_time: Clear the start time when a Job is suspended
             (MutableSchedulingDirectivesForSuspendedJobs).
-        stale_controller_consistency: A sync waits for its own writes
+        stale_controller_consistency: Skip syncs until the caches reflect the controller's writes
             (StaleControllerConsistencyJob).
     """
 
@@ -57,7 +57,7 @@ class JobGates:
     stale_controller_consistency: bool = True
 
 
-TODAY = JobGates()  # as v1.36 has it
+TODAY = JobGates()  # the defaults of v1.36
 RELEASE_1_22 = JobGates(
     tracking_with_finalizers=False,
     pod_failure_backoff=False,
@@ -68,10 +68,10 @@ RELEASE_1_22 = JobGates(
 )
 
 
-# %% book/08_job.ipynb#cabf988c
+# %% book/08_job.ipynb#1cb82c00
 @dataclass(frozen=True, slots=True)
 class OrphanKey:
-    """What the orphan queue holds: one pod by name, or all that a selector means."""
+    """A key in the orphan queue: either one pod's name or a label selector."""
 
     namespace: str
     name: str = ""
@@ -79,47 +79,47 @@ class OrphanKey:
 
 
 class FinalizerExpectations:
-    """UIDs of pods whose finalizer was taken off, until the cache shows it, by Job."""
+    """Finalizer removals that the informer cache does not show yet, as pod UIDs by Job key."""
 
     def __init__(self) -> None:
         self._uids: dict[str, dict[str, None]] = {}
 
     def get(self, key: str) -> frozenset[str]:
-        """Return the UIDs of one Job."""
+        """Return the UIDs of a Job's pending removals."""
         return frozenset(self._uids.get(key, ()))
 
     def expect(self, key: str, uids: Iterable[str]) -> None:
-        """Expect to see these pods without their finalizer."""
+        """Expect to observe these pods without their finalizer."""
         self._uids.setdefault(key, {}).update(dict.fromkeys(uids))
 
     def observed(self, key: str, uid: str) -> None:
-        """The pod was seen without it, or never will be."""
+        """Drop an expectation, because the removal was observed or has failed."""
         self._uids.get(key, {}).pop(uid, None)
 
     def delete(self, key: str) -> None:
-        """Forget a Job."""
+        """Drop all expectations of a Job."""
         self._uids.pop(key, None)
 
 
-# %% book/08_job.ipynb#1cb82c00
 @dataclass(slots=True, eq=False)
 class JobController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, which its functions take as their first argument.
 
     Attributes:
-        client: For status writes and live reads.
-        pod_control: For pods.
-        recorder: For events.
-        jobs: The cache of the Jobs.
-        pods: The cache of all pods.
+        client: Writes status and makes uncached reads.
+        pod_control: Creates, patches and deletes pods.
+        recorder: Records events.
+        jobs: The informer cache of Jobs.
+        pods: The informer cache of all pods.
         queue: The keys of Jobs that need a sync.
-        orphan_queue: Pods that still have the finalizer and no Job that would take it off.
-        expectations: What it has created and deleted and not yet seen.
-        removals: The finalizers that it has taken off and not yet seen gone.
-        backoff: Failures in a row, by Job.
-        finished: UIDs of Jobs that it has ended and not yet seen ended. Asked, never iterated.
-        consistency: What it has written and its caches have not yet seen.
-        metrics: Where it counts; None: nowhere.
+        orphan_queue: Pods that may have the finalizer but no Job to remove it.
+        expectations: Pod creations and deletions that have not been observed yet.
+        removals: Finalizer removals that have not been observed yet.
+        backoff: Consecutive pod failures, by Job key.
+        finished: UIDs of finished Jobs that the cache still shows as running. Never iterate over
+            this set, because its order is not deterministic.
+        consistency: The controller's writes that its caches must catch up with.
+        metrics: The controller's metrics, or None to record none.
     """
 
     client: Client
@@ -140,25 +140,26 @@ class JobController:
     metrics: JobMetrics | None = None
 
 
-# %% book/08_job.ipynb#01acba62
+# %% book/08_job.ipynb#3df90904
 NOTHING = UncountedTerminatedPods()
+
+
 NO_FAILURES = BackoffRecord()
 
 
-# %% book/08_job.ipynb#cb3cfafa
 @dataclass(slots=True)
 class PodView:
-    """The pods of one Job, as one sync sees and changes them.
+    """The pods of one Job during one sync.
 
     Attributes:
-        job: As it was read, or last written.
-        status: As it will be written next.
-        pods: All its pods.
-        active: Those that have neither ended nor are being deleted.
-        removals: UIDs whose finalizer is off, though the cache does not show it.
-        active_count: How many pods are active when the sync is done.
-        ready: How many of them are ready.
-        terminating: How many pods are on their way out.
+        job: The Job as last read or written.
+        status: The status to write next.
+        pods: All of the Job's pods.
+        active: The pods that are neither finished nor terminating.
+        removals: UIDs of pods whose finalizer was removed but is still in the cache.
+        active_count: The number of active pods after this sync's creations and deletions.
+        ready: The number of active pods that are ready.
+        terminating: The number of terminating pods.
     """
 
     job: Job
@@ -176,22 +177,21 @@ class PodView:
         return object_key(self.job)
 
 
-# %% book/08_job.ipynb#3df90904
 @dataclass(slots=True)
 class View(PodView):
-    """The pods, and what they mean for the Job (``syncJobCtx``).
+    """A Job's pods and what one sync has derived from them (upstream's ``syncJobCtx``).
 
     Attributes:
-        uncounted: UIDs that were on their way into the counts when the sync began.
-        succeeded: Successes, with those that no status mentions yet.
-        failed: Failures, likewise, ignored ones aside.
-        record: Failures in a row.
-        end: How the Job ends, if it does.
-        indexes_before: Indexes that were done before this sync.
-        indexes: Indexes that are done now.
-        failed_indexes: Indexes that have failed for good; None if they have no limit of their own.
-        delayed: Failed pods that keep their finalizer until their index has its next pod.
-        actions: What a failure policy made of the pods that are counted now.
+        uncounted: ``status.uncountedTerminatedPods`` at the start of the sync.
+        succeeded: The number of successes, including those not yet in the status.
+        failed: The same for failures, excluding those that the pod failure policy ignores.
+        record: The consecutive failures, which determine the backoff.
+        end: The condition with which the Job finishes, or None if it keeps running.
+        indexes_before: The indexes that had succeeded before this sync.
+        indexes: The indexes that have succeeded so far.
+        failed_indexes: Permanently failed indexes, or None without ``backoffLimitPerIndex``.
+        delayed: Failed pods that keep their finalizer until they are replaced, by index.
+        actions: The pod failure policy actions applied in this sync, for metrics.
     """
 
     uncounted: UncountedTerminatedPods = NOTHING
@@ -212,7 +212,7 @@ CRITERIA_MET, FAILURE_TARGET = "SuccessCriteriaMet", "FailureTarget"
 
 
 def condition(type: str, status: str, reason: str, message: str, now: datetime) -> Condition:
-    """Return a condition that begins now."""
+    """Return a condition whose probe and transition times are ``now``."""
     return Condition(
         type=type,
         status=status,
@@ -229,9 +229,9 @@ def true_condition(conditions: Iterable[Condition], type: str) -> Condition | No
 
 
 def with_condition(conditions: Sequence[Condition], new: Condition) -> tuple[Condition, ...] | None:
-    """Return the conditions with ``new`` in its place; None if nothing changes.
+    """Return the conditions with ``new`` added or updated, or None if nothing changes.
 
-    A condition that was never there does not become False.
+    A False condition is only set if one of its type already exists.
     """
     for i, old in enumerate(conditions):
         if old.type == new.type:
@@ -242,13 +242,13 @@ def with_condition(conditions: Sequence[Condition], new: Condition) -> tuple[Con
 
 # %% book/08_job.ipynb#bfcbebbc
 def decide(jc: JobController, key: str, what: str, subject: str, reason: str) -> None:
-    """Put a choice and its reason into the trace."""
+    """Record a decision and its reason in the trace."""
     if jc.trace is not None and jc.trace.detail:
         jc.trace.write(Decision(jc.clock.time(), AGENT, key, what, subject, reason))
 
 
 def record_wait(jc: JobController, key: str) -> None:
-    """Record what has been written and not yet been seen."""
+    """Record a Job's unsatisfied expectations in the trace."""
     counts = jc.expectations.get(key)
     if counts is not None:
         text = f"still to be seen: {counts.add} creations, {counts.dele} deletions"
@@ -256,10 +256,10 @@ def record_wait(jc: JobController, key: str) -> None:
 
 
 async def write_status(jc: JobController, view: View) -> None:
-    """Write the status, and go on with the Job as the server has it then.
+    """Write the status, and update the view with the Job that the API server returns.
 
     Raises:
-        StatusError: The server refused: a conflict, or counts that do not fit together.
+        StatusError: The write was rejected because of a conflict or inconsistent counts.
     """
     view.job = await jc.client.update_status(replace(view.job, status=view.status))
     view.status = view.job.status
