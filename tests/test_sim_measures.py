@@ -82,14 +82,14 @@ def test_the_picture_has_sizes_availability_and_every_pod() -> None:
     m = measure(cluster.trace, "default/web", start=20)
     figure = rollout_figure(cluster.trace, m, start=20, end=50)
     names = [trace.name for trace in figure.data]
-    assert names == ["old set", "new set", "available", "promised", *STATES]
-    lives = figure.data[-1]  # terminating
+    assert names == ["old set", "new set", "available", "promised", *STATES, "maximum"]
+    lives = figure.data[-2]  # terminating
     assert len(lives.y) == 10
     assert all(x == pytest.approx(5, abs=0.1) for x in lives.x)
     for trace in figure.data[:4]:
         assert trace.x[0] == 0 and trace.x[-1] == 30
     assert set(figure.data[3].y) == {8}
-    assert len({y for trace in figure.data[4:] for y in trace.y}) == 20
+    assert len({y for trace in figure.data[4:-1] for y in trace.y}) == 20
 
 
 def test_more_than_two_sets_are_numbered() -> None:
@@ -98,3 +98,14 @@ def test_more_than_two_sets_are_numbered() -> None:
     m = measure(cluster.trace, "default/web", start=20)
     figure = rollout_figure(cluster.trace, m, start=20, end=53)
     assert [trace.name for trace in figure.data][:3] == ["old set", "set 2", "set 3"]
+
+
+def test_the_figure_is_labelled_directly_and_can_start_before_the_change() -> None:
+    cluster = rolled()
+    m = measure(cluster.trace, "default/web", start=18)
+    layout = rollout_figure(cluster.trace, m, start=20, end=50).layout
+    labels = {label.text: label for label in layout.annotations}
+    assert layout.showlegend is False
+    assert layout.xaxis.range == (-2, 30)
+    assert (labels["maximum total: 13"].y, labels["minimum available: 8"].y) == (13, 8)
+    assert -2 < labels["old"].x < labels["new"].x < 30

@@ -1,8 +1,8 @@
-"""A rollout as a picture: the sizes of its sets, its availability, the lives of its pods."""
+"""Plot a rollout: the replica counts of its ReplicaSets, its availability and each pod's state."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import plotly.graph_objects as go
@@ -10,100 +10,145 @@ import plotly.graph_objects as go
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
 from kcm_lite.viz import frames
-from kcm_lite.viz.figures import SETS
+from kcm_lite.viz.figures import COLOURS, SETS
 
-AVAILABLE, PROMISED = "#2f9e62", "#d1495b"
-STATES = {
-    "pending": "#d9a441",
-    "running": "#6aa5e3",
-    "ready": "#2f9e62",
-    "terminating": "#b9a3d6",
-}
-"""The states that are drawn, and their colours; what has ended is not there any more."""
-ROWS = {"": (0.78, 1.0), "2": (0.52, 0.74), "3": (0.0, 0.48)}
-"""From where to where the rows go, from the bottom; by the number of their axis."""
+AVAILABLE, PROMISED = COLOURS["ready"], COLOURS["failed"]
+STATES = {state: COLOURS[state] for state in ("pending", "running", "ready", "terminating")}
+"""The pod states that are drawn, and their colours. Finished pods are not drawn."""
+ROWS = {"": (0.73, 1.0), "2": (0.46, 0.66), "3": (0.0, 0.35)}
+"""The vertical extent of each panel, measured from the bottom, by the number of its y axis."""
 
 Drawn = dict[str, Any]
 
+_LIMIT_LINE = {"color": PROMISED, "dash": "dot", "width": 2}
+
 
 def rollout_figure(trace: Trace, measured: Measured, *, start: float, end: float) -> go.Figure:
-    """Draw a rollout in three rows: what the sets want, what is available, what each pod does.
+    """Draw a rollout in three panels: desired replicas, available pods and each pod's state.
 
     Args:
-        trace: Where the pods' lives are read.
-        measured: The numbers from ``start`` on; see `kcm_lite.sim.report.deployments`.
-        start: The second that becomes 0 in the picture.
-        end: The last second.
+        trace: The source of the pod states.
+        measured: The result of `kcm_lite.sim.report.deployments.measure`. Start the measurement
+            before ``start`` to include the state before the change.
+        start: The time of the change, in seconds. It is 0 on the time axis.
+        end: The last second to draw.
     """
-    length = round(end - start, 2)
-    data = [*_sizes(measured, start, length), *_availability(measured, start, length)]
-    data += _lives(trace, start, end)
-    titles = {"": "wanted", "2": "available", "3": "pods"}
+    points = measured.points
+    first = min(points[0].t, start)
+    stack = list(_replica_sets(measured, start, end))
+    available = _steps([(p.t, p.available) for p in points], start, end)
+    minimum = _steps([(p.t, p.floor) for p in points], start, end)
+    maximum = _steps([(p.t, p.ceiling) for p in points], start, end)
+    data = [
+        *stack,
+        _line(available, "available", "y2", {"color": AVAILABLE, "width": 3}),
+        _line(minimum, "promised", "y2", _LIMIT_LINE),
+        *_pod_states(trace, first, start, end),
+        _line(maximum, "maximum", "y", _LIMIT_LINE),
+    ]
+    key = " ".join(f'<span style="color:{c}">■</span> {state}' for state, c in STATES.items())
+    annotations = [
+        _title("", "<b>Desired replicas</b> of each ReplicaSet"),
+        _title("2", "<b>Available pods</b>"),
+        _title("3", f"<b>One bar per pod</b><br>{key}"),
+        _limit_label("maximum total", points[-1].ceiling, "y", above=True),
+        _limit_label("minimum available", points[-1].floor, "y2", above=points[-1].floor == 0),
+        *_stack_labels(stack),
+    ]
     layout: dict[str, Any] = {
-        "height": 560,
+        "height": 500,
         "barmode": "overlay",
-        "margin": {"l": 48, "r": 12, "t": 12, "b": 40},
-        "legend": {"orientation": "h", "y": -0.1, "font": {"size": 11}},
+        "margin": {"l": 44, "r": 8, "t": 24, "b": 40},
+        "showlegend": False,
+        "annotations": annotations,
         "xaxis": {
-            "range": [0, length],
+            "range": [round(first - start, 2), round(end - start, 2)],
             "anchor": "y3",
             "title": {"text": "seconds after the change"},
         },
     }
     for row, domain in ROWS.items():
-        axis = {"domain": list(domain), "title": {"text": titles[row]}, "rangemode": "tozero"}
+        axis = {"domain": list(domain), "title": {"text": "pods"}, "rangemode": "tozero"}
         layout[f"yaxis{row}"] = axis
-    layout["yaxis3"] |= {"showticklabels": False, "autorange": "reversed"}
+    layout["yaxis3"] |= {"showticklabels": False, "showgrid": False, "autorange": "reversed"}
     return go.Figure(data=data, layout=layout)
 
 
-def _step(
-    steps: Sequence[tuple[float, int]], name: str, row: str, line: Any, start: float, length: float
-) -> Drawn:
-    """Draw a number that changes at once; moments at which it does not are left out."""
-    xs, ys = [0.0], [steps[0][1]]
-    for t, value in steps[1:]:
-        if value != ys[-1]:
-            xs.append(round(t - start, 2))
-            ys.append(value)
+def _steps(values: Iterable[tuple[float, Any]], start: float, end: float) -> list[Any]:
+    """Return the (x, value) corners of a step line that extends to ``end``."""
+    corners: list[tuple[float, Any]] = []
+    for t, value in values:
+        if not corners or (t <= end and value != corners[-1][1]):
+            corners.append((round(t - start, 2), value))
+    return [*corners, (round(end - start, 2), corners[-1][1])]
+
+
+def _line(corners: list[tuple[float, int]], name: str, axis: str, style: Drawn) -> Drawn:
     return {
         "type": "scatter",
         "mode": "lines",
-        "x": [*xs, length],
-        "y": [*ys, ys[-1]],
+        "x": [x for x, _ in corners],
+        "y": [y for _, y in corners],
         "name": name,
-        "line": {"shape": "hv", "width": 3, **line},
-        "yaxis": f"y{row}",
+        "hoverinfo": "x+y",
+        "line": {"shape": "hv", **style},
+        "yaxis": axis,
     }
 
 
-def _sizes(measured: Measured, start: float, length: float) -> Iterator[Drawn]:
+def _replica_sets(measured: Measured, start: float, end: float) -> Iterator[Drawn]:
+    """Yield one stacked area per ReplicaSet. Stacking requires that they share their x values."""
+    corners = _steps(measured.sizes, start, end)
     names = list(measured.sizes[-1][1])
     for i, name in enumerate(names):
         label = "old set" if i == 0 else "new set" if len(names) == 2 else f"set {i + 1}"
-        steps = [(t, sizes.get(name, 0)) for t, sizes in measured.sizes]
-        colour = {"color": SETS[min(i, len(SETS) - 1)]}
-        yield _step(steps, label, "", colour, start, length)
+        counts = [(x, sizes.get(name, 0)) for x, sizes in corners]
+        style = {"color": SETS[min(i, len(SETS) - 1)], "width": 0}
+        yield _line(counts, label, "y", style) | {"stackgroup": "replicas"}
 
 
-def _availability(measured: Measured, start: float, length: float) -> Iterator[Drawn]:
-    available = [(p.t, p.available) for p in measured.points]
-    floor = [(p.t, p.floor) for p in measured.points]
-    yield _step(available, "available", "2", {"color": AVAILABLE}, start, length)
-    promised = {"color": PROMISED, "dash": "dot", "width": 2}
-    yield _step(floor, "promised", "2", promised, start, length)
+def _stack_labels(stack: list[Drawn]) -> Iterator[Drawn]:
+    """Label each area in the middle of the largest rectangle that fits inside it."""
+    for n, area in enumerate(stack):
+        xs = area["x"]
+        bottoms = [sum(below["y"][i] for below in stack[:n]) for i in range(len(xs))]
+        tops = [bottom + y for bottom, y in zip(bottoms, area["y"], strict=True)]
+        rectangles = []
+        for left in range(len(xs) - 1):
+            bottom, top = bottoms[left], tops[left]
+            for right in range(left + 1, len(xs)):
+                size = (xs[right] - xs[left]) * (top - bottom)
+                rectangles.append((size, (xs[left] + xs[right]) / 2, (bottom + top) / 2))
+                bottom, top = max(bottom, bottoms[right]), min(top, tops[right])
+        size, x, y = max(rectangles)
+        if size > 0:
+            yield _label(area["name"].removesuffix(" set"), x=round(x, 2), y=y)
 
 
-def _lives(trace: Trace, start: float, end: float) -> Iterator[Drawn]:
-    spans = frames.pod_states(trace, end=end)
-    lives = [
-        (pod, "pending" if state == "unscheduled" else state, max(begin, start), min(stop, end))
-        for pod, _, state, begin, stop in spans.itertuples(index=False)
-        if stop > start and begin < end
+def _title(row: str, text: str) -> Drawn:
+    position = {"xref": "paper", "yref": "paper", "x": 0, "y": ROWS[row][1]}
+    return _label(text, **position, xanchor="left", yanchor="bottom", align="left", xshift=-30)
+
+
+def _limit_label(name: str, value: int, axis: str, *, above: bool) -> Drawn:
+    position = {"xref": "paper", "yref": axis, "x": 1, "y": value}
+    return _label(f"{name}: {value}", **position, yanchor="bottom" if above else "top")
+
+
+def _label(text: str, **position: Any) -> Drawn:
+    return {"text": text, "showarrow": False, "font": {"size": 12}, **position}
+
+
+def _pod_states(trace: Trace, first: float, start: float, end: float) -> Iterator[Drawn]:
+    states = frames.pod_states(trace, end=end)
+    spans = [
+        (pod, "pending" if state == "unscheduled" else state, max(begin, first), min(stop, end))
+        for pod, _, state, begin, stop in states.itertuples(index=False)
+        if stop > first and begin < end
     ]
-    rows = {pod: i for i, pod in enumerate(dict.fromkeys(pod for pod, *_ in lives))}
+    rows = {pod: i for i, pod in enumerate(dict.fromkeys(pod for pod, *_ in spans))}
     for state, colour in STATES.items():
-        part = [life for life in lives if life[1] == state]
+        part = [span for span in spans if span[1] == state]
         yield {
             "type": "bar",
             "orientation": "h",

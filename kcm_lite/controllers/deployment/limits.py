@@ -1,6 +1,6 @@
 # Generated from book/09_deployment.ipynb by tools/tangle.py; edit it there.
 
-"""How many pods a rollout may have, and where: numbers only, no API.
+"""The arithmetic of a rolling update. Nothing in this module calls the API server.
 
 >>> resolve_fenceposts("25%", "25%", 10)
 (3, 2)
@@ -18,157 +18,179 @@ from kcm_lite.api.intstr import IntOrString, get_scaled_value_from_int_or_percen
 from kcm_lite.api.validation.deployment import RECREATE, ROLLING_UPDATE
 
 
-# %% book/09_deployment.ipynb#a84f8119
-def int32(number: int) -> int:
-    """Return a number as 32 bits keep it: Go's arithmetic wraps around."""
-    return (number + 2**31) % 2**32 - 2**31
-
-
-def resolve_fenceposts(
-    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
-) -> tuple[int, int]:
-    """Return how many pods a rollout may have too many, and how many too few.
-
-    A percentage of ``desired`` is rounded up for the surge and down for the other. If both come
-    out as zero nothing could ever move, so then one pod may be missing.
-
-    Raises:
-        ValueError: A text that is not a percentage.
-    """
-    surge, unavailable = (
-        int32(get_scaled_value_from_int_or_percent(0 if value is None else value, desired, up))
-        for value, up in ((max_surge, True), (max_unavailable, False))
-    )
-    return surge, 1 if surge == 0 and unavailable == 0 else unavailable
-
-
 # %% book/09_deployment.ipynb#59ea5c6b
 def wanted(obj: Deployment | ReplicaSet) -> int:
-    """Return ``spec.replicas``."""
+    """Return the desired replica count, ``spec.replicas``."""
     return obj.spec.replicas or 0
 
 
 def is_rolling_update(d: Deployment) -> bool:
-    """Whether old pods give way little by little."""
+    """Report whether the Deployment uses the RollingUpdate strategy."""
     return d.spec.strategy.type == ROLLING_UPDATE
 
 
 def fenceposts(d: Deployment) -> tuple[int, int]:
-    """Return the two limits of a Deployment; zeros for one that does not roll or is unreadable."""
+    """Return maxSurge and maxUnavailable in pods, or zeros for Recreate or invalid limits."""
     rolling = d.spec.strategy.rolling_update
     if not is_rolling_update(d) or rolling is None:
         return 0, 0
     try:
         return resolve_fenceposts(rolling.max_surge, rolling.max_unavailable, wanted(d))
     except ValueError:
-        return 0, 0  # validation does not let this in
+        return 0, 0  # the API server rejects such a Deployment
 
 
 def max_surge(d: Deployment) -> int:
-    """Return how many pods there may be beyond the wanted number."""
+    """Return how many pods a rolling update may add above the desired count."""
     return fenceposts(d)[0]
 
 
 def min_available(d: Deployment) -> int:
-    """Return the floor: how many pods a rolling update must keep available."""
+    """Return how many pods a rolling update must keep available."""
     return wanted(d) - max_unavailable(d) if is_rolling_update(d) else 0
 
 
 def max_unavailable(d: Deployment) -> int:
-    """Return how many of the wanted pods a rolling update may leave unavailable."""
+    """Return how many of the desired pods may be unavailable during a rolling update."""
     return min(fenceposts(d)[1], wanted(d))
 
 
+# %% book/09_deployment.ipynb#b3a2ff8f
+def int32(number: int) -> int:
+    """Wrap a number to 32 bits, so that huge values overflow as they do in Go."""
+    return (number + 2**31) % 2**32 - 2**31
+
+
+def total(sets: Iterable[ReplicaSet]) -> int:
+    """Return the sum of the ReplicaSets' desired replica counts."""
+    return int32(sum(wanted(rs) for rs in sets))
+
+
+def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaSet) -> int:
+    """Return the replica count that the new ReplicaSet should have now.
+
+    Args:
+        d: The Deployment.
+        sets: All of its ReplicaSets, including the new one.
+        new: The ReplicaSet that has the Deployment's current template.
+
+    Raises:
+        ValueError: The strategy or maxSurge is invalid, which validation normally prevents.
+    """
+    rolling, desired, current = d.spec.strategy.rolling_update, wanted(d), wanted(new)
+    if d.spec.strategy.type == RECREATE:
+        return desired
+    if not is_rolling_update(d) or rolling is None:
+        raise ValueError(f"deployment type {d.spec.strategy.type} isn't supported")
+    surge = get_scaled_value_from_int_or_percent(rolling.max_surge, desired, True)
+    room = int32(desired + int32(surge)) - total(sets)
+    return current + min(room, desired - current) if room > 0 else current
+
+
+# %% book/09_deployment.ipynb#f112e5e7
+def available(sets: Iterable[ReplicaSet]) -> int:
+    """Return the number of available pods that the ReplicaSets report in their status."""
+    return sum(rs.status.available_replicas for rs in sets)
+
+
+def scale_down_steps(
+    d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet
+) -> Iterator[tuple[int, int, str]]:
+    """Yield each scale-down that is safe now, as (index in ``old``, replica count, reason).
+
+    Args:
+        d: A Deployment that uses the RollingUpdate strategy.
+        old: Its old ReplicaSets that still have replicas, oldest first.
+        new: The ReplicaSet that has its current template.
+
+    Raises:
+        ValueError: A ReplicaSet reports more available pods than desired, so its status is
+            stale. The steps that were already yielded remain valid.
+    """
+    counts, minimum = [wanted(rs) for rs in old], wanted(d) - max_unavailable(d)
+    budget = sum(counts) + available([new]) - minimum
+    if budget <= 0:
+        return
+
+    for i, rs in enumerate(old):  # pass 1: unavailable replicas
+        unhealthy = counts[i] - rs.status.available_replicas
+        if budget <= 0:
+            break
+        if unhealthy < 0:
+            raise ValueError(f"{rs.metadata.name} has {-unhealthy} pods more than it wants")
+        if (remove := min(unhealthy, budget)) > 0:
+            budget, counts[i] = budget - remove, counts[i] - remove
+            yield i, counts[i], f"{unhealthy} of its pods are not available anyway"
+
+    spare = available([*old, new]) - minimum
+    for i in range(len(old)):  # pass 2: available replicas above the minimum
+        if (remove := min(counts[i], spare)) > 0:
+            yield i, counts[i] - remove, f"{spare} more are available than the promised {minimum}"
+            spare -= remove
+
+
+# %% book/09_deployment.ipynb#1fdac613
+def deployment_complete(d: Deployment, status: DeploymentStatus) -> bool:
+    """Report whether all desired replicas are updated and available, and no old ones remain."""
+    counts = (status.updated_replicas, status.replicas, status.available_replicas)
+    observed = status.observed_generation >= d.metadata.generation
+    return observed and counts == (wanted(d),) * 3
+
+
+def deployment_progressing(d: Deployment, status: DeploymentStatus) -> bool:
+    """Report whether ``status`` has more new, ready or available pods, or fewer old ones."""
+    old = d.status
+    return (
+        status.updated_replicas > old.updated_replicas
+        or status.replicas - status.updated_replicas < old.replicas - old.updated_replicas
+        or status.ready_replicas > old.ready_replicas
+        or status.available_replicas > old.available_replicas
+    )
+
+
+# %% book/09_deployment.ipynb#a84f8119
+def resolve_fenceposts(
+    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
+) -> tuple[int, int]:
+    """Convert maxSurge and maxUnavailable to numbers of pods, never both zero.
+
+    Raises:
+        ValueError: A limit is a string but not a percentage.
+    """
+
+    def to_pods(limit: IntOrString | None, *, round_up: bool) -> int:
+        value = 0 if limit is None else limit
+        return int32(get_scaled_value_from_int_or_percent(value, desired, round_up))
+
+    surge = to_pods(max_surge, round_up=True)
+    unavailable = to_pods(max_unavailable, round_up=False)
+    return surge, 1 if surge == 0 and unavailable == 0 else unavailable
+
+
 # %% book/09_deployment.ipynb#690ef2e2
-UNLIMITED = 2**31 - 1  # of a history limit or a deadline: there is none
+UNLIMITED = 2**31 - 1  # disables revisionHistoryLimit or progressDeadlineSeconds
 EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 def age(rs: ReplicaSet) -> tuple[datetime, str]:
-    """Return what sorts sets by age, the oldest first, and by name within a second."""
+    """Return a key that sorts ReplicaSets by creation time, then by name."""
     meta = rs.metadata
     return meta.creation_timestamp or EPOCH, meta.name
 
 
 def by_creation(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
-    """Return the sets, the oldest first."""
+    """Return the ReplicaSets, oldest first."""
     return sorted(sets, key=age)
 
 
 def active(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
-    """Return the sets that want pods."""
+    """Return the ReplicaSets whose desired replica count is above zero."""
     return [rs for rs in sets if wanted(rs) > 0]
-
-
-def total(sets: Iterable[ReplicaSet]) -> int:
-    """Return how many pods these sets want together."""
-    return int32(sum(wanted(rs) for rs in sets))
-
-
-def available(sets: Iterable[ReplicaSet]) -> int:
-    """Return how many available pods these sets report."""
-    return sum(rs.status.available_replicas for rs in sets)
-
-
-# %% book/09_deployment.ipynb#b3a2ff8f
-def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaSet) -> int:
-    """Return how many pods the new set should want now.
-
-    Args:
-        d: The Deployment.
-        sets: All its sets, the new one included.
-        new: The set with the Deployment's template.
-
-    Raises:
-        ValueError: The strategy or its surge is unknown; validation does not let that in.
-    """
-    rolling, want, have = d.spec.strategy.rolling_update, wanted(d), wanted(new)
-    if d.spec.strategy.type == RECREATE:
-        return want
-    if not is_rolling_update(d) or rolling is None:
-        raise ValueError(f"deployment type {d.spec.strategy.type} isn't supported")
-    surge = get_scaled_value_from_int_or_percent(rolling.max_surge, want, True)
-    room = int32(want + int32(surge)) - total(sets)
-    return have + min(room, want - have) if room > 0 else have
-
-
-# %% book/09_deployment.ipynb#f112e5e7
-def scale_down_steps(
-    d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet
-) -> Iterator[tuple[int, int, str]]:
-    """Yield which old sets to make smaller now: index in ``old``, new size, and why.
-
-    Args:
-        d: A Deployment that rolls.
-        old: Its old sets that want pods, the oldest first.
-        new: The set with its template.
-
-    Raises:
-        ValueError: A set reports more available pods than it wants; the steps before it stand.
-    """
-    sizes, floor = [wanted(rs) for rs in old], wanted(d) - max_unavailable(d)
-    room = sum(sizes) + available([new]) - floor
-    if room <= 0:
-        return
-    for i, rs in enumerate(old):
-        sick = sizes[i] - rs.status.available_replicas
-        if room <= 0:
-            break
-        if sick < 0:
-            raise ValueError(f"{rs.metadata.name} has {-sick} pods more than it wants")
-        if (go := min(sick, room)) > 0:
-            room, sizes[i] = room - go, sizes[i] - go
-            yield i, sizes[i], f"{sick} of its pods are not available anyway"
-    spare = available([*old, new]) - floor
-    for i in range(len(old)):
-        if (go := min(sizes[i], spare)) > 0:
-            yield i, sizes[i] - go, f"{spare} more are available than the promised {floor}"
-            spare -= go
 
 
 # %% book/09_deployment.ipynb#f112e501
 def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
-    """Say which limits keep a rollout from its next step, or what it waits for; "": nothing."""
+    """Describe what blocks the rollout's next step, or return "" if nothing does."""
     sets, limits = [*old, new], []
     if wanted(new) < wanted(d):
         most = wanted(d) + max_surge(d)
@@ -179,22 +201,3 @@ def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
     if not limits and available([new]) < wanted(d):
         limits.append(f"{available([new])} of {wanted(d)} new pods are available")
     return "; ".join(limits)
-
-
-# %% book/09_deployment.ipynb#1fdac613
-def deployment_complete(d: Deployment, status: DeploymentStatus) -> bool:
-    """Whether all wanted pods are of the new template and available, and there are no others."""
-    counts = (status.updated_replicas, status.replicas, status.available_replicas)
-    seen = status.observed_generation >= d.metadata.generation
-    return seen and counts == (wanted(d),) * 3
-
-
-def deployment_progressing(d: Deployment, status: DeploymentStatus) -> bool:
-    """Whether a new status is better than the old: more new, ready or available, or fewer old."""
-    old = d.status
-    return (
-        status.updated_replicas > old.updated_replicas
-        or status.replicas - status.updated_replicas < old.replicas - old.updated_replicas
-        or status.ready_replicas > old.ready_replicas
-        or status.available_replicas > old.available_replicas
-    )

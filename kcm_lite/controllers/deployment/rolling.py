@@ -1,6 +1,6 @@
 # Generated from book/09_deployment.ipynb by tools/tangle.py; edit it there.
 
-"""The two ways from one template to the next: little by little, or all at once.
+"""The two Deployment strategies: RollingUpdate and Recreate.
 
 See: chapter *Deployment*; upstream ``rolling.go`` and ``recreate.go``.
 """
@@ -33,9 +33,9 @@ from kcm_lite.reconcile.podutil import filter_pods_by_owner, is_pod_terminal
 
 # %% book/09_deployment.ipynb#a13e8ee3
 async def rollout_rolling(dc: DeploymentController, view: View) -> None:
-    """Take one step: more new pods if there is room, else fewer old ones if they can be spared."""
+    """Take one step of a rolling update: scale up if possible, otherwise scale down."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
-    assert new is not None  # it was made if it was not there
+    assert new is not None  # guaranteed by create=True
     if not (
         await reconcile_new_replica_set(dc, view, new, old)
         or await reconcile_old_replica_sets(dc, view, new, active(old))
@@ -51,49 +51,49 @@ async def rollout_rolling(dc: DeploymentController, view: View) -> None:
 async def reconcile_new_replica_set(
     dc: DeploymentController, view: View, new: ReplicaSet, old: Sequence[ReplicaSet]
 ) -> bool:
-    """Give the new set as many pods as fit under the limit; say whether that is a change."""
-    d, have, want = view.d, wanted(new), wanted(view.d)
-    if have == want:
+    """Scale the new ReplicaSet as far as maxSurge allows, and report whether it changed."""
+    d, current, desired = view.d, wanted(new), wanted(view.d)
+    if current == desired:
         return False
-    if have > want:
-        await scale_replica_set(dc, d, new, want, "no more are wanted")
+    if current > desired:
+        await scale_replica_set(dc, d, new, desired, "no more are wanted")
         return True
-    size = new_rs_new_replicas(d, [*old, new], new)
-    why = f"{total([*old, new])} pods are wanted by all sets, {size - have} more fit"
-    why += f" under {want + max_surge(d)}"
-    await scale_replica_set(dc, d, new, size, why)
-    return size != have
+    replicas = new_rs_new_replicas(d, [*old, new], new)
+    why = f"{total([*old, new])} pods are wanted by all sets, {replicas - current} more fit"
+    why += f" under {desired + max_surge(d)}"
+    await scale_replica_set(dc, d, new, replicas, why)
+    return replicas != current
 
 
 async def reconcile_old_replica_sets(
     dc: DeploymentController, view: View, new: ReplicaSet, old: list[ReplicaSet]
 ) -> bool:
-    """Take from the old sets what can be spared; say whether that was anything."""
+    """Scale the old ReplicaSets down as far as is safe, and report whether any changed."""
     scaled = False
     try:
-        for i, size, why in scale_down_steps(view.d, old, new):
-            old[i] = await scale_replica_set(dc, view.d, old[i], size, why)
+        for i, replicas, why in scale_down_steps(view.d, old, new):
+            old[i] = await scale_replica_set(dc, view.d, old[i], replicas, why)
             scaled = True
     except (StatusError, OSError, ValueError):
-        return False  # upstream drops the error: the set's next event brings the next try
+        return False  # upstream also ignores the error: the next ReplicaSet event retries
     return scaled
 
 
 # %% book/09_deployment.ipynb#34675376
 async def rollout_recreate(dc: DeploymentController, view: View) -> None:
-    """Take all old pods away, wait until the last is gone, then make the new ones."""
+    """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
-    busy = active(old)
-    for rs in busy:
+    active_old = active(old)
+    for rs in active_old:
         await scale_replica_set(dc, view.d, rs, 0, "the strategy is Recreate")
-    if not busy and not old_pods_running(dc, view, new, old):
+    if not active_old and not old_pods_running(dc, view, new, old):
         if new is None:
             new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
         assert new is not None
         await scale_replica_set(dc, view.d, new, wanted(view.d), "the old pods are gone")
         if deployment_complete(view.d, view.d.status):
             await cleanup_deployment(dc, view.d, old)
-    elif not busy:
+    elif not active_old:
         left = sum(rs.status.replicas for rs in old)
         decide(dc, view.d, "hold", view.d, f"Recreate: old pods are left, {left} reported")
     await sync_rollout_status(dc, view, new, old)
@@ -102,7 +102,7 @@ async def rollout_recreate(dc: DeploymentController, view: View) -> None:
 def old_pods_running(
     dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> bool:
-    """Whether an old set reports pods, or the cache has one of theirs that has not ended."""
+    """Report whether an old ReplicaSet has replicas, or a cached pod that has not finished."""
     return any(rs.status.replicas for rs in old) or any(
         not is_pod_terminal(pod)
         for rs in view.sets

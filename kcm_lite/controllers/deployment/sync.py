@@ -1,6 +1,6 @@
 # Generated from book/09_deployment.ipynb by tools/tangle.py; edit it there.
 
-"""The Deployment controller: one set a template, and the way from one to the next.
+"""The Deployment controller's sync, retries and wiring.
 
 See: chapter *Deployment*; upstream ``pkg/controller/deployment``.
 """
@@ -52,11 +52,11 @@ from kcm_lite.trace import Trace
 
 # %% book/09_deployment.ipynb#d3d730e4
 async def sync_deployment(dc: DeploymentController, key: str) -> None:
-    """Bring one Deployment a step further: at most one kind of change a sync, and the status.
+    """Reconcile one Deployment: make at most one kind of change, and update its status.
 
     Raises:
-        ValueError: The selector or the strategy is not valid.
-        Exception: What a claim, a write or the status failed with; the next sync goes on.
+        ValueError: The selector or the strategy is invalid.
+        Exception: An API call failed. The next sync resumes from the current state.
     """
     d = dc.deployments.indexer.get(key)
     if d is None:
@@ -72,8 +72,8 @@ async def sync_deployment(dc: DeploymentController, key: str) -> None:
     if d.spec.paused:
         decide(dc, d, "paused", d, "it may be scaled, but gets no new set")
         await sync(dc, view)
-    elif (wish := rollback_to(view.d)) is not None:
-        await rollback(dc, view, wish)
+    elif (revision := rollback_to(view.d)) is not None:
+        await rollback(dc, view, revision)
     elif await is_scaling_event(dc, view):
         await sync(dc, view)
     elif d.spec.strategy.type == RECREATE:
@@ -84,26 +84,9 @@ async def sync_deployment(dc: DeploymentController, key: str) -> None:
         raise ValueError(f"unexpected deployment strategy type: {d.spec.strategy.type}")
 
 
-# %% book/09_deployment.ipynb#6532b11f
-async def sync_status_only(dc: DeploymentController, view: View) -> None:
-    """Keep the status of a Deployment that is being deleted true, and do nothing else."""
-    new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
-    await sync_deployment_status(dc, view, new, old)
-
-
-async def refuse_to_select_all(dc: DeploymentController, d: Deployment) -> None:
-    """Tell that an empty selector is not served; validation lets none in."""
-    message = "This deployment is selecting all pods. A non-empty selector is required."
-    dc.recorder.event(d, "Warning", "SelectingAll", message)
-    if d.status.observed_generation < d.metadata.generation:
-        status = replace(d.status, observed_generation=d.metadata.generation)
-        with suppress(StatusError, OSError):
-            await dc.client.update_status(replace(d, status=status))
-
-
 # %% book/09_deployment.ipynb#5a3399fd
 async def claim_replica_sets(dc: DeploymentController, d: Deployment) -> list[ReplicaSet]:
-    """Adopt orphans, release strangers, return the Deployment's sets, the oldest first."""
+    """Adopt and release ReplicaSets, and return those that the Deployment owns, oldest first."""
     try:
         selector = label_selector_as_selector(d.spec.selector)
     except SelectorError as error:
@@ -129,11 +112,11 @@ async def claim_replica_sets(dc: DeploymentController, d: Deployment) -> list[Re
 
 # %% book/09_deployment.ipynb#071b76f4
 MAX_RETRIES = 15
-"""Failures in a row after which a key is dropped until something happens to it."""
+"""How many times a failing key is retried before it is dropped until its next event."""
 
 
 async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
-    """Sync a key; swallow the error of the sixteenth failure, and of a namespace that is going."""
+    """Sync a key, and raise its error only if the sync should be retried."""
     try:
         await sync_deployment(dc, key)
     except Exception as error:
@@ -146,41 +129,21 @@ async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
             decide(dc, d, "give up", d, f"failed {MAX_RETRIES + 1} times in a row: {error}")
 
 
-# %% book/09_deployment.ipynb#823d7e48
-ORPHAN_INDEX = "orphan"
-"""Name of the index that finds the sets of a namespace that nobody controls."""
+# %% book/09_deployment.ipynb#6532b11f
+async def sync_status_only(dc: DeploymentController, view: View) -> None:
+    """Update the status of a Deployment that is being deleted, without scaling anything."""
+    new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
+    await sync_deployment_status(dc, view, new, old)
 
 
-def index_orphans(rs: ReplicaSet) -> tuple[str, ...]:
-    """Index under the namespace if nobody controls the set."""
-    return (rs.metadata.namespace,) if controller_of(rs) is None else ()
-
-
-def new_deployment_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    gates: DeploymentGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> DeploymentController:
-    """Build the controller and subscribe it; ``run`` starts it."""
-    deployments, sets = informers.informer(Deployment), informers.informer(ReplicaSet)
-    pods, told = informers.informer(Pod), queue_metrics(metrics, "deployment", clock)
-    dc = DeploymentController(
-        client=client,
-        recorder=EventRecorder(client, clock, AGENT),
-        deployments=deployments,
-        sets=sets,
-        pods=pods,
-        queue=RateLimitingQueue("deployment", clock=clock, trace=trace, metrics=told),
-        clock=clock,
-        gates=gates,
-        trace=trace,
-    )
-    subscribe(dc, deployments, sets, pods)
-    return dc
+async def refuse_to_select_all(dc: DeploymentController, d: Deployment) -> None:
+    """Record a warning about an empty selector, which validation normally rejects."""
+    message = "This deployment is selecting all pods. A non-empty selector is required."
+    dc.recorder.event(d, "Warning", "SelectingAll", message)
+    if d.status.observed_generation < d.metadata.generation:
+        status = replace(d.status, observed_generation=d.metadata.generation)
+        with suppress(StatusError, OSError):
+            await dc.client.update_status(replace(d, status=status))
 
 
 # %% book/09_deployment.ipynb#41bcb7a7
@@ -190,7 +153,7 @@ def subscribe(
     sets: SharedInformer[ReplicaSet],
     pods: SharedInformer[Pod],
 ) -> None:
-    """Have the caches indexed as the controller reads them, and the handlers called."""
+    """Register the controller's cache indexes and event handlers."""
     sets.add_indexers({CONTROLLER_UID_INDEX: index_by_controller_uid, ORPHAN_INDEX: index_orphans})
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
     deployments.add_event_handler(
@@ -206,11 +169,48 @@ def subscribe(
     pods.add_event_handler(on_delete=partial(handlers.delete_pod, dc))
 
 
+# %% book/09_deployment.ipynb#823d7e48
+ORPHAN_INDEX = "orphan"
+"""The name of the index that finds a namespace's orphaned ReplicaSets."""
+
+
+def index_orphans(rs: ReplicaSet) -> tuple[str, ...]:
+    """Index a ReplicaSet by its namespace if it has no controller."""
+    return (rs.metadata.namespace,) if controller_of(rs) is None else ()
+
+
+def new_deployment_controller(
+    client: Client,
+    informers: SharedInformerFactory,
+    clock: Clock,
+    *,
+    gates: DeploymentGates = TODAY,
+    trace: Trace | None = None,
+    metrics: Registry | None = None,
+) -> DeploymentController:
+    """Build the controller and register its event handlers. Call ``run`` to start it."""
+    deployments, sets = informers.informer(Deployment), informers.informer(ReplicaSet)
+    pods, instruments = informers.informer(Pod), queue_metrics(metrics, "deployment", clock)
+    dc = DeploymentController(
+        client=client,
+        recorder=EventRecorder(client, clock, AGENT),
+        deployments=deployments,
+        sets=sets,
+        pods=pods,
+        queue=RateLimitingQueue("deployment", clock=clock, trace=trace, metrics=instruments),
+        clock=clock,
+        gates=gates,
+        trace=trace,
+    )
+    subscribe(dc, deployments, sets, pods)
+    return dc
+
+
 # %% book/09_deployment.ipynb#38f99165
 async def run(dc: DeploymentController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the three caches hold their first list."""
-    for filled in (dc.deployments, dc.sets, dc.pods):
-        await filled.processor.synced.wait()
+    """Wait for the three caches to sync, then start the workers."""
+    for cache in (dc.deployments, dc.sets, dc.pods):
+        await cache.processor.synced.wait()
     start_workers(
         dc.queue,
         partial(sync_or_give_up, dc),

@@ -1,6 +1,6 @@
 # Generated from book/09_deployment.ipynb by tools/tangle.py; edit it there.
 
-"""What a Deployment controller is: its gates, its fields, and what one of its syncs works on.
+"""The Deployment controller's feature gates, dependencies and per-sync state.
 
 See: chapter *Deployment*; upstream ``DeploymentController``.
 """
@@ -20,22 +20,37 @@ from kcm_lite.clock import Clock
 from kcm_lite.trace import Decision, Trace
 
 
+# %% book/09_deployment.ipynb#227ff87f
+@dataclass(slots=True)
+class View:
+    """The objects that one sync works on.
+
+    Attributes:
+        d: The Deployment, with this sync's changes. It keeps the ``resourceVersion`` that was
+            read, so a second write in the same sync fails with a conflict.
+        sets: Its ReplicaSets, oldest first.
+    """
+
+    d: Deployment
+    sets: list[ReplicaSet]
+
+
 # %% book/09_deployment.ipynb#b084fccf
 @dataclass(frozen=True, slots=True)
 class DeploymentGates:
-    """What changed over the releases; by default as in v1.36.
+    """Behaviour that differs between Kubernetes releases. The defaults match v1.36.
 
     Attributes:
-        terminating_replicas: Status counts pods on their way out
-            (DeploymentReplicaSetTerminatingReplicas).
-        scaled_from: Events say from how many pods a set was scaled, not only to how many.
+        terminating_replicas: The status counts terminating pods (the feature gate
+            DeploymentReplicaSetTerminatingReplicas).
+        scaled_from: Scaling events include the previous replica count.
     """
 
     terminating_replicas: bool = True
     scaled_from: bool = True
 
 
-TODAY = DeploymentGates()  # as v1.36 has it
+TODAY = DeploymentGates()  # v1.36
 RELEASE_1_22 = DeploymentGates(terminating_replicas=False, scaled_from=False)
 
 # %% book/09_deployment.ipynb#532aa9e5
@@ -44,14 +59,14 @@ AGENT = "deployment-controller"
 
 @dataclass(slots=True, eq=False)
 class DeploymentController:
-    """The fields of the controller; its functions take it first.
+    """The controller's dependencies, passed to its functions as the first argument.
 
     Attributes:
-        client: For all that it reads live and writes.
-        recorder: For events.
-        deployments: The cache of the Deployments.
-        sets: The cache of all replica sets.
-        pods: The cache of all pods; only Recreate reads it.
+        client: Used for writes, and for reads that must bypass the cache.
+        recorder: Records events.
+        deployments: The Deployment cache.
+        sets: The ReplicaSet cache.
+        pods: The pod cache. Only the Recreate strategy reads it.
         queue: The keys of Deployments that need a sync.
     """
 
@@ -66,24 +81,9 @@ class DeploymentController:
     trace: Trace | None = None
 
 
-# %% book/09_deployment.ipynb#227ff87f
-@dataclass(slots=True)
-class View:
-    """What one sync works on.
-
-    Attributes:
-        d: The Deployment as it was read, with what this sync has changed since. Its resource
-            version stays the one that was read: a sync's second write of it is refused.
-        sets: Its replica sets, the oldest first.
-    """
-
-    d: Deployment
-    sets: list[ReplicaSet]
-
-
 # %% book/09_deployment.ipynb#95d338aa
 def decide(dc: DeploymentController, d: Deployment, what: str, obj: Object, reason: str) -> None:
-    """Put a choice about ``obj`` and its reason into the trace."""
+    """Record a decision about ``obj``, and its reason, in the trace."""
     if dc.trace is not None and dc.trace.detail:
         subject = f"{obj.KIND}/{object_key(obj)}"
         dc.trace.write(Decision(dc.clock.time(), AGENT, object_key(d), what, subject, reason))
