@@ -41,16 +41,16 @@ def pods(shown: list[Change]) -> Counter[tuple[str, str]]:
 @pytest.mark.parametrize(
     ("run", "end"),
     [
-        ("delete", {("1", "ready"): 6}),
-        ("rollout", {("2", "ready"): 6}),
-        ("broken", {("1", "ready"): 5, ("bad", "pending"): 3}),
-        ("scale", {("1", "ready"): 12}),
-        ("node", {("1", "ready"): 6, ("1", "terminating"): 2}),
-        ("crash", {("2", "ready"): 6}),
+        ("delete", {("v1", "ready"): 6}),
+        ("rollout", {("v2", "ready"): 6}),
+        ("broken", {("v1", "ready"): 5, ("bad", "pending"): 3}),
+        ("scale", {("v1", "ready"): 12}),
+        ("node", {("v1", "ready"): 6, ("v1", "terminating"): 2}),
+        ("crash", {("v2", "ready"): 6}),
     ],
 )
 def test_a_film_begins_whole_and_ends_as_it_promises(run: str, end: dict[str, int]) -> None:
-    assert pods(picture(RUNS[run], 0)) == {("1", "ready"): 6}
+    assert pods(picture(RUNS[run], 0)) == {("v1", "ready"): 6}
     assert pods(picture(RUNS[run])) == end
 
 
@@ -58,7 +58,7 @@ def test_the_shop_stays_open_during_a_rollout() -> None:
     for name in ("rollout", "broken", "crash"):
         for beats in range(len(RUNS[name].beats)):
             shown = pods(picture(RUNS[name], beats))
-            assert shown["1", "ready"] + shown["2", "ready"] >= 5, (name, beats)
+            assert shown["v1", "ready"] + shown["v2", "ready"] >= 5, (name, beats)
 
 
 def test_what_the_server_says_at_the_end_is_what_there_is() -> None:

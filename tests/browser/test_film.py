@@ -62,7 +62,7 @@ def test_it_moves_by_itself_and_stops_on_request(browser: Browser, address: str)
         assert page.locator(".kcm-time").input_value() == at
         page.locator(".kcm-speed").select_option("4")
         page.get_by_role("button", name="Play").click()
-        page.get_by_text("Six again.").first.wait_for(timeout=120_000)
+        page.get_by_text("Six pods are ready again.").first.wait_for(timeout=120_000)
         page.locator(".kcm-runs [data-hint]", has_text="New image").wait_for(timeout=120_000)
         assert page.evaluate("window.wrong") is None
 
@@ -84,7 +84,7 @@ def test_every_moment_can_be_drawn(browser: Browser, address: str) -> None:
 
 
 def test_who_wants_no_motion_gets_steps(page: Page) -> None:
-    expect(page.locator(".kcm-say")).to_contain_text("Do something")
+    expect(page.locator(".kcm-say")).to_contain_text("Choose an action")
     assert page.locator(".kcm-time").input_value() == "0"
     page.get_by_role("button", name="Play").click()
     expect(page.locator(".kcm-say")).to_contain_text("You delete a pod")
@@ -141,7 +141,7 @@ def test_a_part_explains_itself_by_mouse_and_by_keyboard(page: Page) -> None:
         expect(about).to_be_hidden()
     page.locator(".kcm-runs button").last.focus()
     page.keyboard.press("Tab")
-    expect(page.get_by_text("You say what you want")).to_be_visible()
+    expect(page.get_by_text("You declare the desired state")).to_be_visible()
     page.keyboard.press("Tab")
     assert page.evaluate("document.activeElement.tagName") == "A"
 
@@ -164,7 +164,7 @@ def test_on_a_phone(browser: Browser, address: str, scheme: str) -> None:
         nodes = page.locator(".kcm-node").last.bounding_box()
         manager = page.locator('[data-place="manager"]').bounding_box()
         assert stage and nodes and manager
-        assert nodes["y"] > manager["y"] + manager["height"]  # one below the other
+        assert nodes["y"] + nodes["height"] < manager["y"]
         assert nodes["x"] + nodes["width"] <= stage["x"] + stage["width"] + 1
         for button in page.locator(".kcm-runs button, .kcm-bar button").all():
             box = button.bounding_box()

@@ -55,3 +55,12 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
         run(page)
         says(page.locator(".kcm-verdict"), "Deployment/pasted finished")
     watched.check()
+
+
+def test_pods_are_on_the_first_screen_of_a_phone(watched: Watched) -> None:
+    watched.page.set_viewport_size({"width": 380, "height": 660})
+    watched.page.goto(f"{watched.origin}book/index.html")
+    pod = watched.page.locator(".kcm-pod").first
+    expect(pod).to_have_text("v1")
+    expect(pod).to_be_in_viewport(ratio=0.99)
+    watched.check()

@@ -1,5 +1,5 @@
-"""Moving pictures of recorded runs: parts of a cluster, and messages that travel between them.
+"""Animations of recorded runs: a cluster's components and the messages between them.
 
-``show`` makes one in a line; the book's first screen and its chapters use it. ``cluster`` reads a
-trace, ``tell`` gives each step its sentence, ``page`` turns both into HTML that moves by itself.
+``show`` has the entry points that the book uses. ``cluster`` reads a trace, ``tell`` narrates each
+step, and ``page`` turns the result into self-contained HTML.
 """

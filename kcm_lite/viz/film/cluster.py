@@ -1,8 +1,8 @@
-"""A film of the whole cluster, from its trace.
+"""Animate a whole cluster from its trace.
 
-It shows every request that changes a spec, creates, deletes or places something, every state of a
-pod, and how the news reaches the worker that acts on it. A status that a controller writes changes
-the picture without a message of its own. A sync that changes nothing is left out.
+The animation shows every request that creates, deletes or schedules an object or changes its spec,
+every pod state, and the watch event that triggers each sync. A controller's status update appears
+without a message of its own. Syncs that change nothing are omitted.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ WHO = {"replicaset-controller": "ReplicaSet", "job-controller": "Job"}
 WORDS = {"pods": "pod", "replicasets": "ReplicaSet", "deployments": "Deployment", "nodes": "node"}
 ACTIVE = ("unscheduled", "pending", "running", "ready")
 """States in which a pod counts for its set."""
-NEWS = {"ADDED": "created", "MODIFIED": "changed", "DELETED": "gone"}
+NEWS = {"ADDED": "created", "MODIFIED": "updated", "DELETED": "deleted"}
 
 
 @dataclass
@@ -81,8 +81,8 @@ def _drafts(reading: Reading, record: Record) -> Iterator[Draft]:
         lane = LANES[record.controller]
         t, news = reading.news
         way: Way = ("api", "cache", f"{lane}.queue", f"{lane}.worker")
-        if record.t - t > SOON:  # nobody said anything: the key was put back for this moment
-            way, news = way[2:], "time is up"
+        if record.t - t > SOON:  # no recent watch event, so this is a delayed requeue
+            way, news = way[2:], "requeue"
         facts = {"news": news, "key": str(record.key)}
         reading.awake[lane] = Draft(record.t, "wake", lane, [way], facts=facts)
     elif isinstance(record, Note) and isinstance(record.data, dict):
@@ -193,7 +193,7 @@ def _replica_set(w: ApiWrite, rs: ReplicaSet, sender: str) -> Iterator[Draft]:
     if w.new is None:
         yield Draft(w.t, user or "unset", name, [(sender, "api")], [drop(name)], facts)
     elif old is None:
-        row = put("objects", name, f"ReplicaSet, image {tag_of(rs)}", "row")
+        row = put("objects", name, f"ReplicaSet {tag_of(rs)}", "row")
         yield Draft(
             w.t, user or "newset", name, [(sender, "api")], [row, wants, status], facts, size
         )

@@ -1,4 +1,4 @@
-"""The runs of the book's first screen: a shop of six pods, and what a visitor can do to it."""
+"""The landing page's scenarios: a Deployment with six pods, and what a visitor can do to it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ spec:
   selector: {{matchLabels: {{app: shop}}}}
   template:
     metadata: {{labels: {{app: shop}}}}
-    spec: {{containers: [{{name: shop, image: "shop:1"}}]}}
+    spec: {{containers: [{{name: shop, image: "shop:v1"}}]}}
 """
 PROFILE = {"overrides": [{"match": {"image": "shop:bad"}, "neverStart": True}]}
 SETTLED = 20.0  # by then all six are ready, and nothing happens any more
@@ -61,7 +61,7 @@ def _set_image(tag: str) -> Callable[[Cluster], Any]:
 
 def _crash(cluster: Cluster) -> None:
     cluster.inject(CrashManager(at=cluster.now + 1.5, restart_after=3.0))
-    _set_image("2")(cluster)
+    _set_image("v2")(cluster)
 
 
 POKES = (
@@ -69,24 +69,24 @@ POKES = (
         "delete",
         "Delete a pod",
         "kubectl delete pod shop-...",
-        "You delete a pod. Its node gives it a moment to end.",
-        "Six again. Nobody ordered a new pod: the controller looked, and one was missing.",
+        "You delete a pod. It starts terminating.",
+        "Six pods are ready again. The controller restored the desired state on its own.",
         _delete,
     ),
     Poke(
         "rollout",
         "New image",
-        "kubectl set image deploy/shop shop=shop:2",
-        "You ask for a new image. That changes one line of the Deployment, and no pod.",
-        "All pods have the new image, and the shop was open all the time.",
-        _set_image("2"),
+        "kubectl set image deploy/shop shop=shop:v2",
+        "You set a new image. This changes only the Deployment's pod template.",
+        "The rolling update is complete. Every pod runs v2, and there was no downtime.",
+        _set_image("v2"),
     ),
     Poke(
         "broken",
         "Broken image",
         "kubectl set image deploy/shop shop=shop:bad",
-        "You ask for an image that cannot start.",
-        "The rollout stops by itself. The old pods serve on, until you undo it.",
+        "You set an image that cannot start.",
+        "The rollout is stuck. Five v1 pods keep serving until you roll back or fix the image.",
         _set_image("bad"),
         40.0,
     ),
@@ -94,25 +94,25 @@ POKES = (
         "scale",
         "Scale to 12",
         "kubectl scale deploy/shop --replicas=12",
-        "You ask for twelve pods.",
-        "Twelve pods. They were created in growing batches, in case something is wrong.",
+        "You scale the Deployment to 12 replicas.",
+        "All 12 pods are ready. Slow start created the new ones in batches of increasing size.",
         lambda cluster: cluster.scale("deploy/shop", 12),
     ),
     Poke(
         "node",
         "Kill a node",
-        "# somebody trips over the cable of node-1",
+        "# node-1 loses power",
         "",
-        "The shop is whole again. The lost pods stay on the list until their node comes back.",
+        "Six pods are ready. Evicted pods stay terminating until node-1 recovers or is deleted.",
         lambda cluster: cluster.inject(NodeDeath(node=1)),
         400.0,
     ),
     Poke(
         "crash",
         "Crash the manager",
-        "kubectl set image deploy/shop shop=shop:2",
-        "You ask for a new image. In the middle of it, the manager will crash.",
-        "Done. The manager had no plan to remember: all that it needs is in the API server.",
+        "kubectl set image deploy/shop shop=shop:v2",
+        "You set a new image. The controller manager will crash during the rollout.",
+        "The rollout completes despite the crash, because its state is stored in the API server.",
         _crash,
         20.0,
     ),

@@ -1,6 +1,6 @@
-"""A film of a work queue's three collections, from its trace: keys that move between them.
+"""Animate the keys that move between a work queue's three collections, from its trace.
 
-Keys that wait for later are not shown until they come.
+A delayed key appears only when its delay expires.
 """
 
 from __future__ import annotations
@@ -14,36 +14,36 @@ from kcm_lite.viz.film.tell import Words, hold
 STEPS = {
     "new": Words(
         "{key}",
-        "An event about {key}. It was not dirty: now it is, and it joins the queue.",
-        "{key} becomes dirty and joins the queue.",
+        "An event arrives for {key}. The key is marked dirty and enqueued.",
+        "{key} is marked dirty and enqueued.",
     ),
     "known": Words(
         "{key}",
-        "Another event about {key}. It is dirty already, so nothing changes: one sync will do.",
-        "{key} is dirty already. Nothing changes.",
+        "Another event arrives for {key}. It is already dirty, so one sync will cover both.",
+        "{key} is already dirty, so nothing changes.",
     ),
     "held": Words(
         "{key}",
-        "An event about {key}, which a worker holds. It becomes dirty, but may not join the queue.",
-        "{key} becomes dirty while a worker holds it.",
+        "An event arrives while {key} is being processed. It is marked dirty but not enqueued.",
+        "{key} is marked dirty while it is being processed.",
     ),
     "get": Words(
         "{key}",
-        "A worker takes {key}. It is clean now: the worker will see all that has happened so far.",
+        "A worker takes {key}. It is no longer dirty, because this sync sees every change so far.",
         "A worker takes {key}.",
     ),
     "done": Words(
         "{key}",
-        "The worker gives {key} back. Nothing has happened to it meanwhile, so that is all.",
-        "The worker gives {key} back.",
+        "The worker finishes {key}. No event arrived during the sync, so it is not requeued.",
+        "The worker finishes {key}.",
     ),
     "again": Words(
         "{key}",
-        "The worker gives {key} back, but it is dirty again. Only now does it join the queue.",
-        "The worker gives {key} back, and it joins the queue again.",
+        "The worker finishes {key}. The key became dirty during the sync, so it is requeued now.",
+        "The worker finishes {key}, and the key is requeued.",
     ),
 }
-"""What can happen to a key, and how it is told."""
+"""What can happen to a key, and the narration for each case."""
 
 
 def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:

@@ -1,4 +1,4 @@
-"""Films to show in a notebook, each made in a line or two.
+"""Animations to show in a notebook.
 
 >>> from kcm_lite.sim.cluster import Cluster
 >>> from kcm_lite.viz.film.pokes import SHOP
@@ -19,12 +19,12 @@ from kcm_lite.viz.film.pokes import POKES, record
 from kcm_lite.viz.film.queue import beats_of
 from kcm_lite.viz.film.tell import Words, tell
 
-CLUSTER = "A cluster that moves: what you do, the API server, the controllers, nodes with pods"
+CLUSTER = "Animation of a cluster: your command, the API server, controllers, nodes and pods"
 
 
 def first_screen() -> Film:
-    """Return a cluster that can be poked: six things to do to it, and what comes of each."""
-    invite = "Six pods on three nodes, all ready. Do something to them."
+    """Return the landing page's animation: six actions, and how the cluster responds to each."""
+    invite = "Six pods are ready on three nodes. Choose an action above."
     return Film([record(p) for p in POKES], "cluster", CLUSTER, invite=invite, linked=True)
 
 
@@ -33,9 +33,9 @@ def whole_cluster(
     *,
     start: float = 0.0,
     title: str = "A run",
-    first: str = "You change what is wanted.",
+    first: str = "You change the desired state.",
 ) -> Film:
-    """Return the way of every request and every piece of news through a cluster.
+    """Animate the requests and watch events in a cluster.
 
     Args:
         trace: What happened in a cluster of at most three nodes.
@@ -53,9 +53,9 @@ def work_queue(trace: Trace, name: str = "") -> Film:
     """Return how keys move between the three collections of a work queue.
 
     Args:
-        trace: What the queue wrote down.
+        trace: The queue's recorded operations.
         name: Which queue, if the trace has several.
     """
     steps = [step for step in trace.of(QueueOp) if not name or step.queue == name]
-    label = "A work queue: keys that are dirty, in line, and held by workers"
+    label = "A work queue: keys that are dirty, queued or being processed"
     return Film([Run("queue", name or "a work queue", [], list(beats_of(steps)))], "queue", label)

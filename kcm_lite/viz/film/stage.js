@@ -6,7 +6,7 @@ const STATES = {
   pending: "pending",
   running: "running, not ready",
   ready: "ready",
-  terminating: "on its way out",
+  terminating: "terminating",
   failed: "failed",
 };
 
@@ -52,7 +52,7 @@ function makeStage(stage) {
     if (tone in STATES) {
       el.classList.add("kcm-pod");
       el.setAttribute("role", "img");
-      el.setAttribute("aria-label", `pod of image ${text}, ${STATES[tone]}`);
+      el.setAttribute("aria-label", `pod with image ${text}, ${STATES[tone]}`);
     } else if (old && old !== text) el.animate?.({ backgroundColor: ["var(--kcm-accent)", "transparent"] }, 900);
     return el;
   }

@@ -1,7 +1,7 @@
-"""What a film says of each step: a sentence, and a few words on the message itself.
+"""The narration of an animation: a sentence for each step and a label for each message.
 
-The first step of a kind is explained, and stays as long as its sentence takes to read. Later ones
-are short, because the reader knows them.
+The first step of each kind is explained in full and stays long enough to read. Later steps of that
+kind get a shorter sentence.
 """
 
 from __future__ import annotations
@@ -36,71 +36,80 @@ class Words(NamedTuple):
 KINDS = {
     "wake": Words(
         "{news}",
-        "The manager's cache hears of it. A key joins the queue, and a worker takes it.",
-        "The news wakes the {lane} controller.",
+        "A watch event updates the cache and enqueues a key. A worker takes the key.",
+        "The {lane} controller starts another sync.",
         "news",
     ),
     "create": Words(
         "create {pods}",
-        "It counts {had} where {size} should be, and creates {pods}.",
+        "The {who} controller finds {had} of {size} desired pods and creates {pods}.",
         "The {who} controller creates {pods}.",
         "unscheduled",
     ),
     "spawn": Words("create {pods}", "The {who} controller creates {pods}.", tone="unscheduled"),
     "delete": Words(
         "delete {pods}",
-        "The {who} controller deletes what is too much: {pods}.",
+        "The {who} controller finds more pods than desired and deletes {pods}.",
         "The {who} controller deletes {pods}.",
         "terminating",
     ),
     "bind": Words(
-        "runs here",
-        "A new pod has no node. The scheduler picks one.",
-        "The scheduler picks nodes.",
+        "bind",
+        "The scheduler assigns each new pod to a node.",
+        "The scheduler assigns {pods}.",
         "pending",
     ),
     "running": Words(
         "running",
-        "The container has started. It runs, but it cannot serve yet.",
+        "The kubelet starts the container. The pod is running but not yet ready.",
         "{pods} started.",
         "running",
     ),
-    "ready": Words("ready", "Ready: now it can serve.", "{pods} ready.", "ready"),
-    "gone": Words("ended", "The old pod has ended, and is gone.", "{pods} ended.", "terminating"),
+    "ready": Words(
+        "ready", "The pod is ready and can serve traffic.", "{pods} became ready.", "ready"
+    ),
+    "gone": Words(
+        "terminated",
+        "The deleted pod has terminated and is removed.",
+        "{pods} terminated.",
+        "terminating",
+    ),
     "newset": Words(
         "create ReplicaSet",
-        "A new image gets a ReplicaSet of its own. It may begin with {pods_wanted}.",
+        "The Deployment controller creates a ReplicaSet for {tag}, starting with {pods_wanted}.",
     ),
-    "grow": Words("grow to {size}", "The set of image {tag} may grow to {pods_wanted}."),
-    "shrink": Words("shrink to {size}", "The set of image {tag} has to shrink to {pods_wanted}."),
-    "death": Words("", "The machine is gone, and nobody knows yet. Its pods still count as ready."),
-    "back": Words("", "The machine is back."),
+    "grow": Words("scale up to {size}", "The {tag} ReplicaSet is scaled up to {pods_wanted}."),
+    "shrink": Words(
+        "scale down to {size}", "The {tag} ReplicaSet is scaled down to {pods_wanted}."
+    ),
+    "death": Words("", "The node fails. Until that is detected, its pods still count as ready."),
+    "back": Words("", "The node recovers."),
     "lost": Words(
-        "no sign of life",
-        "The node controller has not heard of it for a while, and marks it as not ready.",
+        "not ready",
+        "The node has stopped sending heartbeats, so the node controller marks it not ready.",
         tone="failed",
     ),
     "found": Words("ready", "The node is ready again.", tone="ready"),
     "evict": Words(
         "delete {pods}",
-        "It has not come back. So its pods are deleted, and others may take their place.",
+        "The node has not recovered, so its pods are evicted and can be replaced.",
         tone="terminating",
     ),
-    "crash": Words(
-        "", "The manager crashes. The pods serve on: nobody needs a controller for that."
-    ),
+    "crash": Words("", "The controller manager crashes. Running pods keep serving traffic."),
     "restart": Words(
-        "all objects",
-        "A new manager starts. It lists all objects, and goes on from what it finds.",
+        "list",
+        "The controller manager restarts, lists all objects and resumes from the current state.",
         tone="news",
     ),
     "stuck": Words(
         "no progress",
-        "No progress for {deadline} s: the Deployment says that it is stuck.",
+        "After {deadline} s without progress, the Deployment reports ProgressDeadlineExceeded.",
         tone="failed",
     ),
     "failed": Words("failed", "A container has failed.", "{pods} failed.", "failed"),
-    "succeeded": Words("done", "A container has done its work.", "{pods} done.", "ready"),
+    "succeeded": Words(
+        "succeeded", "A container has exited successfully.", "{pods} succeeded.", "ready"
+    ),
     "unset": Words("delete ReplicaSet", "An old ReplicaSet is deleted."),
 }
 LANES = {"deployment": "Deployment", "replicaset": "ReplicaSet", "nodes": "node"}
