@@ -1,6 +1,6 @@
 # Generated from book/02_options.ipynb by tools/tangle.py; edit it there.
 
-"""Config: what the manager runs on, made from the options in one direction.
+"""Config: the validated copy of the options that the manager runs with.
 
 See: chapter *Options to config*; upstream ``Config``, ``ApplyTo`` and ``Complete``.
 """
@@ -40,69 +40,6 @@ from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.validation import Names
 
 
-# %% book/02_options.ipynb#d7a41c90
-@dataclass(frozen=True)
-class ClientConfig:
-    """How clients talk to the API server.
-
-    Attributes:
-        host: The server's address; empty: the one in this process.
-        qps: Requests a second; each client has a bucket of its own.
-        authority: The certificates that the server may be signed with, in PEM form; empty: unknown.
-    """
-
-    host: str
-    qps: float
-    burst: int
-    content_type: str
-    accept_content_types: str
-    disable_compression: bool = True
-    authority: bytes = b""
-
-    def new_client(
-        self,
-        transport: Transport,
-        clock: Clock,
-        agent: str = NAME,
-        metrics: RequestMetrics | None = None,
-    ) -> Client:
-        """Return a client of the cluster that ``transport`` leads to, and who counts for it."""
-        qps, burst = self.qps, self.burst
-        return Client(transport, clock, agent=agent, qps=qps, burst=burst, metrics=metrics)
-
-    def new_event_recorder(self, client: Client, clock: Clock) -> EventRecorder:
-        """Return a recorder of the manager's own events."""
-        return EventRecorder(client, clock, NAME)
-
-
-# %% book/02_options.ipynb#e29d7bba
-@dataclass(frozen=True)
-class SecureServingInfo:
-    """The HTTPS server: its settings, its certificate and its key, in PEM form."""
-
-    settings: SecureServingOptions
-    certificate: bytes
-    key: bytes = field(repr=False)
-
-
-@dataclass
-class Config:
-    """All that a run needs; nothing in it belongs to the options.
-
-    Without a port there is no server, and nobody to authenticate.
-    """
-
-    client: ClientConfig
-    feature_gates: FeatureGates
-    component: KubeControllerManagerConfiguration
-    metrics: MetricsOptions = field(default_factory=MetricsOptions)
-    secure_serving: SecureServingInfo | None = None
-    authentication: DelegatingAuthenticationOptions | None = None
-    authorization: DelegatingAuthorizationOptions | None = None
-    leader_migration: LeaderMigration | None = None
-    controller_shutdown_timeout: float = 0.0
-
-
 # %% book/02_options.ipynb#da053f1b
 def apply_to(
     options: KubeControllerManagerOptions,
@@ -110,7 +47,7 @@ def apply_to(
     names: Names,
     pair: tuple[bytes, bytes] | None,
 ) -> None:
-    """Copy every group of the options, in order. It is one way: nothing in the copy points back."""
+    """Copy every option group into the config, so that the two share no objects."""
     for name in KubeControllerManagerConfiguration.parts():
         setattr(config.component, name, copy.deepcopy(getattr(options, name)))
     generic, ipam = config.component.generic, config.component.node_ipam_controller
@@ -135,15 +72,15 @@ def new_config(
     *,
     now: datetime = datetime(2026, 1, 1, tzinfo=UTC),
 ) -> Config:
-    """Turn options into a config: check, make what they describe, copy. Upstream's ``Config()``.
+    """Validate the options and build a config from them, like upstream's ``Config()``.
 
     Args:
-        options: Of no use afterwards.
-        names: The controllers that there are; by default those that have joined.
-        now: From when a new certificate holds.
+        options: The parsed options. Changing them later does not affect the config.
+        names: The valid controller names; by default, all registered controllers.
+        now: The time at which a generated certificate is issued.
 
     Raises:
-        InvalidOptions: Something is wrong; nothing has been opened or started.
+        InvalidOptions: An option is invalid. Nothing has been started.
     """
     names = names or known_names()
     validate(options, names)
@@ -164,6 +101,82 @@ def new_config(
     return config
 
 
+# %% book/02_options.ipynb#448674d6
+@dataclass(frozen=True)
+class CompletedConfig:
+    """A config that is ready to use. A manager can be started only from this type."""
+
+    config: Config
+
+
+def complete(config: Config) -> CompletedConfig:
+    """Mark a config as ready to use; it must not be modified afterwards."""
+    return CompletedConfig(config)
+
+
+# %% book/02_options.ipynb#d7a41c90
+@dataclass(frozen=True)
+class ClientConfig:
+    """The settings for API clients.
+
+    Attributes:
+        host: The API server's address; empty for the in-process server.
+        qps: Requests per second. Each client has its own token bucket.
+        authority: The PEM bundle of CAs that verify the server; empty if unknown.
+    """
+
+    host: str
+    qps: float
+    burst: int
+    content_type: str
+    accept_content_types: str
+    disable_compression: bool = True
+    authority: bytes = b""
+
+    def new_client(
+        self,
+        transport: Transport,
+        clock: Clock,
+        agent: str = NAME,
+        metrics: RequestMetrics | None = None,
+    ) -> Client:
+        """Return a rate-limited client that sends its requests over ``transport``."""
+        qps, burst = self.qps, self.burst
+        return Client(transport, clock, agent=agent, qps=qps, burst=burst, metrics=metrics)
+
+    def new_event_recorder(self, client: Client, clock: Clock) -> EventRecorder:
+        """Return a recorder for the manager's own events."""
+        return EventRecorder(client, clock, NAME)
+
+
+# %% book/02_options.ipynb#e29d7bba
+@dataclass(frozen=True)
+class SecureServingInfo:
+    """The HTTPS server's settings, and its PEM-encoded certificate and key."""
+
+    settings: SecureServingOptions
+    certificate: bytes
+    key: bytes = field(repr=False)
+
+
+@dataclass
+class Config:
+    """Everything that a manager needs to run. It shares no objects with the options.
+
+    If the secure port is 0, the serving, authentication and authorization fields are None.
+    """
+
+    client: ClientConfig
+    feature_gates: FeatureGates
+    component: KubeControllerManagerConfiguration
+    metrics: MetricsOptions = field(default_factory=MetricsOptions)
+    secure_serving: SecureServingInfo | None = None
+    authentication: DelegatingAuthenticationOptions | None = None
+    authorization: DelegatingAuthorizationOptions | None = None
+    leader_migration: LeaderMigration | None = None
+    controller_shutdown_timeout: float = 0.0
+
+
 # %% book/02_options.ipynb#77d6287a
 ELECTION_FLAGS = {
     "leaseDuration": "leader-elect-lease-duration",
@@ -173,10 +186,10 @@ ELECTION_FLAGS = {
 
 
 def check_election(election: LeaderElectionConfiguration) -> None:
-    """Refuse durations that the elector would refuse.
+    """Reject durations that the leader elector would reject later.
 
     Raises:
-        InvalidOptions: Not lease > renew deadline > 1.2 retry periods > 0.
+        InvalidOptions: The durations violate lease > renew deadline > 1.2 * retry period > 0.
     """
     if not election.leader_elect:
         return
@@ -184,16 +197,3 @@ def check_election(election: LeaderElectionConfiguration) -> None:
         check_durations(election.lease_duration, election.renew_deadline, election.retry_period)
     except ValueError as error:
         refuse(str(error), ELECTION_FLAGS[str(error).partition(" ")[0]])
-
-
-# %% book/02_options.ipynb#448674d6
-@dataclass(frozen=True)
-class CompletedConfig:
-    """A config that will not change any more: the only thing that a run accepts."""
-
-    config: Config
-
-
-def complete(config: Config) -> CompletedConfig:
-    """Complete a config."""
-    return CompletedConfig(config)

@@ -13,26 +13,19 @@ from kcm_lite.manager.groups import (
 )
 from kcm_lite.manager.settings import set_defaults, to_internal
 
-# %% book/02_options.ipynb#46053092
+# %% book/02_options.ipynb#options-imports
 NAME = "kube-controller-manager"
 PORT = 10257
-
-
-def new_default_component_config() -> KubeControllerManagerConfiguration:
-    """Return the one source of defaults: versioned, filled in, then internal."""
-    kind = KubeControllerManagerConfiguration
-    return to_internal(kind, set_defaults(kind, {}))
 
 
 # %% book/02_options.ipynb#45ccc3d6
 def new_options(
     component: KubeControllerManagerConfiguration | None = None,
 ) -> KubeControllerManagerOptions:
-    """Return options that point into a component config, with upstream's fixed settings.
+    """Return options that share their groups with a component config.
 
     Args:
-        component: The config whose groups become the option groups: the same objects, no copies.
-            By default a new one.
+        component: The config that flags will modify; by default, a new one.
     """
     options = KubeControllerManagerOptions()
     vars(options).update(vars(component or new_default_component_config()))
@@ -46,3 +39,11 @@ def new_options(
     options.generic.leader_election.resource_name = NAME
     options.generic.leader_election.resource_namespace = "kube-system"
     return options
+
+
+# %% book/02_options.ipynb#46053092
+def new_default_component_config() -> KubeControllerManagerConfiguration:
+    """Return a new component config that holds the default values."""
+    kind = KubeControllerManagerConfiguration
+    versioned = set_defaults(kind, {})
+    return to_internal(kind, versioned)

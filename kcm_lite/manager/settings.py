@@ -1,6 +1,6 @@
 # Generated from book/02_options.ipynb by tools/tangle.py; edit it there.
 
-"""A setting: a field of a configuration, with its flag, its default and its type."""
+"""Settings: configuration fields, each declared with its type, flag and default."""
 
 from __future__ import annotations
 
@@ -12,16 +12,17 @@ from typing import Any, ClassVar, Generic, TypeVar, get_type_hints
 
 from kcm_lite.manager.govalues import DURATION, Kind
 
-# %% book/02_options.ipynb#dd4873db
+# %% book/02_options.ipynb#settings-imports
 T = TypeVar("T")
 G = TypeVar("G", bound="Group")
 
 
+# %% book/02_options.ipynb#dd4873db
 @dataclass(eq=False)
 class Setting(Generic[T]):
-    """A field of a `Group`: one row of the table of flags.
+    """A field of a `Group`, and the flag that sets it.
 
-    Without a name for the flag, no flag sets it. A hidden flag works, and the help is silent.
+    If ``flag`` is empty, the field has no flag. A hidden flag is omitted from the help.
     """
 
     kind: Kind[T]
@@ -44,10 +45,10 @@ class Setting(Generic[T]):
 
 # %% book/02_options.ipynb#c4f1eabf
 class Group:
-    """Settings that belong together, and groups inside of it.
+    """A collection of related settings and nested groups.
 
     >>> class Web(Group, section="web"):
-    ...     replicas = Setting(INT32, "replicas", 2, "How many")
+    ...     replicas = Setting(INT32, "replicas", 2, "Number of replicas")
     >>> Web().replicas
     2
     """
@@ -67,18 +68,18 @@ class Group:
 
     @classmethod
     def settings(cls) -> list[Setting[Any]]:
-        """Return its own settings, in the table's order."""
+        """Return the group's own settings, in declaration order."""
         return [value for value in vars(cls).values() if isinstance(value, Setting)]
 
     @classmethod
     @cache
     def parts(cls) -> dict[str, type[Group]]:
-        """Return the groups inside of it: its annotated attributes."""
+        """Return the nested groups, which are declared as annotated attributes."""
         found = get_type_hints(cls)
         return {name: found[name] for name in found if name != "section"}
 
     def walk(self) -> Iterator[tuple[Group, Setting[Any]]]:
-        """Yield every setting with its group, those inside included."""
+        """Yield every setting with its group, including those of nested groups."""
         yield from ((self, setting) for setting in self.settings())
         for name in self.parts():
             yield from getattr(self, name).walk()
@@ -95,12 +96,13 @@ def go_name(name: str) -> str:
 
 
 def to_wire(setting: Setting[Any], value: Any) -> Any:
-    """Return a value as the versioned form has it: durations are texts."""
+    """Return a value in its versioned form, in which durations are strings."""
     return setting.kind.format(value) if setting.kind is DURATION else copy.copy(value)
 
 
+# %% book/02_options.ipynb#set-defaults
 def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a versioned configuration with what it leaves open filled in."""
+    """Return a versioned configuration with defaults for all omitted fields."""
     out = dict(versioned)
     for setting in kind.settings():
         out.setdefault(go_name(setting.name), to_wire(setting, setting.default))
@@ -111,7 +113,7 @@ def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, A
 
 # %% book/02_options.ipynb#15e45843
 def to_internal(kind: type[G], versioned: Mapping[str, Any]) -> G:
-    """Return the internal form of a versioned configuration that is complete."""
+    """Convert a fully defaulted versioned configuration to its internal form."""
     group = kind()
     for setting in kind.settings():
         value = versioned[go_name(setting.name)]

@@ -1,6 +1,6 @@
 # Generated from book/01_startup.ipynb by tools/tangle.py; edit it there.
 
-"""From a completed config to controllers that run: what each is built from, the start, the end.
+"""Build, start and stop the controllers that a completed config enables.
 
 See: chapter *Startup*; upstream ``CreateControllerContext``, ``BuildControllers`` and
 ``RunControllers``.
@@ -35,15 +35,131 @@ from kcm_lite.manager.rootca import read_root_ca
 from kcm_lite.manager.signing import token_signer
 from kcm_lite.trace import Note, Trace
 
+
+# %% book/01_startup.ipynb#ab75ed9f
+async def run(
+    context: ManagerContext,
+    descriptors: Mapping[str, ControllerDescriptor] | None = None,
+    add_health_check: Callable[[str], None] = lambda name: None,
+) -> None:
+    """Build all controllers, start the informers, and then run the controllers.
+
+    Returns while the controllers run in the background; `shut_down` stops them.
+    The arguments are the same as for `build_controllers`.
+    """
+    controllers = context.controllers
+    built = build_controllers(context, descriptors, add_health_check)
+    if controllers.trace is not None:
+        text = f"{len(built)} controllers built, {len(context.skipped)} skipped"
+        note = Note(controllers.clock.time(), NAME, text, {**context.skipped})
+        controllers.trace.write(note)
+    start_informers(context)
+    run_controllers(context, built)
+
+
+# %% book/01_startup.ipynb#a3efc025
+def build_controllers(
+    context: ManagerContext,
+    descriptors: Mapping[str, ControllerDescriptor] | None = None,
+    add_health_check: Callable[[str], None] = lambda name: None,
+) -> dict[str, Run]:
+    """Build the token controller and every enabled controller, without starting them.
+
+    Args:
+        context: The manager's context.
+        descriptors: The controllers to consider; by default, all known controllers.
+        add_health_check: Called with each controller's name once all are built.
+
+    Raises:
+        InvalidOptions: A controller cannot be built.
+    """
+    if descriptors is None:
+        descriptors = new_controller_descriptors()
+    off = disabled_by_default(descriptors)
+    selected = context.config.component.generic.controllers
+    built: dict[str, Run] = {}
+    for name, descriptor in sorted(descriptors.items(), key=lambda d: not d[1].special_handling):
+        if not descriptor.special_handling and not is_controller_enabled(name, off, selected):
+            context.skipped[name] = "disabled"
+        elif (run := new_controller(descriptor, context)) is not None:
+            built[name] = run
+    for name in built:
+        add_health_check(name)
+    return built
+
+
+# %% book/01_startup.ipynb#525e9337
+def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) -> Run | None:
+    """Build one controller and return its start function.
+
+    Returns:
+        None if the controller is skipped; ``context.skipped`` then has the reason.
+
+    Raises:
+        InvalidOptions: A file that the controller needs cannot be read.
+    """
+    reason = _skip(descriptor, context.config)
+    if reason:
+        context.skipped[descriptor.name] = reason
+    elif descriptor.constructor:
+        run = descriptor.constructor(context.controllers)
+        if not isinstance(run, Idle):
+            return run
+        context.skipped[descriptor.name] = run.reason
+    return None
+
+
+# %% book/01_startup.ipynb#6f87e6b5
+NOT_BUILT = "kcm_lite knows the name and has no such controller"
+
+
+def _skip(descriptor: ControllerDescriptor, config: Config) -> str:
+    """Return the reason to skip a controller, or an empty string to build it."""
+    gates, component = descriptor.required_feature_gates, config.component
+    if not all(map(config.feature_gates.enabled, gates)):
+        return f"disabled by a feature gate ({', '.join(gates)})"
+    if descriptor.cloud_provider:
+        return "a cloud provider's controller"
+    collects = component.garbage_collector_controller.enable_garbage_collector
+    if descriptor.name == "garbage-collector-controller" and not collects:
+        return "--enable-garbage-collector=false"
+    return "" if descriptor.constructor else NOT_BUILT
+
+
+# %% book/01_startup.ipynb#start-informers
+def start_informers(context: ManagerContext) -> None:
+    """Start every requested informer, without waiting for its cache to sync."""
+    context.controllers.informers.start()
+    context.informers_started.set()
+
+
+# %% book/01_startup.ipynb#e1c6a9db
+START_JITTER = 1.0
+"""The maximum extra start delay, as a multiple of the start interval."""
+
+
+def run_controllers(context: ManagerContext, built: Mapping[str, Run]) -> None:
+    """Start each controller after a jittered delay; it then waits for its own caches."""
+    interval = context.config.component.generic.controller_start_interval
+
+    async def start(name: str) -> None:
+        delay = interval * (1 + START_JITTER * context.controllers.rng.random())
+        await context.crew.sleep(delay)
+        await built[name]()
+
+    for name in built:
+        context.crew.spawn(start(name), name=name)
+
+
 # %% book/01_startup.ipynb#b84b5518
 T = TypeVar("T")
 
 
 class Crew:
-    """A clock that remembers the tasks that it started (``Clock``).
+    """A ``Clock`` that tracks the tasks spawned through it.
 
     Attributes:
-        tasks: Those that have not ended, oldest first.
+        tasks: The unfinished tasks, oldest first.
     """
 
     def __init__(self, clock: Clock) -> None:
@@ -54,24 +170,42 @@ class Crew:
         self.tasks: dict[asyncio.Task[Any], None] = {}
 
     def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
-        """Start a worker, as the clock does, and remember it."""
+        """Start a background task and track it until it finishes."""
         task = self._spawn(coro, name=name)
         self.tasks[task] = None
         task.add_done_callback(self.tasks.pop)
         return task
 
 
+# %% book/01_startup.ipynb#e475e9e0
+async def shut_down(context: ManagerContext) -> None:
+    """Cancel all of the manager's tasks and wait for them to finish.
+
+    Raises:
+        RuntimeError: A task outlasted the shutdown timeout. A timeout of 0 waits forever.
+    """
+    tasks, seconds = list(context.crew.tasks), context.config.controller_shutdown_timeout
+    for task in tasks:
+        task.cancel()
+    with suppress(TimeoutError):
+        async with timeout(context.crew, seconds) if seconds else nullcontext():
+            for task in tasks:
+                await asyncio.wait([task])
+    if late := ", ".join(task.get_name() for task in tasks if not task.done()):
+        raise RuntimeError(f"controller shutdown timeout reached, still running: {late}")
+
+
 # %% book/01_startup.ipynb#c820ebcf
 @dataclass(frozen=True)
 class ManagerContext:
-    """What a manager builds its controllers from.
+    """The state that a manager needs to build, run and stop its controllers.
 
     Attributes:
         config: The completed config.
-        controllers: What each controller gets.
-        crew: All tasks that come of it.
-        informers_started: Set when the informers have been started.
-        skipped: The controllers that were not built, by name, with the reason.
+        controllers: The context that is passed to each controller's builder.
+        crew: The clock that tracks all of the manager's tasks.
+        informers_started: Set once the informers have been started.
+        skipped: The reason why each skipped controller was not built, by controller name.
     """
 
     config: Config
@@ -81,9 +215,52 @@ class ManagerContext:
     skipped: dict[str, str] = field(default_factory=dict)
 
 
+# %% book/01_startup.ipynb#9c016b28
+def new_context(
+    completed: CompletedConfig,
+    transport: Transport,
+    clock: Clock,
+    *,
+    rng: random.Random,
+    trace: Trace | None = None,
+    metrics: Registry | None = None,
+) -> ManagerContext:
+    """Connect a config to a cluster, without starting tasks or sending requests."""
+    config, crew = completed.config, Crew(clock)
+    requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
+    controllers = ControllerContext(
+        crew,
+        trace,
+        lambda agent: config.client.new_client(transport, crew, agent, requests),
+        _new_informers(config, transport, crew, rng, trace, requests),
+        gates_for(config.feature_gates),
+        rng,
+        {name: flag.value for name, flag in flags_of(config.component).items()},
+        metrics,
+        root_ca=lambda: read_root_ca(config),
+        token_signer=lambda: token_signer(config),
+    )
+    return ManagerContext(config, controllers, crew)
+
+
+# %% book/01_startup.ipynb#d8adb160
+def _new_informers(
+    config: Config,
+    transport: Transport,
+    clock: Clock,
+    rng: random.Random,
+    trace: Trace | None,
+    requests: ClientMetrics | None,
+) -> SharedInformerFactory:
+    name, resync = "shared-informers", config.component.generic.min_resync_period
+    client = config.client.new_client(transport, clock, name, requests)
+    resync *= 1 + rng.random()
+    return SharedInformerFactory(client, clock, resync=resync, rng=rng, name=name, trace=trace)
+
+
 # %% book/01_startup.ipynb#faab9f23
-# The gate behind each switch of a controller, or the release that it came with: a gate that v1.36
-# has forgotten, or none at all.
+# The feature gate that controls each switch. If the behaviour never had a gate, or v1.36 no longer
+# has that gate, the entry is the release that introduced the behaviour.
 BEHAVIOURS = {
     "replica_set.pod_deletion_cost": "PodDeletionCost",
     "replica_set.logarithmic_scale_down": "LogarithmicScaleDown",
@@ -112,9 +289,9 @@ BEHAVIOURS = {
 
 # %% book/01_startup.ipynb#61e5e76f
 def gates_for(gates: FeatureGates) -> Gates:
-    """Return the switches of the controllers that the gates ask for.
+    """Translate feature gates into the switches that the controllers read.
 
-    A switch is what its gate is; a number is that of 1.22 if the gate is off.
+    A Boolean switch follows its gate. Any other switch takes its 1.22 value if the gate is off.
     """
 
     def chosen(controller: str) -> Any:
@@ -128,180 +305,3 @@ def gates_for(gates: FeatureGates) -> Gates:
         return replace(new, **values)
 
     return Gates(**{part.name: chosen(part.name) for part in fields(Gates)})
-
-
-# %% book/01_startup.ipynb#d8adb160
-def _new_informers(
-    config: Config,
-    transport: Transport,
-    clock: Clock,
-    rng: random.Random,
-    trace: Trace | None,
-    requests: ClientMetrics | None,
-) -> SharedInformerFactory:
-    name, resync = "shared-informers", config.component.generic.min_resync_period
-    client = config.client.new_client(transport, clock, name, requests)
-    resync *= 1 + rng.random()
-    return SharedInformerFactory(client, clock, resync=resync, rng=rng, name=name, trace=trace)
-
-
-# %% book/01_startup.ipynb#9c016b28
-def new_context(
-    completed: CompletedConfig,
-    transport: Transport,
-    clock: Clock,
-    *,
-    rng: random.Random,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> ManagerContext:
-    """Connect a config with a cluster: clients, informers, gates, settings and metrics.
-
-    Nothing starts, and no request is made.
-    """
-    config, crew = completed.config, Crew(clock)
-    requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
-    controllers = ControllerContext(
-        crew,
-        trace,
-        lambda agent: config.client.new_client(transport, crew, agent, requests),
-        _new_informers(config, transport, crew, rng, trace, requests),
-        gates_for(config.feature_gates),
-        rng,
-        {name: flag.value for name, flag in flags_of(config.component).items()},
-        metrics,
-        root_ca=lambda: read_root_ca(config),
-        token_signer=lambda: token_signer(config),
-    )
-    return ManagerContext(config, controllers, crew)
-
-
-# %% book/01_startup.ipynb#6f87e6b5
-NOT_BUILT = "kcm_lite knows the name and has no such controller"
-
-
-def _skip(descriptor: ControllerDescriptor, config: Config) -> str:
-    """Return why a controller is not built; nothing if it is."""
-    gates, component = descriptor.required_feature_gates, config.component
-    if not all(map(config.feature_gates.enabled, gates)):
-        return f"disabled by a feature gate ({', '.join(gates)})"
-    if descriptor.cloud_provider:
-        return "a cloud provider's controller"
-    collects = component.garbage_collector_controller.enable_garbage_collector
-    if descriptor.name == "garbage-collector-controller" and not collects:
-        return "--enable-garbage-collector=false"
-    return "" if descriptor.constructor else NOT_BUILT
-
-
-# %% book/01_startup.ipynb#525e9337
-def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) -> Run | None:
-    """Build one controller; its ``Run`` starts it.
-
-    Returns:
-        None if it is skipped; the context then knows why.
-
-    Raises:
-        InvalidOptions: What it needs cannot be read.
-    """
-    reason = _skip(descriptor, context.config)
-    if reason:
-        context.skipped[descriptor.name] = reason
-    elif descriptor.constructor:
-        run = descriptor.constructor(context.controllers)
-        if not isinstance(run, Idle):
-            return run
-        context.skipped[descriptor.name] = run.reason
-    return None
-
-
-# %% book/01_startup.ipynb#a3efc025
-def build_controllers(
-    context: ManagerContext,
-    descriptors: Mapping[str, ControllerDescriptor] | None = None,
-    add_health_check: Callable[[str], None] = lambda name: None,
-) -> dict[str, Run]:
-    """Build all controllers that are wanted; the one that makes tokens comes first, in any case.
-
-    Args:
-        context: What they are built from.
-        descriptors: Which there are; by default today's.
-        add_health_check: Is told the name of each that was built, when all have been built.
-
-    Raises:
-        InvalidOptions: One of them cannot be built, so none is started.
-    """
-    if descriptors is None:
-        descriptors = new_controller_descriptors()
-    off, wanted = disabled_by_default(descriptors), context.config.component.generic.controllers
-    built: dict[str, Run] = {}
-    for name, descriptor in sorted(descriptors.items(), key=lambda d: not d[1].special_handling):
-        if not descriptor.special_handling and not is_controller_enabled(name, off, wanted):
-            context.skipped[name] = "disabled"
-        elif (run := new_controller(descriptor, context)) is not None:
-            built[name] = run
-    for name in built:
-        add_health_check(name)
-    return built
-
-
-# %% book/01_startup.ipynb#e1c6a9db
-START_JITTER = 1.0
-"""How many start intervals longer than one a controller's pause may be."""
-
-
-def start_informers(context: ManagerContext) -> None:
-    """Start the informers that were asked for, and wake the tasks that wait for that."""
-    context.controllers.informers.start()
-    context.informers_started.set()
-
-
-def run_controllers(context: ManagerContext, built: Mapping[str, Run]) -> None:
-    """Start every controller after a pause of its own; each waits for its caches itself."""
-    interval = context.config.component.generic.controller_start_interval
-
-    async def start(name: str) -> None:
-        pause = interval * (1 + START_JITTER * context.controllers.rng.random())
-        await context.crew.sleep(pause)
-        await built[name]()
-
-    for name in built:
-        context.crew.spawn(start(name), name=name)
-
-
-# %% book/01_startup.ipynb#ab75ed9f
-async def run(
-    context: ManagerContext,
-    descriptors: Mapping[str, ControllerDescriptor] | None = None,
-    add_health_check: Callable[[str], None] = lambda name: None,
-) -> None:
-    """Build the controllers, start the informers, then every controller after its own pause.
-
-    It does not wait for the controllers; `shut_down` ends them. The arguments are those of
-    `build_controllers`.
-    """
-    controllers = context.controllers
-    built = build_controllers(context, descriptors, add_health_check)
-    if controllers.trace is not None:
-        text = f"{len(built)} controllers built, {len(context.skipped)} skipped"
-        note = Note(controllers.clock.time(), NAME, text, {**context.skipped})
-        controllers.trace.write(note)
-    start_informers(context)
-    run_controllers(context, built)
-
-
-# %% book/01_startup.ipynb#e475e9e0
-async def shut_down(context: ManagerContext) -> None:
-    """End all tasks of the crew and wait for them, for the controller shutdown timeout at most.
-
-    Raises:
-        RuntimeError: Some did not end in time. A timeout of 0 waits for ever.
-    """
-    tasks, seconds = list(context.crew.tasks), context.config.controller_shutdown_timeout
-    for task in tasks:
-        task.cancel()
-    with suppress(TimeoutError):
-        async with timeout(context.crew, seconds) if seconds else nullcontext():
-            for task in tasks:
-                await asyncio.wait([task])
-    if late := ", ".join(task.get_name() for task in tasks if not task.done()):
-        raise RuntimeError(f"controller shutdown timeout reached, still running: {late}")

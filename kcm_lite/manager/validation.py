@@ -1,8 +1,8 @@
 # Generated from book/02_options.ipynb by tools/tangle.py; edit it there.
 
-"""Validate: everything that is wrong with the options, found before anything is opened.
+"""Validation: find every problem with the options before any file or port is opened.
 
-See: chapter *Options to config*, *Every error, not the first*; upstream ``Validate``.
+See: chapter *Options to config*; upstream ``Validate``.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from kcm_lite.manager.flags import nearest
 # %% book/02_options.ipynb#b1b47a1b
 @dataclass(frozen=True)
 class Problem:
-    """Something wrong with the options.
+    """A validation error.
 
     Attributes:
-        message: In upstream's words.
-        flag: Whose value it is.
-        hint: What was perhaps meant.
-        value: What the command line says for the flag.
+        message: Upstream's error message.
+        flag: The name of the invalid flag.
+        hint: A suggested correction.
+        value: The flag's value as given on the command line.
     """
 
     message: str
@@ -39,10 +39,10 @@ class Problem:
 
 # %% book/02_options.ipynb#bd327b47
 class InvalidOptions(ValueError):
-    """The options, or what they name, cannot be used; nothing has been started.
+    """An option, or a file that it names, is invalid. Nothing has been started.
 
     Attributes:
-        problems: All that is wrong.
+        problems: All problems that were found, without duplicates.
     """
 
     def __init__(self, problems: Iterable[Problem]) -> None:
@@ -52,36 +52,42 @@ class InvalidOptions(ValueError):
 
 @dataclass(frozen=True)
 class Names:
-    """The controllers' names, as validation needs them.
+    """The controller names that ``--controllers`` accepts.
 
     Attributes:
-        known: Full names.
-        aliases: Older name to full name.
+        known: The canonical names.
+        aliases: The canonical name for each alias.
     """
 
     known: Collection[str]
     aliases: Mapping[str, str]
 
     def canonical(self, entry: str) -> str:
-        """Return an entry of ``--controllers`` with the full name; a leading ``-`` stays."""
+        """Resolve an alias in a ``--controllers`` entry, keeping any leading ``-``."""
         sign, name = ("-", entry[1:]) if entry.startswith("-") else ("", entry)
         return sign + self.aliases.get(name, name)
 
 
 # %% book/02_options.ipynb#f834b57f
 Values = Mapping[str, Any]
-"""Values by flag."""
+"""Flag values by flag name."""
 
 Check = Callable[[Values, Names], Iterable[Problem]]
 
 
+def find_problems(checks: Iterable[Check], values: Values, names: Names) -> list[Problem]:
+    """Run every check and return all of their problems."""
+    return [problem for check in checks for problem in check(values, names)]
+
+
 def refuse(flag: str, wrong: Callable[[Any], object], text: str) -> Check:
-    """Return a check of one flag.
+    """Return a check that rejects invalid values of one flag.
 
     Args:
-        flag: Whose value is looked at.
-        wrong: What is wrong with a value; nothing, if it is false.
-        text: The message, with the flag, its value ``v``, as JSON ``q``, and what is ``wrong``.
+        flag: The flag's name.
+        wrong: Returns a truthy result if the value is invalid.
+        text: The message template. It can use ``flag``, the value ``v``,
+            the value as JSON ``q``, and the result of ``wrong``.
     """
 
     def check(values: Values, names: Names) -> Iterator[Problem]:
@@ -100,13 +106,13 @@ def positive(flag: str, text: str = "{flag} must be greater than 0, but got {v}"
 
 # %% book/02_options.ipynb#30e61be9
 def between(flag: str, most: int) -> Iterator[Check]:
-    """Yield checks that a flag is at least 1 and not too large."""
+    """Yield checks that a flag is between 1 and ``most``, inclusive."""
     yield positive(flag, "{flag} must not be less than 1, but got {v}")
     yield refuse(flag, lambda v: v > most, f"{{flag}} must not be more than {most}, but got {{v}}")
 
 
 def controllers_are_known(values: Values, names: Names) -> Iterator[Problem]:
-    """Every entry of ``--controllers`` names a controller, by its old or its new name."""
+    """Check that every ``--controllers`` entry is a known name or alias."""
     for entry in values["controllers"]:
         if entry != "*" and names.canonical(entry).removeprefix("-") not in names.known:
             name = entry.removeprefix("-")
@@ -114,13 +120,8 @@ def controllers_are_known(values: Values, names: Names) -> Iterator[Problem]:
             yield Problem(text, "controllers", nearest(name, [*names.known, *names.aliases]))
 
 
-def find_problems(checks: Iterable[Check], values: Values, names: Names) -> list[Problem]:
-    """Return what every check has to say: all of it, not the first."""
-    return [problem for check in checks for problem in check(values, names)]
-
-
 # %% book/02_options.ipynb#9cb326cb
 def insecure_port_is_zero(values: Values, names: Names) -> Iterator[Problem]:
-    """1.22's check of a flag that no longer exists."""
+    """Check ``--port`` as Kubernetes 1.22 did; the flag has since been removed."""
     if values["port"] != 0:
         yield Problem(f"invalid port value {values['port']}: only zero is allowed", "port")

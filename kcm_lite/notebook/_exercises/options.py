@@ -1,0 +1,219 @@
+"""Checkers for the exercises of *Options to config*."""
+
+from __future__ import annotations
+
+import copy
+import itertools
+import reprlib
+from collections.abc import Callable, Iterable
+from contextlib import closing
+from dataclasses import dataclass
+from typing import Any
+
+from kcm_lite.manager.flags import flags_of
+from kcm_lite.manager.groups import KubeControllerManagerOptions
+from kcm_lite.manager.registry import known_names
+from kcm_lite.manager.start import run
+from kcm_lite.manager.validation import Problem
+from kcm_lite.notebook._exercises._manager import (
+    apply_workload,
+    manager_context,
+    parse_options,
+    pods_created,
+)
+from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import SyncStart
+
+WORKERS = "concurrent-replicaset-syncs"
+MAX_WORKERS = 100
+REPLICAS = 3
+REPLICA_SETS = 12
+
+
+@dataclass(frozen=True)
+class _CommandLine:
+    """A command line, the flags in it that must be rejected, and a hint for a wrong answer."""
+
+    args: str
+    invalid: tuple[str, ...]
+    hint: str
+
+
+COMMAND_LINES = (
+    _CommandLine(
+        f"--{WORKERS}=0",
+        (WORKERS,),
+        "Report only the flags whose name contains `concurrent` and whose value is below 1.",
+    ),
+    _CommandLine(f"--{WORKERS}=-2", (WORKERS,), "A negative count starts no workers either."),
+    _CommandLine(
+        f"--concurrent-deployment-syncs=0 --{WORKERS}=0",
+        ("concurrent-deployment-syncs", WORKERS),
+        "Check every worker count, and keep going after the first problem.",
+    ),
+    _CommandLine(
+        f"--concurrent_rc_syncs=0 --mirroring-concurrent-service-endpoint-syncs=0 --{WORKERS}=0",
+        ("concurrent_rc_syncs", "mirroring-concurrent-service-endpoint-syncs", WORKERS),
+        "Look for `concurrent` anywhere in the flag's name.",
+    ),
+    _CommandLine(f"--{WORKERS}=1", (), "One worker is enough."),
+)
+
+
+def check_validate_workers(validate: Callable[..., Any]) -> Feedback:
+    plot = None
+    for line in COMMAND_LINES:
+        options = parse_options(["--controllers=deployment,replicaset", *line.args.split()])
+        values = {name: flag.value for name, flag in flags_of(options).items()}
+        result = validate(copy.deepcopy(values), known_names())
+        problems = list(itertools.islice(result, 1000)) if isinstance(result, Iterable) else None
+        if problems is None or not all(isinstance(problem, Problem) for problem in problems):
+            return Feedback(
+                False,
+                f"for {line.args}, your function returned {reprlib.repr(result)}. Return a list "
+                "of Problem objects, which is empty if the flags are valid.",
+            )
+        if not all(problem.message and problem.flag in values for problem in problems):
+            return Feedback(
+                False,
+                "each Problem needs a message and then the flag's name without leading dashes, "
+                f'as in Problem("must be at least 1", "{WORKERS}").',
+            )
+        if problems:
+            reported = sorted(problem.flag for problem in problems)
+            if reported != sorted(line.invalid):
+                shown = ", ".join(reported[:3]) + (", ..." if reported[3:] else "")
+                return Feedback(
+                    False,
+                    f"for {line.args}, you reported {len(reported)} invalid flag(s) ({shown}); "
+                    f"expected {', '.join(line.invalid) or 'none'}. {line.hint}",
+                )
+            continue
+        points = _run_deployment(options)
+        created = points[-1][1]
+        plot = StepPlot(
+            {"pods created": points if created else [(0, 0), (5, 0)]},
+            "time (s)",
+            "pods",
+            f"With {line.args}, the Deployment gets {created} of its {REPLICAS} pods.",
+            reference=("desired", REPLICAS),
+        )
+        if line.invalid:
+            return Feedback(
+                False,
+                f"you accepted {line.args}. The manager started without an error, but created "
+                f"{created} of {REPLICAS} pods, because no worker processed the queue. {line.hint}",
+                plot,
+            )
+    return Feedback(
+        True,
+        "you rejected every worker count below 1 and accepted a single worker, which created all "
+        f"{REPLICAS} pods.",
+        plot,
+    )
+
+
+def _run_deployment(options: KubeControllerManagerOptions) -> list[tuple[float, int]]:
+    with closing(Cluster(controllers=(), detail=False)) as cluster:
+        apply_workload(cluster, "Deployment", "web", REPLICAS)
+        cluster.clock.run(run(manager_context(cluster, options)))
+        cluster.run_for(5)
+        return pods_created(cluster)
+
+
+@dataclass(frozen=True)
+class _Sources:
+    """A file and flags, the flags that alone have the same effect, and a hint."""
+
+    label: str
+    file: dict[str, Any]
+    args: str
+    equivalent: str
+    hint: str
+
+
+TWO_WORKERS = {"ReplicaSetController": {"ConcurrentRSSyncs": 2}}
+SOURCES = (
+    _Sources(
+        "file",
+        TWO_WORKERS,
+        "",
+        f"--{WORKERS}=2",
+        "Build a component config from the file, and pass it to `new_options`.",
+    ),
+    _Sources(
+        "flag overrides file",
+        TWO_WORKERS,
+        f"--{WORKERS}=5",
+        f"--{WORKERS}=5",
+        "Parse the flags last: a flag overrides the file even if its value equals the default.",
+    ),
+    _Sources(
+        "file and flag combined",
+        {"Generic": {"MinResyncPeriod": "1h", "ClientConnection": {"QPS": 50.0}}},
+        f"--{WORKERS}=8",
+        f"--{WORKERS}=8 --min-resync-period=1h --kube-api-qps=50",
+        "Apply the whole file with `set_defaults` and `to_internal`, and then all of the flags.",
+    ),
+    _Sources("defaults", {}, "", "", "Start from a new component config on every call."),
+)
+
+
+def check_load_options(load: Callable[..., Any]) -> Feedback:
+    series = {}
+    for case in SOURCES:
+        options = load(copy.deepcopy(case.file), case.args.split())
+        if not isinstance(options, KubeControllerManagerOptions):
+            return Feedback(
+                False,
+                f"your function returned {type(options).__name__}. Return the options from "
+                "`new_options`, which `parse` modifies in place.",
+            )
+        count = options.replica_set_controller.concurrent_rs_syncs
+        if type(count) is not int or count > MAX_WORKERS:
+            return Feedback(False, f"your options ask for {count!r} workers. {case.hint}")
+        expected = parse_options(case.equivalent.split())
+        workers, points = _run_replica_sets(options)
+        if difference := _first_difference(options, expected):
+            return Feedback(
+                False,
+                f"with the file {case.file} and {case.args or 'no flags'}, {difference}. "
+                f"The ReplicaSet controller ran {workers} workers. {case.hint}",
+                _plot({"expected": _run_replica_sets(expected)[1], "your options": points}),
+            )
+        series[f"{case.label}: {workers} workers"] = points
+    return Feedback(
+        True, "flags override the file, and the file overrides the defaults.", _plot(series)
+    )
+
+
+def _first_difference(
+    options: KubeControllerManagerOptions, expected: KubeControllerManagerOptions
+) -> str:
+    actual = flags_of(options)
+    for name, flag in flags_of(expected).items():
+        if actual[name].value != flag.value:
+            return f"--{name} is {actual[name].value!r} but should be {flag.value!r}"
+    return ""
+
+
+def _run_replica_sets(options: KubeControllerManagerOptions) -> tuple[int, list[tuple[float, int]]]:
+    """Return the number of workers that synced a ReplicaSet, and the pods created over time."""
+    options = copy.deepcopy(options)
+    options.generic.controllers = ["replicaset"]
+    with closing(Cluster(controllers=())) as cluster:
+        for i in range(REPLICA_SETS):
+            apply_workload(cluster, "ReplicaSet", f"web-{i}", 1)
+        cluster.clock.run(run(manager_context(cluster, options)))
+        cluster.run_for(1)
+        return len({sync.worker for sync in cluster.trace.of(SyncStart)}), pods_created(cluster)
+
+
+def _plot(series: dict[str, list[tuple[float, int]]]) -> StepPlot:
+    caption = f"{REPLICA_SETS} ReplicaSets need one pod each; each worker creates one pod per step."
+    return StepPlot(series, "time (s)", "pods created", caption)
+
+
+EXERCISES = {"validate_workers": check_validate_workers, "load_options": check_load_options}

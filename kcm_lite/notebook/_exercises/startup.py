@@ -1,0 +1,211 @@
+"""Checkers for the exercises of *Startup*. Each runs the reader's code during a failover."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+import reprlib
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, contextmanager
+from functools import partial
+from typing import Any
+
+from kcm_lite.api.core import Pod
+from kcm_lite.client.informer import Cache
+from kcm_lite.controllers.replicaset.sync import new_replica_set_controller, sync_replica_set
+from kcm_lite.manager.options import new_options
+from kcm_lite.manager.start import ManagerContext, run_controllers, start_informers
+from kcm_lite.notebook._exercises._manager import apply_workload, manager_context, pods_created
+from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.reconcile.worker import start_workers
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.types import StallWatch
+
+FAILOVER_AT = 20.0
+TOLERANCE = 0.55  # the exercise allows 0.5 s; the rest covers the watch latency
+MAX_POLLS = 100_000
+X_TITLE = "time since the failover (s)"
+
+
+@contextmanager
+def _failover(
+    pods: int, list_delays: Mapping[str, float]
+) -> Iterator[tuple[Cluster, ManagerContext]]:
+    """Yield a cluster with a ReplicaSet's running pods, and a manager that has not started."""
+    with closing(Cluster(controllers=["replicaset"], detail=False)) as cluster:
+        apply_workload(cluster, "ReplicaSet", "web", pods)
+        cluster.run_until(FAILOVER_AT)
+        cluster.manager.kill()
+        for resource, delay in list_delays.items():
+            cluster.inject(StallWatch(resource=resource, until=FAILOVER_AT + delay))
+        yield cluster, manager_context(cluster, new_options())
+
+
+def check_pod_counter(build: Callable[..., Any]) -> Feedback:
+    if inspect.iscoroutinefunction(build):
+        return Feedback(False, "define the builder with `def`. Only its start function is async.")
+    for pods, delay in ((3, 1), (0, 2), (5, 4)):
+        feedback = _count_pods(build, pods, delay)
+        if not feedback.passed:
+            break
+    return feedback
+
+
+def _count_pods(build: Callable[..., Any], pods: int, delay: float) -> Feedback:
+    reports: list[tuple[float, Any]] = []
+    with _failover(pods, {"pods": delay}) as (cluster, context):
+        start = build(
+            context.controllers, lambda count: reports.append((cluster.now - FAILOVER_AT, count))
+        )
+        if inspect.iscoroutine(start):
+            start.close()
+            return Feedback(False, "return the start function itself, without calling it.")
+        if context.crew.tasks:
+            return Feedback(
+                False,
+                "your builder started a task or an informer, which would keep running if a later "
+                "builder failed. Leave all starting to the manager.",
+            )
+        if not callable(start):
+            return Feedback(
+                False, f"your builder returned {reprlib.repr(start)} instead of a start function."
+            )
+        requested = Pod in context.controllers.informers.informers
+        start_informers(context)
+        run_controllers(context, {"pod-counter": start})
+        cluster.run_for(delay + 30)
+
+    plottable = [(t, count) for t, count in reports if type(count) is int and abs(count) < 1000]
+    plot = StepPlot(
+        {
+            "in the cache": [(0, 0), (delay, pods if requested else 0)],
+            "reported": [(0, 0), *plottable[:1]],
+        },
+        X_TITLE,
+        "pods",
+        f"The cluster has {pods} pods, and listing them takes {delay} s.",
+        reference=("in the cluster", pods),
+    )
+    if not requested:
+        return Feedback(
+            False,
+            "the manager did not start a pod informer, because none had been requested yet. "
+            "Request it in the builder, not in the start function.",
+            plot,
+        )
+    if len(reports) != 1:
+        return Feedback(
+            False,
+            f"the cache synced with {pods} pods after {delay} s, and you called `report` "
+            f"{len(reports)} times. Call it once after the cache has synced, even if it is empty.",
+            plot,
+        )
+    t, count = reports[0]
+    if type(count) is not int:
+        return Feedback(False, f"`report` needs an int, but got {type(count).__name__}.", plot)
+    if t < delay:
+        mistake = "Wait for the cache to sync before you read it."
+    elif count != pods:
+        mistake = "Count the objects in the cache after it has synced."
+    elif t > delay + TOLERANCE:
+        mistake = "Wait for the informer's `synced` event instead of a fixed time."
+    else:
+        return Feedback(
+            True, "in every failover, you reported the right count when the cache synced.", plot
+        )
+    return Feedback(
+        False,
+        f"you reported {count} pods after {t:.1f} s, but the list of {pods} pods arrived after "
+        f"{delay} s. {mistake}",
+        plot,
+    )
+
+
+def check_wait_for_caches(wait: Callable[..., Any]) -> Feedback:
+    if not inspect.iscoroutinefunction(wait):
+        return Feedback(False, "define the function with `async def`, so that it can sleep.")
+    # In the third case, each list arrives within the timeout of the one before it.
+    for replica_sets, pods, timeout in ((0.2, 2.1, 5), (3.2, 1, 4), (2, 4, 3), (1, 6.3, 8)):
+        feedback = _wait_during_failover(wait, replica_sets, pods, timeout)
+        if not feedback.passed:
+            break
+    return feedback
+
+
+def _wait_during_failover(
+    wait: Callable[..., Any], replica_set_delay: float, pod_delay: float, timeout: float
+) -> Feedback:
+    polls = itertools.count()
+    synced_at = max(replica_set_delay, pod_delay)
+    duration = synced_at + timeout
+
+    def has_synced(cache: Cache[Any]) -> bool:
+        if next(polls) > MAX_POLLS:  # a loop that never yields would hang the kernel
+            raise RuntimeError(f"polled {MAX_POLLS:,} times; add `await clock.sleep(0.1)`")
+        return cache.has_synced
+
+    with _failover(3, {"replicasets": replica_set_delay, "pods": pod_delay}) as (cluster, context):
+        shared, name = context.controllers, "replicaset-controller"
+        clock = shared.clock
+        controller = new_replica_set_controller(shared.client_for(name), shared.informers, clock)
+
+        async def start() -> tuple[float, Any]:
+            caches = [partial(has_synced, controller.sets), partial(has_synced, controller.pods)]
+            result = await wait(caches, clock, timeout)
+            if result is True:
+                reconcile = partial(sync_replica_set, controller)
+                start_workers(controller.queue, reconcile, 1, clock=clock, controller=name)
+            return round(cluster.now - FAILOVER_AT, 6), result  # drop floating-point noise
+
+        start_informers(context)
+        task = clock.spawn(start(), name=name)
+        cluster.run_for(duration)
+        returned = task.done()
+        t, result = task.result() if returned else (duration, None)
+        duplicates = pods_created(cluster, since=FAILOVER_AT)
+
+    situation = (
+        f"The ReplicaSet cache synced after {replica_set_delay} s and the pod cache after "
+        f"{pod_delay} s, and the timeout was {timeout} s."
+    )
+    plot = StepPlot(
+        {
+            "caches synced": [(0, 0), (min(replica_set_delay, pod_delay), 1), (synced_at, 2)],
+            "workers running": [(0, 0), (t, int(result is True))],
+            "duplicate pods created": duplicates,
+        },
+        X_TITLE,
+        "count",
+        situation,
+    )
+    if not returned:
+        mistake = "Call the `has_synced` functions again after each short sleep."
+    elif not isinstance(result, bool):
+        mistake = "Return True or False."
+    elif result and t < synced_at:
+        mistake = "Return True only when every function in `has_synced` returns True."
+        if created := duplicates[-1][1]:
+            mistake = (
+                f"The controller started early and created {created} duplicate pods. {mistake}"
+            )
+    elif not result and t < timeout:
+        mistake = "You gave up too early: the deadline is `timeout` seconds after the call."
+    elif result and synced_at > timeout:
+        mistake = "Return False at the deadline, and use one deadline for all caches."
+    elif not result and synced_at < timeout:
+        mistake = "Call the `has_synced` functions again after each short sleep."
+    elif t > min(synced_at, timeout) + TOLERANCE:
+        mistake = "That is more than 0.5 s late, so poll more often."
+    else:
+        return Feedback(
+            True,
+            "the workers started only after both caches had synced, so they created no duplicate "
+            "pods. When a list was too slow, your function returned False on time.",
+            plot,
+        )
+    outcome = f"returned {reprlib.repr(result)}" if returned else "had not returned"
+    return Feedback(False, f"your function {outcome} after {t:.1f} s. {situation} {mistake}", plot)
+
+
+EXERCISES = {"pod_counter": check_pod_counter, "wait_for_caches": check_wait_for_caches}
