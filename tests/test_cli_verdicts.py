@@ -453,7 +453,7 @@ def test_the_page_has_the_verdict_and_its_pictures(ask: Any, tmp_path: Path) -> 
     args = ("--set-image", "app:2", "--fail-ready", "100%", "--html", str(target))
     assert ask(raw, *args)[0] == 0
     page = target.read_text()
-    for text in ("Verdict", "Availability", "Replica sets", "Pods"):
+    for text in ("Verdict", "Availability", "ReplicaSets", "Pods"):
         assert f"<h2>{text}</h2>" in page
     assert "Deployment/web is stuck: ProgressDeadlineExceeded: ReplicaSet &quot;web-" in page
     assert "<h2>Replicas</h2>" not in page and "<h2>Jobs</h2>" not in page

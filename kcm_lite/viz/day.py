@@ -1,4 +1,4 @@
-"""A long run as a picture: ready pods, Jobs at work, nodes, and what was done from outside.
+"""A figure of a long run: ready pods, active Jobs, nodes, user actions and faults.
 
 >>> day_figure(run.cluster.trace, end=86_400)                         # doctest: +SKIP
 """
@@ -26,7 +26,7 @@ Steps = dict[str, list[tuple[float, int]]]
 
 
 def day_figure(trace: Trace, *, end: float) -> go.Figure:
-    """Draw a run in three rows: ready pods of each workload, Jobs at work, nodes that are ready.
+    """Draw a run in three rows: ready pods of each workload, active Jobs, ready nodes.
 
     Args:
         trace: What happened.

@@ -27,26 +27,26 @@ LINES = {
     "replicas": ("#6aa5e3", 5, "solid", "replicas"),
     "ready": ("#2f9e62", 3.5, "solid", "ready"),
     "available": ("#b58be6", 2, "solid", "available"),
-    "wanted": ("#8d99a8", 2, "dot", "wanted"),
+    "wanted": ("#8d99a8", 2, "dot", "desired"),
 }
 """Column: colour, width, dash and name of its line. Wide ones first, so that equal ones show."""
 ROLLOUT = {
     "pods": ("#6aa5e3", 2.5, "solid", "pods"),
-    "ceiling": ("#6aa5e3", 1.5, "dot", "limit of a rollout"),
+    "ceiling": ("#6aa5e3", 1.5, "dot", "maximum pods"),
     "available": ("#2f9e62", 3.5, "solid", "available"),
-    "floor": ("#d1495b", 2, "dot", "promised floor"),
-    "terminating": ("#9b6bd1", 1.5, "solid", "on their way out"),
+    "floor": ("#d1495b", 2, "dot", "minimum available"),
+    "terminating": ("#9b6bd1", 1.5, "solid", "terminating"),
 }
 JOB = {
-    "completions": ("#8d99a8", 2, "dot", "completions wanted"),
+    "completions": ("#8d99a8", 2, "dot", "desired completions"),
     "succeeded": (COLOURS["succeeded"], 3, "solid", "succeeded"),
     "failed": (COLOURS["failed"], 2.5, "solid", "failed"),
     "active": (COLOURS["running"], 2, "solid", "active"),
 }
 AGENTS = ("#2a78b5", "#d9822b", "#2f9e62", "#9b6bd1", "#d1495b", "#8d99a8", "#2a9d9d", "#b08d57")
 SETS = ("#8d99a8", "#2a78b5", "#c2571a", "#9b6bd1")
-"""By age: the oldest set is grey, as whatever came before the real thing."""
-MOST_PODS = 120  # rows of the plot of pods' lives
+"""Colours of ReplicaSets by age. The oldest is grey, like the naive version in a comparison."""
+MOST_PODS = 120  # rows in the plot of pod states
 MOST_WORKLOADS = 6
 TITLE = 22  # pixels that the title of a panel takes
 STEPS = (
@@ -62,13 +62,29 @@ def time_axis(end: float) -> dict[str, Any]:
 
     Up to twenty minutes that is seconds, and the browser sets the marks.
     """
-    unit, name, _ = next((u for u in UNITS if end > 3 * u[0] and end > 1200), UNITS[-1])
+    return _time_axis(0, end)
+
+
+def _time_axis(start: float, end: float) -> dict[str, Any]:
+    span = end - start
+    unit, name, _ = next((u for u in UNITS if span > 3 * u[0] and span > 1200), UNITS[-1])
     axis: dict[str, Any] = {"title": {"text": name}}
     if unit > 1:
-        step = next((step for step in STEPS if end <= 8 * step), STEPS[-1])
-        marks = range(0, int(end) + 1, step)
+        step = next((step for step in STEPS if span <= 8 * step), STEPS[-1])
+        marks = range(int(start // step) * step, int(end) + 1, step)
         axis |= {"tickvals": list(marks), "ticktext": [f"{mark / unit:g}" for mark in marks]}
     return axis
+
+
+def _start_at(figure: Figure, start: float) -> Figure:
+    """Move the start of a figure's time axes. Earlier data stays, so a reader can pan to it."""
+    for name, axis in figure["layout"].items():
+        if name.startswith("xaxis"):
+            axis["range"][0] = start
+            if "tickvals" in axis:
+                del axis["tickvals"], axis["ticktext"]
+                axis.update(_time_axis(*axis["range"]))
+    return figure
 
 
 def laid_out(
@@ -132,21 +148,25 @@ def lives(spans: Sequence[Row], end: float) -> Figure:
 
 
 def lives_caption(spans: Sequence[Row]) -> str:
-    """Say what the plot of pods' lives shows."""
+    """Return the caption for `lives`."""
     count = len(_names(spans, "pod"))
-    text = "Each pod's life, in order of creation."
+    text = "The state of each pod over time, in order of creation."
     return f"{text} The first {MOST_PODS} of {count:,} pods." if count > MOST_PODS else text
 
 
 def writes(made: Sequence[Row], end: float) -> Figure:
     """Plot `kcm_lite.viz.rows.writes`: how many in each sixtieth of the run."""
-    width = end / 60
+    return _writes(made, 0, end)
+
+
+def _writes(made: Sequence[Row], start: float, end: float) -> Figure:
+    width = (end - start) / 60
     data = [
         {
             "type": "histogram",
             "x": [write["t"] for write in made if write["agent"] == agent],
             "name": agent,
-            "xbins": {"start": 0, "end": end + width, "size": width},
+            "xbins": {"start": start, "end": end + width, "size": width},
             "marker": {"color": AGENTS[i % len(AGENTS)]},
             "hovertemplate": "%{y} writes by " + agent + "<br>%{x} s<extra></extra>",
         }
@@ -205,7 +225,7 @@ def stepped(
 
 
 def set_sizes(sizes: Sequence[Row], end: float) -> Figure:
-    """Plot `kcm_lite.viz.rows.set_sizes`: the sets of each Deployment on top of each other."""
+    """Plot `kcm_lite.viz.rows.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
     names, data = _names(sizes, "workload")[:MOST_WORKLOADS], []
     for panel, name in enumerate(names):
         part = [row for row in sizes if row["workload"] == name]
@@ -225,7 +245,7 @@ def set_sizes(sizes: Sequence[Row], end: float) -> Figure:
                     "stackgroup": name,
                     "line": {"shape": "hv", "width": 1, "color": AGENTS[i % len(AGENTS)]},
                     "mode": "lines",
-                    "hovertemplate": "%{y} pods wanted at %{x:.2f} s<extra>" + rs + "</extra>",
+                    "hovertemplate": "%{y} desired replicas at %{x:.2f} s<extra>" + rs + "</extra>",
                     **_axes(panel),
                 }
             )

@@ -1,4 +1,4 @@
-"""Which pictures a run has, with their captions; only those of which there is something to see."""
+"""The figures of a run with their captions. Figures without data are omitted."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ QUIET = ("cluster", "kube-apiserver")  # agents whose writes are not part of the
 
 
 class Picture(NamedTuple):
-    """A figure and what is said of it.
+    """A figure with its heading and caption.
 
     Attributes:
         key: A short name.
@@ -29,29 +29,52 @@ class Picture(NamedTuple):
 
 
 def pictures(run: Run) -> Iterator[Picture]:
-    """Yield the pictures of a run, the most telling ones first."""
+    """Yield the figures of a run, the most informative first."""
+    start = _axis_start(run)
+    for picture in _pictures(run, start):
+        yield picture._replace(figure=figures._start_at(picture.figure, start))
+
+
+def _axis_start(run: Run) -> float:
+    """Return the second at which the time axes start.
+
+    A what-if run first waits for its workloads to start, which often takes longer than the change
+    itself, so its axes start just before the change. Jobs, faults and load do not wait for the
+    change, so runs with those are shown in full.
+    """
+    scenario = run.scenario
+    if not scenario.settle or scenario.faults or scenario.load:
+        return 0
+    change = min((step.at for step in scenario.actions), default=0)
+    if change >= scenario.until or rows.jobs(run.cluster.trace).values:
+        return 0
+    return max(0, change - (scenario.until - change) / 10)
+
+
+def _pictures(run: Run, start: float) -> Iterator[Picture]:
     trace, end = run.cluster.trace, run.scenario.until
     if course := rows.rollouts(trace, end=end).named():
-        caption = "Available pods against the promised floor, and all pods against the limit."
+        caption = "Available and total pods, with the limits set by maxUnavailable and maxSurge."
         figure = figures.stepped(course, figures.ROLLOUT, end)
         yield Picture("availability", "Availability", caption, figure)
     if sizes := rows.set_sizes(trace, end=end).named():
-        caption = "How many pods each replica set should have, the newest set on top."
-        yield Picture("sizes", "Replica sets", caption, figures.set_sizes(sizes, end))
+        caption = "Desired replicas of each ReplicaSet, stacked with the newest on top."
+        yield Picture("sizes", "ReplicaSets", caption, figures.set_sizes(sizes, end))
     if jobs := rows.jobs(trace).named():
-        caption = "Pods of each Job, as its status counts them."
+        caption = "Active, succeeded and failed pods, as reported in each Job's status."
         yield Picture("jobs", "Jobs", caption, figures.stepped(jobs, figures.JOB, end))
     if spans := rows.pod_states(trace, end=end).named():
         caption = figures.lives_caption(spans)
         yield Picture("pods", "Pods", caption, figures.lives(spans, end))
     owned = {f"ReplicaSet/{size['set']}" for size in sizes}
     if counts := [c for c in rows.replicas(trace).named() if c["workload"] not in owned]:
-        caption = "Wanted and actual replicas of each workload, as its status tells."
+        caption = "Desired replicas of each workload, and the counts reported in its status."
         figure = figures.stepped(counts, figures.LINES, end)
         yield Picture("replicas", "Replicas", caption, figure)
-    if writes := [w for w in rows.writes(trace).named() if w["agent"] not in QUIET]:
-        caption = f"{len(writes):,} write requests to the API server, by who sent them."
-        yield Picture("writes", "API writes", caption, figures.writes(writes, end))
+    writes = [w for w in rows.writes(trace).named() if w["agent"] not in QUIET and w["t"] >= start]
+    if writes:
+        caption = f"{len(writes):,} write requests to the API server in this period, by client."
+        yield Picture("writes", "API writes", caption, figures._writes(writes, start, end))
     if steps := rows.queues(trace).named():
-        caption = "Keys that wait in each work queue."
+        caption = "The depth of each work queue: the number of keys waiting for a worker."
         yield Picture("queues", "Work queues", caption, figures.queues(steps, end))

@@ -67,7 +67,7 @@ def lives(spans: pd.DataFrame, end: float) -> go.Figure:
 
 
 def lives_caption(spans: pd.DataFrame) -> str:
-    """Say what the plot of pods' lives shows."""
+    """Return the caption for `lives`."""
     return figures.lives_caption(_rows(spans))
 
 
@@ -87,7 +87,7 @@ def queues(steps: pd.DataFrame, end: float) -> go.Figure:
 
 
 def availability(course: pd.DataFrame, end: float) -> go.Figure:
-    """Plot `frames.rollouts`: available pods and the floor, all pods and their limit."""
+    """Plot `frames.rollouts`: available and total pods, each with its limit."""
     return stepped(course, ROLLOUT, end)
 
 
@@ -104,5 +104,5 @@ def stepped(
 
 
 def set_sizes(sizes: pd.DataFrame, end: float) -> go.Figure:
-    """Plot `frames.set_sizes`: the sets of each Deployment on top of each other."""
+    """Plot `frames.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
     return _drawn(figures.set_sizes(_rows(sizes), end))

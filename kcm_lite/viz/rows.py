@@ -94,7 +94,7 @@ def jobs(trace: Trace) -> Rows:
 
 
 def rollouts(trace: Trace, *, end: float) -> Rows:
-    """Return the pods of every Deployment over time, against what it promised.
+    """Return the pods of every Deployment over time, with the limits of its strategy.
 
     The columns are those of `kcm_lite.sim.report.deployments.Point`, and ``workload``.
     """
@@ -107,7 +107,7 @@ def rollouts(trace: Trace, *, end: float) -> Rows:
 
 
 def set_sizes(trace: Trace, *, end: float) -> Rows:
-    """Return how many pods each replica set of a Deployment should have, each time it changes."""
+    """Return the desired replicas of each Deployment's ReplicaSets, whenever they change."""
     rows: list[Sequence[Any]] = [
         [f"Deployment/{course.last.metadata.name}", *size]
         for course in courses(trace, end)
