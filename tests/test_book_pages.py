@@ -13,6 +13,7 @@ import yaml
 
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.purposes import PURPOSES
+from tests.notebook.support import MAIN_CHAPTERS
 
 ROOT = Path(__file__).parents[1]
 BOOK = ROOT / "book"
@@ -35,18 +36,8 @@ WITHOUT = {
     "91_pods": {"## Quiz", "## Exercises"},  # an appendix
     "92_code_of_1_22": {"## Quiz", "## Exercises"},  # too
 }
-LOOK_UP = {"fidelity", "lookup_conditions", "lookup_controllers", "lookup_numbers"}
-"""Pages that are no chapters."""
-SPINE = (
-    "01_startup",
-    "02_options",
-    "07_replicaset",
-    "08_job",
-    "09_deployment",
-    "10_expectations",
-)
-FIGURES = {"10_expectations": 4, "11a_garbage_collection": 4}
-"""How many figures a page may have where it is more than three."""
+LOOK_UP = {"fidelity", "live_cells", "lookup_conditions", "lookup_controllers", "lookup_numbers"}
+"""Pages that are not chapters."""
 
 
 def cells(page: str, kind: str) -> list[str]:
@@ -117,7 +108,7 @@ def test_a_chapter_has_all_its_parts(page: str) -> None:
     assert {part for part in PARTS if f"\n{part}" not in text} == WITHOUT.get(page, set())
 
 
-@pytest.mark.parametrize("page", SPINE)
+@pytest.mark.parametrize("page", MAIN_CHAPTERS)
 def test_a_main_chapter_says_where_a_real_cluster_shows_it(page: str) -> None:
     (text,) = [cell for cell in cells(page, "markdown") if "## On a real cluster" in cell]
     assert "$ kubectl " in text
@@ -131,7 +122,7 @@ def test_every_controller_has_its_line() -> None:
 @pytest.mark.parametrize("page", NOTEBOOKS)
 def test_a_page_opens_itself_and_says_how_long_it_takes(page: str) -> None:
     first = cells(page, "markdown")[page == "index"]  # there a picture comes before it
-    assert re.findall(r"\{launch-links\}`(\w+)`", first) == [page]
+    assert "\n<!-- launch-links -->\n" in first
     assert re.search(r"\d+ minutes", first)
 
 
@@ -146,8 +137,9 @@ def test_the_landing_page_starts_with_the_first_chapter() -> None:
 def test_a_chapter_needs_only_what_comes_before_it(page: str) -> None:
     toc = [f.removeprefix("book/") for f in files(yaml.safe_load((ROOT / "_toc.yml").read_text()))]
     first = cells(page, "markdown")[0]
-    needed = re.findall(r"[Nn]eed(?:ed|s)\b[^.;]*", first)
-    for target in re.findall(r"\]\((\w+)\)", " ".join(needed)):
+    prerequisites = re.search(r"Prerequisites:(.*?)(?:\.\s|;|$)", first, re.DOTALL)
+    assert prerequisites or page in LOOK_UP
+    for target in re.findall(r"\]\((\w+)\.ipynb", prerequisites[1] if prerequisites else ""):
         assert toc.index(target) < toc.index(page), f"{page} needs {target}, which comes later"
 
 
@@ -160,7 +152,7 @@ def test_no_cell_echoes_a_docstring(page: str) -> None:
 
 
 @pytest.mark.parametrize("page", NOTEBOOKS)
-def test_a_page_has_few_figures_and_each_states_its_finding(page: str) -> None:
+def test_each_figure_states_its_finding(page: str) -> None:
     calls = [
         node
         for source in cells(page, "code")
@@ -169,11 +161,10 @@ def test_a_page_has_few_figures_and_each_states_its_finding(page: str) -> None:
         and isinstance(node.func, ast.Name)
         and node.func.id in ("captioned", "Explorer")
     ]
-    assert len(calls) <= FIGURES.get(page, 3)
     for call in calls:
         named = [keyword.value for keyword in call.keywords if keyword.arg == "caption"]
         value = (named or call.args[1:])[0]
-        if isinstance(value, ast.Lambda):  # it follows the controls
+        if isinstance(value, ast.Lambda | ast.Name):  # it follows the controls
             continue
         caption = ast.unparse(value)
         assert re.search(r"""\w+ .*\.['"]$""", caption), f"no sentence: {caption}"

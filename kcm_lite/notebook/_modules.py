@@ -54,7 +54,8 @@ def compiled(module: ModuleType, statement: Statement) -> CodeType:
     lazy = vars(module).get("annotations") is __future__.annotations
     flags = __future__.annotations.compiler_flag if lazy else 0
     tree = ast.Module([statement.node], [])
-    return compile(tree, statement.filename, "exec", flags, dont_inherit=True)
+    code: CodeType = compile(tree, statement.filename, "exec", flags, dont_inherit=True)
+    return code
 
 
 def refers_to(user: ModuleType, names: Iterable[DottedName], change: Change) -> bool:

@@ -141,7 +141,8 @@ def _dotted_names(nodes: Iterable[ast.AST]) -> Iterator[DottedName]:
     for node in nodes:
         attributes: DottedName = ()
         while isinstance(node, ast.Attribute):
-            node, attributes = node.value, (node.attr, *attributes)
+            attributes = (node.attr, *attributes)
+            node = node.value
         if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load):
             yield (node.id, *attributes)
 
