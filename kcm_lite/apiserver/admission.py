@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""What may come in, and what is added to it: namespaces, limits, quotas, default tolerations.
+"""Admission plugins: namespaces, limits, quotas, default tolerations.
 
 Each plugin is a row of `ADMISSION`. See: chapter *Admission and the wire*; upstream
 ``k8s.io/apiserver/pkg/admission`` and ``plugin/pkg/admission``.
@@ -57,7 +57,7 @@ def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
 
 # %% book/04b_admission_and_the_wire.ipynb#3b6689df
 def live_namespace(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Refuse what would be created in a namespace that does not exist or is going."""
+    """Reject creates in a namespace that does not exist or is terminating."""
     name = obj.metadata.namespace
     if not name:
         return obj

@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""Three ways to say what should change: merge patch, strategic merge patch, JSON patch.
+"""Three patch types: merge patch, strategic merge patch, JSON patch.
 
 See: chapter *Admission and the wire*; RFC 7386, RFC 6902, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.

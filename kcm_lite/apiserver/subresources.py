@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""Scale, binding, finalize, eviction: the parts of an object that are written apart from it.
+"""The scale, binding, finalize and eviction subresources.
 
 See: chapter *Admission and the wire*; upstream ``pkg/registry/core/pod/storage`` and others.
 """

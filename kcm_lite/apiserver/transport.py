@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""The wire between clients and the API server: time passes on it, order does not change.
+"""The simulated network between clients and the API server: it adds latency and keeps order.
 
 See: chapter *Admission and the wire*.
 """
@@ -88,7 +88,7 @@ class Watch:
 
 # %% book/04b_admission_and_the_wire.ipynb#b7bceacd
 def begin(watch: Watch, subscribe: Callable[[Sink], Callable[[], None]]) -> None:
-    """Begin to hear of changes, unless the watch was stopped before it began."""
+    """Subscribe to changes, unless the watch has already been stopped."""
     if watch.ended is not None:
         return
     try:
@@ -99,7 +99,7 @@ def begin(watch: Watch, subscribe: Callable[[Sink], Callable[[], None]]) -> None
 
 
 def send(watch: Watch, event: WatchEvent) -> None:
-    """Send an event on its way; it arrives together with the others of this instant."""
+    """Send an event, batched with the others that are committed at this instant."""
     clock = watch.transport.clock
     due = clock.time() + watch.transport.latency.watch
     if due > watch.due:
@@ -109,15 +109,15 @@ def send(watch: Watch, event: WatchEvent) -> None:
 
 
 def arrive(watch: Watch, batch: list[WatchEvent]) -> None:
-    """Have the transport hand over a batch that has come the whole way."""
+    """Deliver a batch whose watch lag has elapsed."""
     if watch.filling is batch:
-        watch.due = -1.0  # what comes from now on, even in this instant, is another batch
+        watch.due = -1.0  # later events, even at this instant, start a new batch
     if watch.ended is None:
         watch.transport.deliver(watch, batch)
 
 
 def hand_over(watch: Watch, batch: list[WatchEvent], late: float = 0.0) -> None:
-    """Hand a batch, ``late`` by so many seconds, to the task that waits for it."""
+    """Pass a batch to the waiting task. ``late`` is its extra delay in seconds."""
     if watch.ended is not None:
         return
     if watch.transport.trace is not None:

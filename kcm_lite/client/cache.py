@@ -1,6 +1,6 @@
 # Generated from book/05_informers.ipynb by tools/tangle.py; edit it there.
 
-"""What a controller knows: objects by key and by index, read without asking the server.
+"""The informer cache: objects by key and by index, read without asking the server.
 
 >>> from kcm_lite.api.core import Pod
 >>> from kcm_lite.api.meta import ObjectMeta
@@ -30,11 +30,11 @@ T = TypeVar("T", bound=Object)
 
 # %% book/05_informers.ipynb#b665c09a
 class Tombstone(msgspec.Struct, Generic[T], frozen=True):
-    """A deletion that nobody saw: found out later, by comparing (``DeletedFinalStateUnknown``).
+    """A deletion that the watch missed and a relist revealed (``DeletedFinalStateUnknown``).
 
     Attributes:
-        key: Of the object that is gone.
-        obj: Its last state that was seen; what happened to it after that is unknown.
+        key: The key of the deleted object.
+        obj: Its last observed state, which may be stale.
     """
 
     key: str
@@ -47,7 +47,7 @@ def key_of(obj: T | Tombstone[T]) -> str:
 
 
 def last_state(obj: T | Tombstone[T]) -> T:
-    """Return the object of a delete notification, whichever of the two it is."""
+    """Return the object of a delete notification, unwrapping a tombstone."""
     return obj.obj if isinstance(obj, Tombstone) else obj
 
 

@@ -83,7 +83,7 @@ class Options:
     """How an informer works.
 
     Attributes:
-        resync: Seconds between two reminders for handlers that do not say; 0: no reminders at all.
+        resync: Seconds between two resyncs for handlers that do not say; 0: no resyncs at all.
         in_order: Hand on changes in their order (today), not object by object (1.22).
         watch_list: Begin with a streamed list (today), not a plain one (1.22).
         name: For the trace.
@@ -104,7 +104,7 @@ class SharedInformer(Cache[T]):
     Args:
         source: What to list and watch.
         kind: The type of the objects.
-        clock, rng: For delays and reminders.
+        clock, rng: For delays and resyncs.
         options: How to work.
     """
 
@@ -132,7 +132,7 @@ class SharedInformer(Cache[T]):
         """Subscribe (see `Registration`); a late subscriber first gets everything in the cache.
 
         Args:
-            resync: Seconds between two reminders; None: as the informer has it.
+            resync: Seconds between two resyncs; None: as the informer has it.
             owner: Tell only of objects that a controller of this kind owns, and of orphans.
             needs: Tell only while this cache holds something.
         """
@@ -159,10 +159,10 @@ def subscribe(
 
 
 def resync_period(informer: SharedInformer[T], wanted: float) -> float:
-    """Return the seconds between reminders that a handler gets.
+    """Return the seconds between resyncs that a handler gets.
 
     At least 1 s. Before the start the informer follows its most eager handler; after the start
-    none gets more than the informer looks. An informer without reminders has none for anybody.
+    none gets more than the informer looks. An informer without resyncs has none for anybody.
     """
     if wanted <= 0 or informer.check <= 0:
         return 0.0
@@ -221,7 +221,7 @@ class SharedInformerFactory:
 
     Args:
         client: Whose requests fill the caches.
-        clock, rng: For delays and reminders; the default rng is the factory's own, of fixed seed.
+        clock, rng: For delays and resyncs; the default rng is the factory's own, of fixed seed.
         options: The fields of `Options`.
     """
 

@@ -32,11 +32,11 @@ class Registration(Generic[T]):
     Attributes:
         on_add: Called with an object that is new to the cache, and whether it was in the first
             list (as opposed to: created now).
-        on_update: Called with the object before and after. Both are the same at a reminder;
+        on_update: Called with the object before and after. Both are the same at a resync;
             their UIDs differ if a deletion and a new creation in between were missed.
         on_delete: Called with the object's last state; with a tombstone if that is not certain.
-        resync: Seconds between two reminders of everything; 0: none.
-        due: When the next reminder is due.
+        resync: Seconds between two resyncs; 0: none.
+        due: When the next resync is due.
         synced: Set when the first list was handed on.
         syncing: Whether updates that change no version are for this subscriber.
         owner: Kind of controller whose objects it wants to hear of, besides orphans; empty: all.
@@ -98,7 +98,7 @@ def tell_added(registrations: Registrations[T], obj: T, initial: bool) -> None:
 
 
 def tell_updated(registrations: Registrations[T], old: T, new: T) -> None:
-    """Tell of a change; if the version is the same, only those who want reminders."""
+    """Tell of a change; if the version is the same, only those who want resyncs."""
     changed = old.metadata.resource_version != new.metadata.resource_version
     kind = owner_kind(new)
     if old.metadata.owner_references is not new.metadata.owner_references:
@@ -151,13 +151,13 @@ class Audience(Generic[T]):
 
 # %% book/05_informers.ipynb#e0fb2f23
 class InOrder(Generic[T]):
-    """What fills a cache today: one change after the other, a new list in one piece."""
+    """The current FIFO: applies events in order, and a new list atomically."""
 
     def __init__(self, indexer: Indexer[T], processor: SharedProcessor[T]) -> None:
         self.indexer, self.processor = indexer, processor
 
     def apply(self, events: Sequence[WatchEvent]) -> None:
-        """Take over changes: first the cache, then the subscribers."""
+        """Apply each event to the cache, and then notify the subscribers."""
         indexer, processor = self.indexer, self.processor
         audience = Audience(processor)
         for event in events:
@@ -171,7 +171,7 @@ class InOrder(Generic[T]):
                 audience.tell(indexer.put(object_key(obj), obj), obj)
 
     def replace(self, items: Sequence[T], resource_version: str) -> None:
-        """Take over a list: the whole cache, then tombstones, then changes and additions."""
+        """Replace the cache, then deliver tombstones, and then updates and adds."""
         registrations, synced = self.processor.registrations, self.processor.synced
         before = self.indexer.items
         self.indexer.replace(items, resource_version)

@@ -1,6 +1,6 @@
 # Generated from book/06_work_queue.ipynb by tools/tangle.py; edit it there.
 
-"""When to try again: how long a key that failed has to wait.
+"""Rate limiters: how long a failed key waits before it is retried.
 
 >>> limiter: RateLimiter[str] = ItemExponentialFailureRateLimiter(base=0.005, maximum=1000)
 >>> [limiter.when("default/web") for _ in range(4)]
@@ -9,7 +9,7 @@
 >>> limiter.when("default/web")
 0.005
 
-See: chapter *The work queue*, section *How much later?*; client-go
+See: chapter *The work queue*, section *Exponential backoff*; client-go
 ``util/workqueue/default_rate_limiters.go`` and ``golang.org/x/time/rate``.
 """
 
@@ -64,7 +64,7 @@ class _PerItem(Generic[T]):
 
 # %% book/06_work_queue.ipynb#6d32466d
 LONGEST = 2**63 - 1
-"""The longest delay in nanoseconds, 292 years: what Go can say."""
+"""The longest delay in nanoseconds (292 years), the maximum of Go's ``time.Duration``."""
 
 
 class ItemExponentialFailureRateLimiter(_PerItem[T]):
@@ -91,13 +91,13 @@ class ItemExponentialFailureRateLimiter(_PerItem[T]):
 
 
 def _int64(value: float) -> int:
-    """Cut a float to Go's int64; what does not fit (2**63, not a number) is the smallest one."""
+    """Convert to int64 as Go does: values that do not fit (2**63, NaN) become the minimum."""
     return int(value) if -(2.0**63) <= value < 2.0**63 else -(2**63)
 
 
 # %% book/06_work_queue.ipynb#535e7b14
 class ItemFastSlowRateLimiter(_PerItem[T]):
-    """Gives a key so many quick retries, then slow ones.
+    """Gives a key a fixed number of quick retries, then slow ones.
 
     Args:
         fast: Delay of the first ``max_fast`` failures, in seconds.
@@ -146,10 +146,10 @@ class MaxOfRateLimiter(Generic[T]):
 
 # %% book/06_work_queue.ipynb#59f3ced4
 class TokenBucket:
-    """Lets ``qps`` events a second through, and up to ``burst`` at once after a quiet time.
+    """Allows ``qps`` events per second, with bursts of up to ``burst`` after an idle period.
 
     Args:
-        qps: Tokens that fall into the bucket each second; infinite: no limit.
+        qps: Tokens added per second. Infinity disables the limit.
         burst: The most tokens that the bucket holds. It starts full.
     """
 
@@ -160,7 +160,7 @@ class TokenBucket:
         self._tokens, self._last = float(burst), round(clock.time() * SECOND)
 
     def reserve(self) -> float:
-        """Take a token, a future one if need be, and return the seconds until it is there."""
+        """Reserve a token, and return the seconds until it is available."""
         return _take(self, LONGEST) / SECOND
 
     def try_accept(self) -> bool:
@@ -168,10 +168,10 @@ class TokenBucket:
         return _take(self, 0) == 0
 
     async def wait(self) -> None:
-        """Take a token and wait until it is there.
+        """Take a token and wait until it is available.
 
         Raises:
-            ValueError: No token can ever come: the bucket holds none.
+            ValueError: The bucket can never supply a token.
         """
         if self.burst < 1 and self.qps != inf:
             raise ValueError(f"a token bucket of burst {self.burst} never lets anything through")

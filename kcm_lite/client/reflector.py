@@ -1,6 +1,6 @@
 # Generated from book/05_informers.ipynb by tools/tangle.py; edit it there.
 
-"""List, then watch from there, for ever: keeps a store equal to what the server has.
+"""The reflector lists and watches to keep a store in sync with the API server.
 
 See: chapter *Informers*; client-go ``tools/cache/reflector.go``.
 """
@@ -140,7 +140,7 @@ def note(reflector: Reflector[T], text: str) -> None:
 
 # %% book/05_informers.ipynb#4727a1bf
 def sync_with(reflector: Reflector[T], items: Sequence[T], resource_version: str) -> None:
-    """Tell the sink that this is all there is. Errors as for `deliver`."""
+    """Replace the sink's contents with a full list. Raises the same errors as `deliver`."""
     try:
         reflector.sink.replace(items, resource_version)
     except (StatusError, OSError) as error:
@@ -152,8 +152,8 @@ def deliver(reflector: Reflector[T], events: Sequence[WatchEvent]) -> None:
     """Hand changes to the sink.
 
     Raises:
-        RuntimeError: A handler let through an error that looks like an interruption of ours. It is
-            a bug, and must not pass for one.
+        RuntimeError: A handler raised an error that looks like a watch failure. It is wrapped so
+            that the reflector does not mistake the bug for an interruption.
     """
     try:
         reflector.sink.apply(events)
@@ -164,10 +164,10 @@ def deliver(reflector: Reflector[T], events: Sequence[WatchEvent]) -> None:
 
 # %% book/05_informers.ipynb#89de9992
 async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
-    """Hand on the events of one watch after the other, each from where the last one ended.
+    """Deliver watch events, and resume from the last resourceVersion when a watch closes.
 
-    Returns: When a watch ended at once and empty; it is not trusted.
-    Raises: What calls for a new list: `Expired`, as a rule.
+    Returns: If a watch closes immediately without any events, so that the caller relists.
+    Raises: Any error that requires a relist, usually `Expired`.
     """
     clock = reflector.clock
     while True:

@@ -1,6 +1,6 @@
 # Generated from book/06_work_queue.ipynb by tools/tangle.py; edit it there.
 
-"""Work queues: what a controller still has to look at.
+"""Work queues: the keys that a controller still has to sync.
 
 >>> queue: WorkQueue[str] = WorkQueue()
 >>> queue.add("default/web")
@@ -37,7 +37,7 @@ T_contra = TypeVar("T_contra", contravariant=True)
 
 
 class ShutDown(Exception):
-    """The queue is shut down and empty: the worker that asked should end."""
+    """The queue is shut down and empty, so the worker should exit."""
 
 
 # %% book/06_work_queue.ipynb#8b63247a
@@ -69,12 +69,12 @@ class QueueState(Generic[T]):
 
 # %% book/06_work_queue.ipynb#d20d7d20
 class DedupQueue(QueueState[T]):
-    """What happens to a key: it needs work, a worker takes it, the worker gives it back."""
+    """A queue that deduplicates keys and hands each to one worker at a time."""
 
     __slots__ = ()
 
     def add(self, item: T) -> None:
-        """Say that ``item`` needs work; it is queued unless it waits already or is in progress."""
+        """Mark ``item`` dirty, and queue it unless it is already queued or being processed."""
         if self.shutting_down:
             return
         if new := item not in self.dirty:
@@ -87,7 +87,7 @@ class DedupQueue(QueueState[T]):
             self._watch.add(self, item, new)
 
     def get_nowait(self) -> T:
-        """Take the oldest key, or raise ``asyncio.QueueEmpty``, or ``ShutDown`` if no more come."""
+        """Take the oldest key. If there is none, raise ``asyncio.QueueEmpty`` or ``ShutDown``."""
         if not self.order:
             raise ShutDown if self.shutting_down else asyncio.QueueEmpty
         item = self.order.popleft()
@@ -98,7 +98,7 @@ class DedupQueue(QueueState[T]):
         return item
 
     def done(self, item: T) -> None:
-        """Give ``item`` back; if it became dirty in the meantime it is queued again."""
+        """Finish processing ``item``, and requeue it if it became dirty in the meantime."""
         self.processing.discard(item)
         if item in self.dirty:
             self.order.append(item)
@@ -112,7 +112,7 @@ class DedupQueue(QueueState[T]):
 
 # %% book/06_work_queue.ipynb#54001803
 def _wake_one(waiters: deque[asyncio.Future[None]]) -> None:
-    """Call the one who has waited longest."""
+    """Wake the oldest waiter."""
     while waiters:
         waiter = waiters.popleft()
         if not waiter.done():
@@ -126,7 +126,7 @@ def _wake_all(waiters: deque[asyncio.Future[None]]) -> None:
 
 
 async def _turn(waiters: deque[asyncio.Future[None]]) -> None:
-    """Wait to be called. Called and cancelled in the same instant: pass the call on."""
+    """Wait to be woken. If woken and cancelled at the same instant, wake the next waiter."""
     waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     waiters.append(waiter)
     try:
@@ -139,18 +139,18 @@ async def _turn(waiters: deque[asyncio.Future[None]]) -> None:
 
 # %% book/06_work_queue.ipynb#a585907a
 class BlockingQueue(DedupQueue[T]):
-    """Lets workers wait for a key, and comes to an end."""
+    """A queue with a blocking ``get`` that can be shut down."""
 
     __slots__ = ("_drain",)
 
     async def get(self) -> T:
-        """Wait for a key and take it; ``done`` must follow. Raises ``ShutDown`` at the end."""
+        """Wait for a key, or raise ``ShutDown``. Call ``done`` after processing the key."""
         while not self.order and not self.shutting_down:
             await _turn(self._getters)
         return self.get_nowait()
 
     def shut_down(self) -> None:
-        """Ignore new keys from now on; those that wait are still handed out. Ends a drain."""
+        """Ignore new keys and abort any drain. Queued keys are still handed out."""
         self._drain = False
         self._close()
 
@@ -252,7 +252,7 @@ class _Watch(Generic[T]):
 
 # %% book/06_work_queue.ipynb#34e0b8ed
 class WorkQueue(BlockingQueue[T]):
-    """A to-do list for several workers: no key is lost, none is held by two workers at once.
+    """A queue for several workers: no key is lost, and no two workers hold the same key.
 
     Args:
         name: What the trace and the metrics call it.
@@ -279,7 +279,7 @@ class WorkQueue(BlockingQueue[T]):
 
 # %% book/06_work_queue.ipynb#e58b20f3
 class DelayingQueue(WorkQueue[T]):
-    """A work queue that takes keys for later.
+    """A work queue that can add keys after a delay.
 
     Attributes:
         lag: Seconds by which the timer is late. Zero; a real one is late by about a millisecond,
@@ -320,7 +320,7 @@ class DelayingQueue(WorkQueue[T]):
 
 # %% book/06_work_queue.ipynb#01609ec2
 def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
-    """Put ``item`` on the heap, unless it is due now or waits for an earlier time."""
+    """Put ``item`` on the heap, unless it is due now or already has an earlier due time."""
     if queue.shutting_down:
         return
     if not isfinite(seconds):
@@ -339,7 +339,7 @@ def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
 
 
 def _set_alarm(queue: DelayingQueue[T]) -> None:
-    """Arm the one timer for the first entry."""
+    """Arm the timer for the earliest entry."""
     if queue._alarm is not None:
         queue._alarm.cancel()
     queue._alarm = None
@@ -349,7 +349,7 @@ def _set_alarm(queue: DelayingQueue[T]) -> None:
 
 
 def _ring(queue: DelayingQueue[T], due: int) -> None:
-    """Add what is due; drop entries that an earlier one of the same key has overtaken."""
+    """Add the keys that are due, and discard entries superseded by an earlier due time."""
     heap, ready_at = queue._heap, queue._ready_at
     now = max(due, round(queue._clock.time() * SECOND))
     while heap and (heap[0][0] <= now or ready_at.get(heap[0][2]) != heap[0][0]):

@@ -1,6 +1,6 @@
 # Generated from book/06_work_queue.ipynb by tools/tangle.py; edit it there.
 
-"""Workers: take a key, sync it, give it back; a key that failed comes again later.
+"""Workers: take a key from the queue, sync it, and requeue it with backoff on failure.
 
 See: chapter *The work queue*, section *Workers*; ``processNextWorkItem`` in upstream's controllers.
 """
@@ -42,7 +42,7 @@ async def process_next_work_item(
     controller: str,
     worker: int,
 ) -> bool:
-    """Sync the next key: success forgets its failures, an error brings it back later.
+    """Sync the next key: success forgets its failures, an error requeues it with backoff.
 
     False means that the queue is shut down and empty. A bug in ``sync`` (see `PANICS`) goes into
     the trace and on to the caller.
