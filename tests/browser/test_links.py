@@ -11,7 +11,7 @@ from tests.browser.conftest import Watched
 pytestmark = pytest.mark.book
 
 LAB = "book/09_deployment.html"
-SET = re.compile(r"#explorer=the-rollout-lab&replicas=10-pods&surgeUnavailable=1/0&readyAfter=2s&")
+SET = re.compile(r"#explorer=the-rollout-lab&replicas=4-pods&surgeUnavailable=1/0&readyAfter=2s&")
 
 
 def settings(explorer: Locator) -> list[str]:
@@ -24,10 +24,10 @@ def readout(explorer: Locator) -> str:
 
 def test_the_address_leads_back_to_the_settings(watched: Watched) -> None:
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator(".kcm-explorer")
+    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
     pages = watched.page.evaluate("history.length")
     explorer.get_by_label("surge / unavailable").select_option("1 / 0")
-    explorer.get_by_label("replicas").press("End")
+    explorer.get_by_role("slider", name="replicas").press("Home")
     watched.page.wait_for_url(SET)
     assert watched.page.evaluate("history.length") == pages
     link, seen = watched.page.url, (settings(explorer), readout(explorer))
@@ -42,11 +42,11 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
     """The one that is meant changes, and comes into view; so also while the page is open."""
     page = f"{watched.origin}book/08b_job_rules.html"
     watched.page.goto(page)
-    explorers = watched.page.locator(".kcm-explorer").all()
+    explorers = watched.page.locator(".kcm-explorer:not(#kcm-opening *)").all()
     start = [settings(explorer) for explorer in explorers]
     for name, changed in (
-        ("what-two-at-a-time-costs&backoffLimit=0&parallelism=4", 1),
-        ("the-deadline-against-the-limit&backoffLimit=0", 2),
+        ("backoff-with-parallel-pods&backoffLimit=0&parallelism=4", 1),
+        ("deadline-or-backoff-limit&backoffLimit=0", 2),
     ):
         watched.page.goto(f"{page}#explorer={name}")
         expect(explorers[changed]).to_be_in_viewport()
@@ -67,7 +67,7 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
 )
 def test_what_is_unknown_changes_nothing(watched: Watched, fragment: str) -> None:
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator(".kcm-explorer")
+    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
     start = settings(explorer)
     watched.page.goto("about:blank")
     watched.page.goto(f"{watched.origin}{LAB}#{fragment}")
@@ -101,8 +101,8 @@ def test_a_button_copies_the_link(
     """By keyboard, and it says so; from a server and from the file system."""
     watched = Watched(context.new_page(), address if served else site.as_uri() + "/")
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator(".kcm-explorer")
-    explorer.get_by_label("replicas").press("End")
+    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
+    explorer.get_by_role("slider", name="replicas").press("Home")
     button = explorer.get_by_role("button", name="Copy link")
     button.press("Enter")
     expect(explorer.get_by_role("status").filter(has_text="Link copied")).to_be_visible()
@@ -111,5 +111,5 @@ def test_a_button_copies_the_link(
     field = watched.page.locator("textarea")
     field.press("Control+v")
     assert field.input_value() == watched.page.url
-    assert "&replicas=10-pods&" in watched.page.url
+    assert "&replicas=4-pods&" in watched.page.url
     watched.check()
