@@ -108,7 +108,7 @@ def test_a_button_copies_the_link(
     expect(explorer.get_by_role("status").filter(has_text="Link copied")).to_be_visible()
     expect(button).to_be_focused()
     watched.page.evaluate("document.body.prepend(document.createElement('textarea'))")
-    field = watched.page.locator("textarea")
+    field = watched.page.locator("body > textarea")
     field.press("Control+v")
     assert field.input_value() == watched.page.url
     assert "&replicas=4-pods&" in watched.page.url
