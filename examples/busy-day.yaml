@@ -1,4 +1,4 @@
-# A whole day: autoscalers under load, nightly Jobs, an upgrade, a node that dies and returns.
+# A full day in a cluster: autoscaling, nightly Jobs, an upgrade, and a node failure and recovery.
 id: busy-day
 title: A day in a shop, from midnight to midnight
 nodes: 6

@@ -1,7 +1,7 @@
-# The manager crashes in the middle of a rollout. The new one reads an API server that is behind, so
-# it makes a pod that is there already; when the server has caught up, one pod goes.
+# The controller manager crashes during a rollout. After restarting, it reads from a stale API
+# server and creates a duplicate pod. The extra pod is deleted once the API server catches up.
 id: crash
-title: a manager crashes and comes back with an old view
+title: the controller manager crashes and restarts with a stale cache
 controller: replicaset
 objects:
   - apiVersion: apps/v1

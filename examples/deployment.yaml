@@ -1,4 +1,4 @@
-# A plain Deployment, to ask questions about:
+# A Deployment for trying the what-if options:
 #   kcm-lite simulate examples/deployment.yaml --set-image registry.example/shop:2
 #   kcm-lite simulate examples/deployment.yaml --set-image registry.example/shop:2 --fail-ready 20%
 #   kcm-lite simulate examples/deployment.yaml --scale 20 --start 5s..20s --ready 2s..5s

@@ -1,4 +1,4 @@
-# A node is drained under a disruption budget: its pods leave one at a time.
+# A node drain that respects a PodDisruptionBudget: pods are evicted one at a time.
 id: drain
 title: a node is drained under a disruption budget
 controller: disruption
@@ -25,6 +25,6 @@ actions:
   - {at: 60, do: drain, node: 1}
 until: 150
 expect:
-  # node 1 has two of the pods, and only one of them may go at first
+  # Node 1 runs two of the pods, but the budget initially allows only one eviction.
   - {at: 61, object: PodDisruptionBudget/web, path: status.currentHealthy, equals: 3}
   - {object: Deployment/web, verdict: complete}

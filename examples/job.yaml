@@ -1,4 +1,4 @@
-# A plain Job, to ask questions about:
+# A Job for trying the what-if options:
 #   kcm-lite simulate examples/job.yaml
 #   kcm-lite simulate examples/job.yaml --fail 30% --duration 20s..40s
 #   kcm-lite simulate examples/job.yaml --exit-code 3

@@ -1,6 +1,6 @@
-# Somebody deletes a pod, and later asks for fewer: the ReplicaSet puts things right.
+# A ReplicaSet replaces a deleted pod and is then scaled down.
 id: lost-pod
-title: a pod is deleted, then the set is scaled down
+title: a pod is deleted, then the ReplicaSet is scaled down
 controller: replicaset
 nodes: 3
 kubelet: {startAfter: 1, readyAfter: 4, terminationGrace: 2}
@@ -20,7 +20,7 @@ actions:
 until: 30
 expect:
   - {at: 9, pods: {ready: true}, count: 3}
-  - {within: [10, 11], pods: {owner: web}, count: 4} # three to keep, one that still terminates
+  - {within: [10, 11], pods: {owner: web}, count: 4} # three active, one still terminating
   - {at: 19, pods: {ready: true}, count: 3}
   - {at: 30, object: ReplicaSet/web, path: status.replicas, equals: 2}
   - {object: ReplicaSet/web, verdict: complete}

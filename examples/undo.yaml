@@ -1,4 +1,5 @@
-# A new image never gets ready. The rollout sticks, keeps its promise, and is undone.
+# A stuck rolling update is rolled back. The new pods never become ready, but the Deployment stays
+# within maxUnavailable.
 id: undo
 title: a bad image is rolled out, and rolled back
 controller: deployment
@@ -26,6 +27,6 @@ actions:
   - {at: 80, do: history, kind: Deployment, name: shop}
 until: 90
 expect:
-  - {always: [10, 90], pods: {ready: true}, atLeast: 3} # maxUnavailable: 25 % of 4
+  - {always: [10, 90], pods: {ready: true}, atLeast: 3} # maxUnavailable: 25% of 4
   - {at: 55, object: Deployment/shop, verdict: failing}
   - {object: Deployment/shop, verdict: complete}

@@ -1,4 +1,4 @@
-# A manifest as people have it: a service, and the pods that it leads to.
+# A typical manifest with a Service and the pods behind it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
-"""The command ``kcm-lite``.
+"""The ``kcm-lite`` command.
 
-Exit codes: 0 all went well, 1 an expectation did not hold, 2 the input is wrong.
+It exits with status 0 on success, 1 if an assertion fails, and 2 if the input is invalid.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from kcm_lite.sim.command import arguments
 from kcm_lite.sim.command._escape import EscapingFormatter, EscapingParser, escape
 from kcm_lite.sim.command.texts import EPILOG, START
 
-if TYPE_CHECKING:  # it takes time to import
+if TYPE_CHECKING:  # slow to import
     from kcm_lite.manager.config import CompletedConfig
     from kcm_lite.sim.command import reading
 
@@ -34,7 +34,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the command and return its exit code."""
     words = list(sys.argv[1:] if argv is None else argv) or ["--help"]
     if isinstance(sys.stdout, TextIOWrapper) and sys.stdout.errors in ("strict", "surrogateescape"):
-        sys.stdout.reconfigure(errors="replace")  # a title may have what its encoding lacks
+        sys.stdout.reconfigure(errors="replace")  # a title may not be encodable
     managing = words[:1] == ["controller-manager"]  # its flags are Go's, not argparse's
     if logging.lastResort is not None:
         logging.lastResort.setFormatter(EscapingFormatter())
@@ -44,7 +44,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if sys.stdout is not None:  # it is None if the caller closed it
             sys.stdout.flush()
         return code
-    except BrokenPipeError:  # whoever read our output has had enough
+    except BrokenPipeError:  # the reader closed the pipe, as head does
         _forget_output()
         return 0
     except OSError as error:
@@ -61,120 +61,161 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _forget_output() -> None:
-    """Let what is still to be printed go nowhere, so that Python ends without a complaint."""
+    """Discard buffered output so that Python reports no flush error at exit."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def parser() -> argparse.ArgumentParser:
-    """Return the parser of the command line."""
+    """Return the command-line parser."""
     top = EscapingParser(
         prog="kcm-lite",
-        description="Kubernetes' controller manager, rebuilt in Python and run in virtual time.",
+        description="The Kubernetes controller manager, rebuilt in Python to run in virtual time.",
         epilog=START,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     top.add_argument("--version", action="version", version=f"kcm-lite {__version__}")
     commands = top.add_subparsers(title="commands", metavar="COMMAND", required=True)
     commands.add_parser(
-        "controller-manager", help="run kube-controller-manager, with its flags", add_help=False
+        "controller-manager",
+        help="run the controllers with kube-controller-manager's flags",
+        add_help=False,
     )
     add_options(
         serving := commands.add_parser(
             "serve",
             help="serve a simulated cluster to kubectl, helm and operators",
-            description="Serve a simulated cluster with its controllers behind the Kubernetes API, "
-            "on this machine only.",
+            description="Serve the Kubernetes API of a simulated cluster, with its controllers "
+            "running. The server listens only on localhost.",
         )
     )
     serving.set_defaults(run=_serve)
     sim = commands.add_parser(
         "simulate",
         help="run manifests or a scenario in a simulated cluster",
-        description="Put manifests into a simulated cluster, or run a scenario, and print what "
-        "happens, second by second, and how it ends.",
+        description="Apply manifests to a simulated cluster, or run a scenario. Prints the\n"
+        "outcome of each workload, a timeline and the final state.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     ready = commands.add_parser(
         "examples",
-        help="list the examples, or write them into a folder",
-        description="List the examples that come with kcm-lite. Each can be run by its name: "
-        "kcm-lite simulate example:web",
+        help="list the built-in examples, or copy them to a directory",
+        description="List the built-in examples. To run one, pass its name, e.g. kcm-lite simulate "
+        "example:web",
     )
     ready.set_defaults(run=_examples)
-    _add(ready, "--write", "FOLDER", "write them into a folder, to change them")
+    _add(
+        ready, "--write", "FOLDER", "copy the examples to this directory so that you can edit them"
+    )
     sim.set_defaults(run=_simulate)
     sim.add_argument(
         "paths",
         nargs="+",
         metavar="FILE|DIR|-",
-        help="manifests (YAML or JSON, several documents, List kinds), or one scenario; "
-        "example:NAME is one that comes with kcm-lite",
+        help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
+        "scenario; use - for standard input and example:NAME for a built-in example",
     )
-    _add(sim, "--scenario", "FILE", "a scenario to go with the manifests")
+    _add(sim, "--scenario", "FILE", "scenario file to run against the manifests")
     _add(
         sim,
         "--until",
         "TIME",
-        "how long to simulate: 90, 90s, 5m, 1h30m, 2d (default: as the scenario says; 60s; with "
-        "a question or a Job until nothing is left to happen, an hour at most unless the times in "
-        "question are longer)",
+        "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
+        "(default: the scenario's duration, or 60s). With a what-if option or a Job, the "
+        "default is to run until the cluster is idle, for up to an hour, or longer if the "
+        "durations you specify require it",
         arguments.duration,
     )
-    _add(sim, "--seed", "N", "of the random numbers (default 0)", arguments.number)
-    _add(sim, "--nodes", "N", "how many nodes (default 3)", arguments.node_count)
-    rules = "by whose rules: 1.22, or another since 1.20 (default: the latest)"
+    _add(
+        sim,
+        "--seed",
+        "N",
+        "random seed; the same seed reproduces the same run (default: 0)",
+        arguments.number,
+    )
+    _add(sim, "--nodes", "N", "number of nodes (default: 3)", arguments.node_count)
+    rules = "Kubernetes version to emulate, 1.20 or later (default: the latest supported)"
     _add(sim, "--release", "X.Y", rules, arguments.release)
-    rate = "requests a second of each controller; 0: no limit (default 20, as upstream)"
+    rate = (
+        "maximum API requests per second for each controller; 0 disables rate limiting "
+        "(default: 20, as in Kubernetes)"
+    )
     _add(sim, "--qps", "N", rate, arguments.rate)
-    _add(sim, "--burst", "N", "requests at once (default 30)", arguments.burst)
+    _add(
+        sim,
+        "--burst",
+        "N",
+        "maximum burst of API requests for each controller (default: 30)",
+        arguments.burst,
+    )
     _add(
         sim,
         "--explain",
         "KIND/NAME",
-        "also tell why things happened to this object",
+        "explain the controllers' decisions about this object, e.g. deployment/web",
         arguments.reference,
     )
-    sim.add_argument("--all", action="store_true", help="print every line, however many")
+    sim.add_argument("--all", action="store_true", help="print the full output without truncation")
     _add(
         sim,
         "--json",
         "FILE",
-        "also write timeline, objects, outcomes as JSON; - is standard output, "
-        "and the report then goes to standard error; only an earlier report is overwritten",
+        "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
+        "to standard output and the text report to standard error. An existing file is "
+        "overwritten only if it is a kcm-lite report",
     )
-    _add(sim, "--html", "FILE", "also write one page with plots; - likewise")
-    group = sim.add_argument_group("nodes (manifests of Nodes describe them in full)")
-    _add(group, "--node-cpu", "N", "CPUs of each node (default 64)", arguments.amount)
     _add(
-        group, "--node-memory", "SIZE", "memory of each node: 8Gi (default 256Gi)", arguments.amount
+        sim,
+        "--html",
+        "FILE",
+        "also write an HTML report with plots to FILE; use - for standard output",
+    )
+    group = sim.add_argument_group("node options (for full control, provide Node manifests)")
+    _add(group, "--node-cpu", "N", "allocatable CPUs per node (default: 64)", arguments.amount)
+    _add(
+        group,
+        "--node-memory",
+        "SIZE",
+        "allocatable memory per node, e.g. 8Gi (default: 256Gi)",
+        arguments.amount,
     )
     _add(
         group,
         "--node-pods",
         "N",
-        "pods that each node takes (default: any number)",
+        "maximum number of pods per node (default: unlimited)",
         arguments.amount,
     )
-    several = "a label of each node; of several values the nodes get one in turn; again for another"
+    several = (
+        "add a label to every node; multiple values are assigned round-robin, e.g. zone=a,b,c; "
+        "can be repeated"
+    )
     labels = "KEY=VALUE[,VALUE...]"
     _add(group, "--node-label", labels, several, arguments.label, action="append", default=[])
-    group = sim.add_argument_group("questions about one workload of plain manifests")
-    _add(group, "--target", "KIND/NAME", "which one, if there are several: deployment/web")
+    group = sim.add_argument_group(
+        "what-if options (apply to one workload; cannot be used with a scenario)"
+    )
+    _add(
+        group,
+        "--target",
+        "KIND/NAME",
+        "workload to act on if the manifests contain several, e.g. deployment/web",
+    )
     group.add_argument(
         "--set-image",
         action="append",
         default=[],
         metavar="[NAME=]IMAGE",
-        help="give a container another image; again for another container",
+        help="update a container's image, e.g. web=app:2; can be repeated for other containers",
     )
     group.add_argument(
         "--do",
         action="append",
         default=[],
         metavar="ACTION",
-        help="any action or fault of a scenario, with its keys, at --at if it does not say when: "
-        '"undo", "pause, at: 40", "nodeDeath, node: 1"; again for another',
+        help="run a scenario action or inject a fault, e.g. "
+        '"undo", "pause, at: 40" or '
+        '"nodeDeath, node: 1"; the time defaults to the value of --at; can be repeated',
     )
     for flag, metavar, convert, text in QUESTIONS:
         _add(group, flag, metavar, text, convert)
@@ -189,7 +230,7 @@ def _add(
     convert: Callable[[str], Any] = str,
     **more: Any,
 ) -> None:
-    """Add an option with a value, and have argparse print what a converter says of a bad one."""
+    """Add an option whose converter's error message is shown for invalid values."""
 
     def check(text: str) -> Any:
         try:
@@ -201,41 +242,54 @@ def _add(
 
 
 QUESTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
-    ("--scale", "N", arguments.number, "ask for so many pods"),
-    ("--at", "TIME", arguments.duration, "when --set-image, --scale and --do happen (default 30s)"),
+    ("--scale", "N", arguments.number, "scale the workload to N replicas"),
+    (
+        "--at",
+        "TIME",
+        arguments.duration,
+        "simulated time at which to apply --set-image, --scale and --do (default: 30s)",
+    ),
     (
         "--fail-ready",
         "SHARE",
         arguments.share,
-        "such a part of the pods, of the new template if there is one, never gets ready: 20%%",
+        "percentage of pods that never become ready, e.g. 20%%; with --set-image, only pods "
+        "with the new image are affected",
     ),
     (
         "--start",
         "TIME|RANGE",
         arguments.span,
-        "from having a node to running: 5s, or drawn for each pod: 5s..20s (default 1s)",
+        "time a scheduled pod takes to start running, e.g. 5s, or 5s..20s for a random time "
+        "per pod (default: 1s)",
     ),
-    ("--ready", "TIME|RANGE", arguments.span, "from running to ready (default 1s)"),
+    (
+        "--ready",
+        "TIME|RANGE",
+        arguments.span,
+        "time a running pod takes to become ready (default: 1s)",
+    ),
     (
         "--duration",
         "TIME|RANGE",
         arguments.span,
-        "Job, CronJob: from running to the end (default 10s)",
+        "how long each Job or CronJob pod runs before it exits (default: 10s)",
     ),
     (
         "--exit-code",
         "N",
         arguments.exit_code,
-        "Job, CronJob: of all pods, or of those that --fail (default 0, or 1 of those that fail)",
+        "exit code of Job or CronJob pods; with --fail, applies only to the failing pods "
+        "(default: 0, or 1 with --fail)",
     ),
     (
         "--fail",
         "SHARE",
         arguments.share,
-        "Job, CronJob: such a part of the pods exits with this code: 30%%",
+        "percentage of Job or CronJob pods that fail, e.g. 30%%",
     ),
 )
-"""Option, value, converter, help."""
+"""The what-if options, as (flag, metavar, converter, help) tuples."""
 
 
 def _examples(args: argparse.Namespace) -> int:
@@ -254,7 +308,7 @@ def _examples(args: argparse.Namespace) -> int:
 
 
 def options_of(args: argparse.Namespace) -> reading.Options:
-    """Return what the words after ``kcm-lite simulate`` ask for."""
+    """Convert the parsed arguments of ``kcm-lite simulate`` to options."""
     from kcm_lite.sim.command.questions import Questions
     from kcm_lite.sim.command.reading import Options
 
@@ -339,7 +393,7 @@ def _controller_manager(words: list[str]) -> int:
 
 
 def _remote(completed: CompletedConfig, **more: Any) -> tuple[int, str]:
-    """Run a manager against a real API server; that needs the remote extra."""
+    """Run the controller manager against a real API server (requires the remote extra)."""
     from kcm_lite.manager.validation import InvalidOptions, Problem
 
     try:
@@ -355,7 +409,7 @@ def _say(line: str) -> None:
 
 
 def _page_writer() -> Callable[..., str]:
-    """Return the function that writes the page; it needs the viz extra.
+    """Return the function that renders the HTML report (requires the viz extra).
 
     Raises:
         BadInput: The extra is not installed.

@@ -34,22 +34,22 @@ class DebuggingConfiguration(Group, section="debugging"):
 class LeaderMigrationOptions(Group, section="leader-migration"):
     """How controllers move between managers."""
     enabled = boolean("enable-leader-migration", False, "Allow controllers to move between managers under a migration lock")
-    controller_migration_config = string("leader-migration-config", "", "File that describes the leader migration; empty means the built-in one")
+    controller_migration_config = string("leader-migration-config", "", "Leader migration config file; leave empty to use the built-in config")
 
 class ClientConnectionConfiguration(Group, section="generic"):
     """How requests go to the API server."""
     kubeconfig = string("kubeconfig", "", "Kubeconfig with server and credentials", section="misc")
     accept_content_types = string("", "")
     content_type = string("kube-api-content-type", "application/vnd.kubernetes.protobuf", "Media type of API requests")
-    qps = float32("kube-api-qps", 20.0, "Client requests per second towards the API server")
-    burst = int32("kube-api-burst", 30, "Client request burst towards the API server")
+    qps = float32("kube-api-qps", 20.0, "Maximum requests per second to the API server")
+    burst = int32("kube-api-burst", 30, "Maximum burst of requests to the API server")
 
 class LeaderElectionConfiguration(Group, section="generic"):
     """Which of several managers acts."""
     leader_elect = boolean("leader-elect", True, "Only act while holding the leader lease")
     lease_duration = duration("leader-elect-lease-duration", 15.0, "How long a lease stays valid without renewal")
-    renew_deadline = duration("leader-elect-renew-deadline", 10.0, "Leader gives up after failing to renew this long")
-    retry_period = duration("leader-elect-retry-period", 2.0, "Wait between acquire or renew attempts")
+    renew_deadline = duration("leader-elect-renew-deadline", 10.0, "How long the leader tries to renew its lease before stepping down")
+    retry_period = duration("leader-elect-retry-period", 2.0, "Delay between attempts to acquire or renew the lease")
     resource_lock = string("leader-elect-resource-lock", "leases", "Kind of lock object")
     resource_name = string("leader-elect-resource-name", "", "Name of the lock object")
     resource_namespace = string("leader-elect-resource-namespace", "", "Namespace of the lock object")
@@ -59,15 +59,15 @@ class GenericControllerManagerConfiguration(Group, section="generic"):
     debugging: DebuggingConfiguration
     client_connection: ClientConnectionConfiguration
     leader_election: LeaderElectionConfiguration
-    min_resync_period = duration("min-resync-period", 12 * HOUR, "Lower bound of informer resync; the real one is randomised up to double")
+    min_resync_period = duration("min-resync-period", 12 * HOUR, "Minimum informer resync period; the actual period is random, up to twice this value")
     controller_start_interval = duration("controller-start-interval", 0.0, "Pause between starting one controller and the next")
-    controllers = strings("controllers", ["*"], "Which controllers run: names, * and -name")
+    controllers = strings("controllers", ["*"], "Controllers to run: * enables the defaults, NAME enables one, -NAME disables one")
     leader_migration_enabled = boolean("", False)
 
 class CloudProviderConfiguration(Group, section="generic"):
     """Which cloud, and its file."""
-    name = string("cloud-provider", "", "Name of the cloud provider; only empty or external works")
-    cloud_config_file = string("cloud-config", "", "File handed to the cloud provider")
+    name = string("cloud-provider", "", "Name of the cloud provider; must be empty or external")
+    cloud_config_file = string("cloud-config", "", "Path to the cloud provider's config file")
 
 class KubeCloudSharedConfiguration(Group, section="generic"):
     """What this manager and a cloud controller manager share."""
@@ -77,17 +77,17 @@ class KubeCloudSharedConfiguration(Group, section="generic"):
     allow_untagged_cloud = boolean("allow-untagged-cloud", False, "Deprecated: accept cloud instances without a cluster tag", hidden=True)
     route_reconciliation_period = duration("route-reconciliation-period", 10.0, "How often provider routes are reconciled")
     node_monitor_period = duration("node-monitor-period", 5.0, "How often node health is evaluated")
-    cluster_name = string("cluster-name", "kubernetes", "Prefix used to tell this cluster apart at the provider")
+    cluster_name = string("cluster-name", "kubernetes", "Prefix that identifies this cluster to the cloud provider")
     cluster_cidr = string("cluster-cidr", "", "Pod address range(s) of the cluster")
-    allocate_node_cidrs = boolean("allocate-node-cidrs", False, "Give each node a pod address range and program it")
-    cidr_allocator_type = string("cidr-allocator-type", "RangeAllocator", "Which node address range allocator to run")
+    allocate_node_cidrs = boolean("allocate-node-cidrs", False, "Allocate a pod CIDR for each node")
+    cidr_allocator_type = string("cidr-allocator-type", "RangeAllocator", "Allocator to use for node CIDRs")
     configure_cloud_routes = boolean("configure-cloud-routes", True, "Create provider routes for node pod ranges")
     node_sync_period = duration("node-sync-period", 0.0, "Deprecated and without effect", hidden=True)
 
 class AttachDetachControllerConfiguration(Group, section="persistentvolume-attach-detach-controller"):
     """Attaches volumes to nodes."""
-    disable_attach_detach_reconciler_sync = boolean("disable-attach-detach-reconcile-sync", False, "Switch that reconciliation off")
-    reconciler_sync_loop_period = duration("attach-detach-reconcile-sync-period", MINUTE, "Interval of volume attach state reconciliation")
+    disable_attach_detach_reconciler_sync = boolean("disable-attach-detach-reconcile-sync", False, "Disable reconciliation of volume attachments")
+    reconciler_sync_loop_period = duration("attach-detach-reconcile-sync-period", MINUTE, "How often volume attachments are reconciled")
     disable_force_detach_on_timeout = boolean("disable-force-detach-on-timeout", False, "Never force-detach volumes after the unmount timeout")
 
 class CSRSigningControllerConfiguration(Group, section="certificatesigningrequest-signing-controller"):
@@ -102,74 +102,74 @@ class CSRSigningControllerConfiguration(Group, section="certificatesigningreques
     kube_apiserver_client_key_file = string("cluster-signing-kube-apiserver-client-key-file", "", "CA key for API server client requests")
     legacy_unknown_cert_file = string("cluster-signing-legacy-unknown-cert-file", "", "CA certificate for legacy signer requests")
     legacy_unknown_key_file = string("cluster-signing-legacy-unknown-key-file", "", "CA key for legacy signer requests")
-    cluster_signing_duration = duration("cluster-signing-duration", 8760 * HOUR, "Longest validity of issued certificates")
+    cluster_signing_duration = duration("cluster-signing-duration", 8760 * HOUR, "Maximum lifetime of issued certificates")
 
 class DaemonSetControllerConfiguration(Group, section="daemonset-controller"):
     """A pod on every node."""
-    concurrent_daemon_set_syncs = int32("concurrent-daemonset-syncs", 2, "Parallel daemon set workers")
+    concurrent_daemon_set_syncs = int32("concurrent-daemonset-syncs", 2, "Number of DaemonSet workers")
 
 class DeploymentControllerConfiguration(Group, section="deployment-controller"):
     """Rolls out replica sets."""
-    concurrent_deployment_syncs = int32("concurrent-deployment-syncs", 5, "Parallel deployment workers")
+    concurrent_deployment_syncs = int32("concurrent-deployment-syncs", 5, "Number of deployment workers")
 
 class DeviceTaintEvictionControllerConfiguration(Group, section="device-taint-eviction-controller"):
     """Evicts pods from tainted devices."""
-    concurrent_syncs = int32("concurrent-device-taint-eviction-syncs", 8, "Parallel device taint eviction workers")
+    concurrent_syncs = int32("concurrent-device-taint-eviction-syncs", 8, "Number of device taint eviction workers")
 
 class ResourceClaimControllerConfiguration(Group, section="resourceclaim-controller"):
     """Makes claims from templates."""
-    concurrent_syncs = int32("concurrent-resourceclaim-syncs", 50, "Parallel resource claim workers")
+    concurrent_syncs = int32("concurrent-resourceclaim-syncs", 50, "Number of resource claim workers")
 
 class StatefulSetControllerConfiguration(Group, section="statefulset-controller"):
     """Pods with names and volumes of their own."""
-    concurrent_stateful_set_syncs = int32("concurrent-statefulset-syncs", 5, "Parallel stateful set workers")
+    concurrent_stateful_set_syncs = int32("concurrent-statefulset-syncs", 5, "Number of StatefulSet workers")
 
 class DeprecatedControllerConfiguration(Group, section="deprecated"):
     """What is going away; at present nothing."""
 
 class EndpointControllerConfiguration(Group, section="endpoints-controller"):
     """The addresses behind a Service, old form."""
-    concurrent_endpoint_syncs = int32("concurrent-endpoint-syncs", 5, "Parallel endpoints workers")
-    endpoint_updates_batch_period = duration("endpoint-updates-batch-period", 0.0, "Delay that batches endpoints changes")
+    concurrent_endpoint_syncs = int32("concurrent-endpoint-syncs", 5, "Number of endpoints workers")
+    endpoint_updates_batch_period = duration("endpoint-updates-batch-period", 0.0, "How long to batch Endpoints updates")
 
 class EndpointSliceControllerConfiguration(Group, section="endpointslice-controller"):
     """The addresses behind a Service."""
-    concurrent_service_endpoint_syncs = int32("concurrent-service-endpoint-syncs", 5, "Parallel endpoint slice workers (1-50)")
-    max_endpoints_per_slice = int32("max-endpoints-per-slice", 100, "Most endpoints in one slice (1-1000)")
-    endpoint_updates_batch_period = duration("endpointslice-updates-batch-period", 0.0, "Delay that batches endpoint slice changes")
+    concurrent_service_endpoint_syncs = int32("concurrent-service-endpoint-syncs", 5, "Number of EndpointSlice workers (1-50)")
+    max_endpoints_per_slice = int32("max-endpoints-per-slice", 100, "Maximum endpoints per EndpointSlice (1-1000)")
+    endpoint_updates_batch_period = duration("endpointslice-updates-batch-period", 0.0, "How long to batch EndpointSlice updates")
 
 class EndpointSliceMirroringControllerConfiguration(Group, section="endpointslice-mirroring-controller"):
     """Copies Endpoints made by hand."""
-    mirroring_concurrent_service_endpoint_syncs = int32("mirroring-concurrent-service-endpoint-syncs", 5, "Parallel slice mirroring workers (1-50)")
-    mirroring_max_endpoints_per_subset = int32("mirroring-max-endpoints-per-subset", 1000, "Most endpoints mirrored per subset (1-1000)")
-    mirroring_endpoint_updates_batch_period = duration("mirroring-endpointslice-updates-batch-period", 0.0, "Delay that batches mirrored slices")
+    mirroring_concurrent_service_endpoint_syncs = int32("mirroring-concurrent-service-endpoint-syncs", 5, "Number of slice mirroring workers (1-50)")
+    mirroring_max_endpoints_per_subset = int32("mirroring-max-endpoints-per-subset", 1000, "Maximum endpoints mirrored per subset (1-1000)")
+    mirroring_endpoint_updates_batch_period = duration("mirroring-endpointslice-updates-batch-period", 0.0, "How long to batch updates to mirrored EndpointSlices")
 
 class EphemeralVolumeControllerConfiguration(Group, section="ephemeral-volume-controller"):
     """Volumes that live as long as a pod."""
-    concurrent_ephemeral_volume_syncs = int32("concurrent-ephemeralvolume-syncs", 5, "Parallel ephemeral volume workers")
+    concurrent_ephemeral_volume_syncs = int32("concurrent-ephemeralvolume-syncs", 5, "Number of ephemeral volume workers")
 
 class GarbageCollectorControllerConfiguration(Group, section="garbage-collector-controller"):
     """Deletes what its owner has left behind."""
-    concurrent_gc_syncs = int32("concurrent-gc-syncs", 20, "Parallel garbage collector workers")
+    concurrent_gc_syncs = int32("concurrent-gc-syncs", 20, "Number of garbage collector workers")
     enable_garbage_collector = boolean("enable-garbage-collector", True, "Run the generic garbage collector; must match the API server")
     gc_ignored_resources = components("", [])
 
 class HPAControllerConfiguration(Group, section="horizontal-pod-autoscaler-controller"):
     """Sets replicas by load."""
-    concurrent_horizontal_pod_autoscaler_syncs = int32("concurrent-horizontal-pod-autoscaler-syncs", 5, "Parallel autoscaler workers")
+    concurrent_horizontal_pod_autoscaler_syncs = int32("concurrent-horizontal-pod-autoscaler-syncs", 5, "Number of autoscaler workers")
     horizontal_pod_autoscaler_sync_period = duration("horizontal-pod-autoscaler-sync-period", 15.0, "Autoscaler evaluation interval")
-    horizontal_pod_autoscaler_downscale_stabilization_window = duration("horizontal-pod-autoscaler-downscale-stabilization", 5 * MINUTE, "Look-back window before scaling down")
+    horizontal_pod_autoscaler_downscale_stabilization_window = duration("horizontal-pod-autoscaler-downscale-stabilization", 5 * MINUTE, "Stabilization window for scaling down")
     horizontal_pod_autoscaler_tolerance = Setting(go.FLOAT64, "horizontal-pod-autoscaler-tolerance", 0.1, "Relative deviation from target that causes no scaling")
-    horizontal_pod_autoscaler_cpu_initialization_period = duration("horizontal-pod-autoscaler-cpu-initialization-period", 5 * MINUTE, "CPU samples of younger pods may be ignored")
-    horizontal_pod_autoscaler_initial_readiness_delay = duration("horizontal-pod-autoscaler-initial-readiness-delay", 30.0, "Early readiness flips count as start-up")
+    horizontal_pod_autoscaler_cpu_initialization_period = duration("horizontal-pod-autoscaler-cpu-initialization-period", 5 * MINUTE, "How long after a pod starts its CPU samples may be ignored")
+    horizontal_pod_autoscaler_initial_readiness_delay = duration("horizontal-pod-autoscaler-initial-readiness-delay", 30.0, "How long after a pod starts its readiness changes count as part of startup")
 
 class JobControllerConfiguration(Group, section="job-controller"):
     """Runs pods to completion."""
-    concurrent_job_syncs = int32("concurrent-job-syncs", 5, "Parallel job workers")
+    concurrent_job_syncs = int32("concurrent-job-syncs", 5, "Number of job workers")
 
 class CronJobControllerConfiguration(Group, section="cronjob-controller"):
     """Makes Jobs by the clock."""
-    concurrent_cron_job_syncs = int32("concurrent-cron-job-syncs", 5, "Parallel cron job workers")
+    concurrent_cron_job_syncs = int32("concurrent-cron-job-syncs", 5, "Number of CronJob workers")
 
 class LegacySATokenCleanerConfiguration(Group, section="legacy-serviceaccount-token-cleaner-controller"):
     """Removes old tokens nobody uses."""
@@ -178,7 +178,7 @@ class LegacySATokenCleanerConfiguration(Group, section="legacy-serviceaccount-to
 class NamespaceControllerConfiguration(Group, section="namespace-controller"):
     """Empties namespaces that are deleted."""
     namespace_sync_period = duration("namespace-sync-period", 5 * MINUTE, "Namespace resync interval")
-    concurrent_namespace_syncs = int32("concurrent-namespace-syncs", 10, "Parallel namespace workers")
+    concurrent_namespace_syncs = int32("concurrent-namespace-syncs", 10, "Number of namespace workers")
 
 class NodeIPAMControllerConfiguration(Group, section="node-ipam-controller"):
     """Address ranges for nodes."""
@@ -190,60 +190,60 @@ class NodeIPAMControllerConfiguration(Group, section="node-ipam-controller"):
 
 class NodeLifecycleControllerConfiguration(Group, section="node-lifecycle-controller"):
     """Notices nodes that have gone silent."""
-    node_startup_grace_period = duration("node-startup-grace-period", MINUTE, "Same for a node that never reported")
-    node_monitor_grace_period = duration("node-monitor-grace-period", 50.0, "Silence after which a node is unhealthy")
-    node_eviction_rate = float32("node-eviction-rate", 0.1, "Node taint/eviction rate per second in a healthy zone")
-    secondary_node_eviction_rate = float32("secondary-node-eviction-rate", 0.01, "Rate in a partly unhealthy large zone")
+    node_startup_grace_period = duration("node-startup-grace-period", MINUTE, "How long to wait for a new node's first heartbeat before marking it unhealthy")
+    node_monitor_grace_period = duration("node-monitor-grace-period", 50.0, "How long a node can miss heartbeats before it is marked unhealthy")
+    node_eviction_rate = float32("node-eviction-rate", 0.1, "Nodes per second to evict pods from in a healthy zone")
+    secondary_node_eviction_rate = float32("secondary-node-eviction-rate", 0.01, "Nodes per second to evict pods from in a large, partly unhealthy zone")
     large_cluster_size_threshold = int32("large-cluster-size-threshold", 50, "Node count above which a zone counts as large for eviction")
-    unhealthy_zone_threshold = float32("unhealthy-zone-threshold", 0.55, "Share of unready nodes (at least 3) that makes a zone unhealthy")
+    unhealthy_zone_threshold = float32("unhealthy-zone-threshold", 0.55, "Fraction of unready nodes (at least 3) that makes a zone unhealthy")
 
 class PersistentVolumeBinderControllerConfiguration(Group, section="persistentvolume-binder-controller"):
     """Binds claims to volumes."""
     pv_claim_binder_sync_period = duration("pvclaimbinder-sync-period", 15.0, "Volume binder resync interval")
-    pod_template_file_path_nfs = string("pv-recycler-pod-template-filepath-nfs", "", "Pod template of the NFS scrubber")
-    minimum_timeout_nfs = int32("pv-recycler-minimum-timeout-nfs", 300, "Least NFS scrubber deadline in seconds")
-    increment_timeout_nfs = int32("pv-recycler-increment-timeout-nfs", 30, "Extra NFS scrubber seconds per GiB")
-    pod_template_file_path_host_path = string("pv-recycler-pod-template-filepath-hostpath", "", "Pod template of the host path scrubber")
-    minimum_timeout_host_path = int32("pv-recycler-minimum-timeout-hostpath", 60, "Least host path scrubber deadline in seconds")
-    increment_timeout_host_path = int32("pv-recycler-timeout-increment-hostpath", 30, "Extra host path scrubber seconds per GiB")
-    enable_host_path_provisioning = boolean("enable-hostpath-provisioner", False, "Host path volumes for test clusters")
+    pod_template_file_path_nfs = string("pv-recycler-pod-template-filepath-nfs", "", "Pod template file for the NFS recycler")
+    minimum_timeout_nfs = int32("pv-recycler-minimum-timeout-nfs", 300, "Minimum NFS recycler timeout in seconds")
+    increment_timeout_nfs = int32("pv-recycler-increment-timeout-nfs", 30, "Seconds per GiB to add to the NFS recycler's timeout")
+    pod_template_file_path_host_path = string("pv-recycler-pod-template-filepath-hostpath", "", "Pod template file for the hostPath recycler")
+    minimum_timeout_host_path = int32("pv-recycler-minimum-timeout-hostpath", 60, "Minimum hostPath recycler timeout in seconds")
+    increment_timeout_host_path = int32("pv-recycler-timeout-increment-hostpath", 30, "Seconds per GiB to add to the hostPath recycler's timeout")
+    enable_host_path_provisioning = boolean("enable-hostpath-provisioner", False, "Provision hostPath volumes, for test clusters")
     enable_dynamic_provisioning = boolean("enable-dynamic-provisioning", True, "Provision volumes where supported")
-    flex_volume_plugin_dir = string("flex-volume-plugin-dir", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec/", "Where flex volume plugins live")
+    flex_volume_plugin_dir = string("flex-volume-plugin-dir", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec/", "Directory that contains FlexVolume plugins")
 
 class PodGCControllerConfiguration(Group, section="pod-garbage-collector-controller"):
     """Deletes pods that nobody needs any more."""
-    terminated_pod_gc_threshold = int32("terminated-pod-gc-threshold", 12_500, "Finished pods kept before collection; <=0 disables")
+    terminated_pod_gc_threshold = int32("terminated-pod-gc-threshold", 12_500, "Number of terminated pods to keep; 0 or less disables their garbage collection")
 
 class ReplicaSetControllerConfiguration(Group, section="replicaset-controller"):
     """Keeps a number of pods running."""
-    concurrent_rs_syncs = int32("concurrent-replicaset-syncs", 5, "Parallel replica set workers")
+    concurrent_rs_syncs = int32("concurrent-replicaset-syncs", 5, "Number of ReplicaSet workers")
 
 class ReplicationControllerConfiguration(Group, section="replicationcontroller-controller"):
     """The same for the older kind."""
-    concurrent_rc_syncs = int32("concurrent_rc_syncs", 5, "Parallel replication controller workers")
+    concurrent_rc_syncs = int32("concurrent_rc_syncs", 5, "Number of replication controller workers")
 
 class ResourceQuotaControllerConfiguration(Group, section="resourcequota-controller"):
     """Counts what namespaces use."""
     resource_quota_sync_period = duration("resource-quota-sync-period", 5 * MINUTE, "Quota usage resync interval")
-    concurrent_resource_quota_syncs = int32("concurrent-resource-quota-syncs", 5, "Parallel quota workers")
+    concurrent_resource_quota_syncs = int32("concurrent-resource-quota-syncs", 5, "Number of quota workers")
 
 class SAControllerConfiguration(Group, section="serviceaccount-controller"):
     """Service accounts and, with a key, tokens."""
     service_account_key_file = string("service-account-private-key-file", "", "Key that signs service account tokens")
-    concurrent_sa_token_syncs = int32("concurrent-serviceaccount-token-syncs", 5, "Parallel token workers")
+    concurrent_sa_token_syncs = int32("concurrent-serviceaccount-token-syncs", 5, "Number of token workers")
     root_ca_file = string("root-ca-file", "", "CA bundle put into token secrets and into every namespace")
 
 class ServiceControllerConfiguration(Group, section="service-lb-controller"):
     """Load balancers of a cloud."""
-    concurrent_service_syncs = int32("concurrent-service-syncs", 1, "Parallel load balancer service workers")
+    concurrent_service_syncs = int32("concurrent-service-syncs", 1, "Number of load balancer service workers")
 
 class TTLAfterFinishedControllerConfiguration(Group, section="ttl-after-finished-controller"):
     """Deletes Jobs some time after they end."""
-    concurrent_ttl_syncs = int32("concurrent-ttl-after-finished-syncs", 5, "Parallel finished-job TTL workers")
+    concurrent_ttl_syncs = int32("concurrent-ttl-after-finished-syncs", 5, "Number of finished-job TTL workers")
 
 class ValidatingAdmissionPolicyStatusControllerConfiguration(Group, section="validatingadmissionpolicy-status-controller"):
     """Type-checks admission policies."""
-    concurrent_policy_syncs = int32("concurrent-validating-admission-policy-status-syncs", 5, "Parallel admission policy status workers")
+    concurrent_policy_syncs = int32("concurrent-validating-admission-policy-status-syncs", 5, "Number of admission policy status workers")
 
 class KubeControllerManagerConfiguration(Group):
     """The component config: everything that a controller reads, in the order of ``apply_to``."""
@@ -284,7 +284,7 @@ class KubeControllerManagerConfiguration(Group):
 class SecureServingOptions(Group, section="secure serving"):
     """The HTTPS server."""
     bind_address = Setting(go.ADDRESS, "bind-address", "0.0.0.0", "Address to serve HTTPS on")
-    bind_port = integer("secure-port", 443, "HTTPS port; 0 switches serving off")
+    bind_port = integer("secure-port", 443, "HTTPS port; 0 disables the server")
     disable_http2_serving = boolean("disable-http2-serving", False, "Serve HTTP/1.1 only")
     cert_directory = string("cert-dir", "apiserver.local.config/certificates", "Directory for generated serving certificates")
     pair_name = string("", "apiserver")
@@ -302,7 +302,7 @@ class DelegatingAuthenticationOptions(Group, section="authentication"):
     """Who may use the HTTPS server."""
     remote_kubeconfig_file = string("authentication-kubeconfig", "", "Kubeconfig used for token reviews")
     remote_kubeconfig_file_optional = boolean("", False)
-    cache_ttl = duration("authentication-token-webhook-cache-ttl", 10.0, "Cache time of token reviews")
+    cache_ttl = duration("authentication-token-webhook-cache-ttl", 10.0, "How long to cache token reviews")
     client_ca = string("client-ca-file", "", "CA that authenticates client certificates")
     username_headers = strings("requestheader-username-headers", ["x-remote-user"], "Headers that carry the user name")
     uid_headers = strings("requestheader-uid-headers", [], "Headers that carry the user uid")
@@ -317,29 +317,29 @@ class DelegatingAuthorizationOptions(Group, section="authorization"):
     """What they may ask for."""
     remote_kubeconfig_file = string("authorization-kubeconfig", "", "Kubeconfig used for access reviews")
     remote_kubeconfig_file_optional = boolean("", False)
-    allow_cache_ttl = duration("authorization-webhook-cache-authorized-ttl", 10.0, "Cache time of allowed answers")
-    deny_cache_ttl = duration("authorization-webhook-cache-unauthorized-ttl", 10.0, "Cache time of denied answers")
-    always_allow_paths = strings("authorization-always-allow-paths", ["/healthz", "/readyz", "/livez"], "HTTP paths open to everyone")
+    allow_cache_ttl = duration("authorization-webhook-cache-authorized-ttl", 10.0, "How long to cache decisions that allow access")
+    deny_cache_ttl = duration("authorization-webhook-cache-unauthorized-ttl", 10.0, "How long to cache decisions that deny access")
+    always_allow_paths = strings("authorization-always-allow-paths", ["/healthz", "/readyz", "/livez"], "HTTP paths that require no authorization")
 
 class MetricsOptions(Group, section="metrics"):
     """What ``/metrics`` shows."""
     show_hidden_metrics_for_version = string("show-hidden-metrics-for-version", "", "Show metrics hidden since the previous minor release")
     disabled_metrics = strings("disabled-metrics", [], "Metrics to switch off")
     allow_list_mapping = Setting(go.PAIRS, "allow-metric-labels", {}, "Allowed label values per metric")
-    allow_list_mapping_manifest = string("allow-metric-labels-manifest", "", "File with the same")
+    allow_list_mapping_manifest = string("allow-metric-labels-manifest", "", "File that lists the allowed label values per metric")
 
 class LoggingOptions(Group, section="logs"):
     """What is logged, and how."""
     format = string("logging-format", "text", "Log encoding")
-    flush_frequency = duration("log-flush-frequency", 5.0, "Longest time between log flushes")
+    flush_frequency = duration("log-flush-frequency", 5.0, "Maximum time between log flushes")
     verbosity = Setting(go.LEVEL, "v", 0, "Log verbosity", short="v")
     vmodule = Setting(go.VMODULE, "vmodule", {}, "Per-file verbosity")
-    split_stream = boolean("log-text-split-stream", False, "Errors to stderr, info to stdout")
-    info_buffer_size = Setting(go.QUANTITY, "log-text-info-buffer-size", Quantity(0), "Buffer of info messages in split mode")
+    split_stream = boolean("log-text-split-stream", False, "Write errors to stderr and info messages to stdout")
+    info_buffer_size = Setting(go.QUANTITY, "log-text-info-buffer-size", Quantity(0), "Buffer size for info messages when log streams are split")
 
 class ComponentGlobalsOptions(Group, section="generic"):
     """Which release to be."""
-    emulated_version = strings("emulated-version", [], "API/feature version to behave as")
+    emulated_version = strings("emulated-version", [], "Kubernetes version whose APIs and features to emulate")
     min_compatibility_version = strings("min-compatibility-version", [], "Oldest control plane version to stay compatible with")
     feature_gates = components("feature-gates", [], "Switch feature gates on or off")
 

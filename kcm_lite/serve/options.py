@@ -29,30 +29,31 @@ def add_options(command: argparse.ArgumentParser) -> None:
         "paths",
         nargs="*",
         metavar="FILE|DIR|-",
-        help="manifests to begin with, or one scenario; example:NAME is one that comes with "
-        "kcm-lite (default: an empty cluster)",
+        help="manifests to apply at startup, or one scenario; use example:NAME for a built-in "
+        "example (default: an empty cluster)",
     )
     add = command.add_argument
     add(
         "--scenario",
         metavar="FILE",
-        help="its actions and faults happen in the cluster, and reach the clients, too; its "
-        "kubelet section says what pods do (default: the pods of Jobs succeed after 10 s)",
+        help="scenario file with actions and faults to run; faults also affect connected "
+        "clients, and the kubelet section controls pod behavior (default: Job pods succeed "
+        "after 10s)",
     )
     add(
         "--port",
         metavar="N",
         type=_number(int, 0, 65535),
         default=0,
-        help="on 127.0.0.1 (default: one that is free)",
+        help="port to listen on at 127.0.0.1 (default: any free port)",
     )
     add(
         "--speed",
         metavar="N|max",
         type=_speed,
         default=1.0,
-        help="how many seconds of the cluster pass in one; max: what nobody has to wait for "
-        "happens at once, as fast as clients follow (default 1)",
+        help="simulated seconds per real second; max skips idle time and runs as fast as clients "
+        "can keep up (default: 1)",
     )
     add(
         "--kubeconfig",
@@ -65,11 +66,11 @@ def add_options(command: argparse.ArgumentParser) -> None:
         "--controllers",
         metavar="LIST",
         default="*",
-        help="the controllers to run, written as for kube-controller-manager: '*,-deployment' runs "
-        "all but one; '-*' runs none, for a manager or an operator of your own (default: all)",
+        help="controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
+        "one, and '-*' disables all so that you can run your own (default: all)",
     )
-    add("--nodes", metavar="N", type=_nodes, help="how many (default 3)")
-    add("--seed", metavar="N", type=_number(int, 0, 2**63), help="of the random numbers")
+    add("--nodes", metavar="N", type=_nodes, help="number of nodes (default: 3)")
+    add("--seed", metavar="N", type=_number(int, 0, 2**63), help="random seed (default: 0)")
 
 
 def _number(read: Callable[[str], Any], least: float, most: float) -> Callable[[str], Any]:

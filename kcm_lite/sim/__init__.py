@@ -1,5 +1,6 @@
-"""A cluster in a variable: API server, controllers, scheduler and kubelets in virtual time.
+"""An in-process cluster: API server, controllers, scheduler and kubelets in virtual time.
 
-Start with `kcm_lite.sim.cluster`. The rooms, from the ground up: ``input``, ``report``, ``nodes``,
-``faults``, then the cluster, ``scenario``, ``checks`` and ``manager``, ``command``.
+Start with `kcm_lite.sim.cluster`. From lowest to highest, the layers are ``input``, ``report``,
+``nodes``, ``faults``, the cluster itself, ``scenario``, ``checks`` and ``manager``, and
+``command``.
 """

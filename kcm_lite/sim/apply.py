@@ -1,8 +1,8 @@
-"""What ``kubectl apply`` sends: the difference between three documents.
+"""The three-way merge of client-side ``kubectl apply``.
 
-The manifest is compared with the live object, and with the manifest that was applied before, which
-an annotation keeps. What the manifest says is set. What it said before and says no more is removed,
-items of lists included. Everything else was set by somebody else and stays.
+The manifest is compared with the live object and with the last applied manifest, which is stored in
+an annotation. Fields in the manifest are set. Fields and list items that were dropped from the
+manifest are removed. All other fields were set by other clients and are preserved.
 
 See: upstream ``kubectl/pkg/cmd/apply``, and ``CreateThreeWayMergePatch`` of
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
@@ -40,7 +40,7 @@ SERVERS_OWN = (
 RETAINED = frozenset(
     {"spec.strategy", "spec.volumes", "spec.resourceClaims", "status.resourceClaimStatuses"}
 )
-"""Where one choice excludes the others: a patch names all fields that stay (``$retainKeys``).
+"""Fields with mutually exclusive members, where a patch lists the keys to keep (``$retainKeys``).
 
 See the ``patchStrategy`` tags of ``k8s.io/api``.
 """
@@ -53,11 +53,11 @@ OWN_GROUPS = frozenset({"", "apps", "autoscaling", "batch", "extensions", "polic
         *("rbac.authorization", "resource", "scheduling", "storage", "storagemigration"),
     )
 }
-"""Kubernetes' own groups. Lists of other kinds do not merge: nothing says by which field."""
+"""The built-in API groups. Other groups define no merge keys, so their lists are replaced."""
 
 
 class Applied(list[Object]):
-    """Objects as stored; prints what ``kubectl apply`` says, inert ones included."""
+    """The stored objects. Prints like ``kubectl apply``, including kinds that are not simulated."""
 
     def __init__(self, lines: list[str], objects: Iterable[Object]) -> None:
         super().__init__(objects)
@@ -70,7 +70,7 @@ class Applied(list[Object]):
 
 
 def outcome(obj: Object | Inert, stored: Object | None, records: Iterable[Record]) -> str:
-    """Say what became of an object, from what was written meanwhile."""
+    """Report an object as created, configured or unchanged, based on the recorded writes."""
     if stored is None:
         return f"{obj} stored, not simulated"
     resource, meta, what = resource_of(stored), stored.metadata, "unchanged"
@@ -83,18 +83,18 @@ def outcome(obj: Object | Inert, stored: Object | None, records: Iterable[Record
 
 
 def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
-    """Create an object, or change the one of its name to what its manifest says.
+    """Create an object, or update the existing object to match the manifest.
 
     Args:
-        server: Where to.
+        server: The API server.
         obj: The object.
-        manifest: As it was written, which may set what the object leaves out: a ``false``, a null.
+        manifest: The original manifest, which preserves explicit ``false`` and null values.
 
     Raises:
         CommandError: The annotation of the live object cannot be read.
-        StatusError: The server refuses.
+        StatusError: The API server rejected the request.
     """
-    if not obj.metadata.name:  # kubectl refuses a generated name: it would be new each time
+    if not obj.metadata.name:  # with generateName, which kubectl rejects, always create
         return server.create(obj)
     new = configuration(obj, manifest or {})
     text = to_json(new) + "\n"
@@ -111,7 +111,7 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
         last = None
     if not isinstance(last, Mapping):
         raise CommandError(
-            f"{obj.KIND}/{meta.name}: the annotation {LAST_APPLIED} is no JSON object"
+            f"{obj.KIND}/{meta.name}: the annotation {LAST_APPLIED} is not a JSON object"
         )
     annotations = {**(new["metadata"].get("annotations") or {}), LAST_APPLIED: text}
     new["metadata"] = {**new["metadata"], "annotations": annotations}
@@ -124,11 +124,11 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
 
 
 def configuration(obj: Object, manifest: JSON) -> dict[str, Any]:
-    """Return what the user says about an object: the part that `apply` compares and remembers."""
+    """Return the user-specified fields of an object, which `apply` compares and records."""
     said = _spelled_out(encode(obj), manifest)
     said.pop("status", None)
     meta = {key: value for key, value in said["metadata"].items() if key not in SERVERS_OWN}
-    if not obj.metadata.namespace:  # its kind has none, whatever its manifest says
+    if not obj.metadata.namespace:  # cluster-scoped, even if the manifest sets a namespace
         meta.pop("namespace", None)
     if LAST_APPLIED in (given := meta.get("annotations") or {}):  # it comes from an export
         meta["annotations"] = {key: given[key] for key in given if key != LAST_APPLIED}
@@ -136,7 +136,7 @@ def configuration(obj: Object, manifest: JSON) -> dict[str, Any]:
 
 
 def _spelled_out(wire: Any, manifest: Any) -> Any:
-    """Return a wire form with what its manifest says though it is the default: zeros and nulls."""
+    """Restore the manifest's explicit zeros and nulls to an encoded object."""
     if isinstance(wire, Mapping) and isinstance(manifest, Mapping):
         more = {key: value for key, value in manifest.items() if key not in wire}
         return {k: _spelled_out(v, manifest.get(k)) for k, v in wire.items()} | more
@@ -148,13 +148,13 @@ def _spelled_out(wire: Any, manifest: Any) -> Any:
 def three_way(
     last: JSON, new: JSON, live: JSON, at: str = "", *, strategic: bool = True
 ) -> dict[str, Any]:
-    """Return the patch that brings an object to what its manifest says.
+    """Compute the three-way patch that makes an object match its manifest.
 
     Args:
-        last: The manifest as it was applied before; empty if it was not.
+        last: The last applied manifest, or an empty mapping.
         new: The manifest.
-        live: The object as the server has it.
-        at: The field that holds the three.
+        live: The live object.
+        at: The name of the parent field, in recursive calls.
         strategic: Return a strategic merge patch, not a merge patch.
     """
     patch: dict[str, Any] = {}
@@ -182,14 +182,14 @@ def three_way(
 
 
 def _retain(changes: dict[str, Any], new: JSON, live: JSON) -> None:
-    """Let all fields go that the manifest does not name, if it names any."""
+    """Add ``$retainKeys`` to clear the fields that a non-empty manifest omits."""
     named = sorted(key for key, value in new.items() if value is not None)
     if named and (changes or not live.keys() <= new.keys()):
         changes["$retainKeys"] = named
 
 
 def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[str, Any]:
-    """Return what changes in a list that merges: its items, and their order."""
+    """Return the patch for the items and order of a mergeable list."""
     key, field = merge_key(path) or "", path.rpartition(".")[2]
     known, wanted, there = (_numbered(items, key) for items in (last, new, live))
     gone = [name for name in known if name not in wanted]
@@ -219,7 +219,7 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
 
 
 def _numbered(items: Sequence[Any], key: str) -> dict[tuple[Any, int], Any]:
-    """Return items by what tells them apart, and a number where that is not enough: two ports."""
+    """Index items by merge key and occurrence, since keys such as port numbers can repeat."""
     out: dict[tuple[Any, int], Any] = {}
     seen: Counter[Any] = Counter()
     for item in items:

@@ -1,4 +1,4 @@
-"""A cluster in a variable.
+"""A simulated Kubernetes cluster that runs inside your Python process.
 
 >>> cluster = Cluster(nodes=3)
 >>> cluster.apply(open("web.yaml").read())          # doctest: +SKIP
@@ -6,8 +6,8 @@
 >>> cluster.get("pods")
 No resources found.
 
-Inside: a virtual clock, an API server, the controllers, a scheduler and the nodes' kubelets. At
-``t=0`` everything is there, the caches are filled and nothing has happened yet.
+The cluster contains a virtual clock, an API server, the controllers, a scheduler and kubelets. At
+``t=0``, all components are running and the informer caches have synced.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ LATENCY = Latency()
 NO_SETTINGS: Mapping[str, Any] = {}
 
 CLUSTER = "cluster"
-"""The agent of what is there before anything happens."""
+"""The user agent that creates the cluster's initial objects."""
 
 Manifest = Object | Mapping[str, Any]
 
@@ -74,41 +74,43 @@ class Cluster:
     """A simulated cluster.
 
     Args:
-        nodes: How many machines; they are called node-1, node-2, ...
-        seed: Decides uids, generated names and jitter: the same seed gives the same run.
-        profile: What pods do, see `kcm_lite.sim.nodes.profile`; by default they get ready.
-        qps: Requests a second that each controller's client may make; 0: no limit.
-        burst: How many of them at once after a quiet time.
-        controllers: Which run, by name; by default all that there are.
-        gates: Which release the controllers follow.
-        api: Whose fields the API server knows; it drops those whose gate is off.
-        start: The date and time at t=0, UTC.
-        detail: Also record deliveries, queue steps, syncs and decisions, not only writes.
-        latency: How long API calls and watch deliveries take.
-        namespace: Where objects go that name no namespace.
-        faults: What goes wrong, see `kcm_lite.sim.faults.types`; `inject` adds more.
-        node: What each node has, and how they are labelled and tainted.
-        load: What the pods have to do, see `kcm_lite.sim.nodes.load`; by default it is unknown.
-        heartbeat: Seconds between two signs of life of a node.
-        settings: What the controllers' flags say, such as ``{"node-monitor-period": 1.0}``.
+        nodes: The number of nodes, which are named node-1, node-2 and so on.
+        seed: The random seed for UIDs, generated names and jitter. The same seed reproduces the
+            same run.
+        profile: Pod behavior (see `kcm_lite.sim.nodes.profile`). By default, pods become ready.
+        qps: The maximum requests per second for each controller, or 0 for no limit.
+        burst: The maximum burst of requests for each controller.
+        controllers: The names of the controllers to run. Defaults to all of them.
+        gates: Selects the Kubernetes version that the controllers emulate.
+        api: The API server's version and feature gates. Fields of disabled features are dropped.
+        start: The date and time at t=0, in UTC.
+        detail: Whether to trace watch events, queue operations, syncs and decisions as well as
+            writes.
+        latency: The latency of API requests and watch events.
+        namespace: The default namespace.
+        faults: The faults to inject (see `kcm_lite.sim.faults.types`). Use `inject` to add more.
+        node: The resources, labels and taints of each node.
+        load: The simulated load (see `kcm_lite.sim.nodes.load`). By default, no metrics exist.
+        heartbeat: The interval between node heartbeats, in seconds.
+        settings: Controller flag values, such as ``{"node-monitor-period": 1.0}``.
         root_ca: The PEM bundle to publish as ``kube-root-ca.crt`` in every namespace, if any.
 
     Raises:
-        BadInput: The profile or a controller's name makes no sense.
+        BadInput: The profile is invalid, or a controller name is unknown.
 
     Attributes:
-        clock: Virtual time; ``clock.time()`` is the second of the run.
-        server: The API server; its verbs act at once, as ``user``.
+        clock: The virtual clock. ``clock.time()`` returns the seconds since the start.
+        server: The API server. Direct calls take effect immediately, with the agent ``user``.
         extensions: The custom resources.
-        trace: Everything that happened.
-        kubelets: The nodes' agenda.
-        transport: The way to the API server; ``transport.writes`` counts the manager's writes.
-        manager: The process of the controllers.
-        informers: The caches of its latest life.
+        trace: The record of everything that happened in the run.
+        kubelets: The simulated kubelets.
+        transport: The API connection. ``transport.writes`` counts the manager's writes.
+        manager: The controller manager process.
+        informers: The informers of the most recently started controller manager.
         rollout: ``kubectl rollout``: pause, resume, restart, undo, history, status.
-        inert: What was applied and is not simulated.
-        load: What there is to do and who does it; None: no load was given.
-        draining: The nodes that somebody is emptying.
+        inert: Applied objects whose kinds are not simulated.
+        load: The source of simulated metrics, or None if no load was given.
+        draining: The names of the nodes that are being drained.
     """
 
     def __init__(
@@ -163,7 +165,7 @@ class Cluster:
         for machine in first_nodes(nodes, namespace, self.clock.timestamp(), node):
             self.server.create(machine, agent=CLUSTER)
         self.ensure_namespace(namespace)
-        # what the cluster makes by itself draws no uid of the objects that users make
+        # Use a separate random stream so that startup does not affect the UIDs of user objects.
         registry = self.server.registry
         chance, registry.rng = registry.rng, random.Random(f"{seed}/start")
         self.kubelets.hearts.begin_all()
@@ -176,7 +178,7 @@ class Cluster:
         self._qps, self._burst, self._settings, self._root_ca = qps, burst, settings, root_ca
         self.manager = ManagerProcess(self.transport, self.trace, self._build)
         self.manager.start()
-        self.clock.settle(until=0.0)  # it fills its caches, which takes no time
+        self.clock.settle(until=0.0)  # the caches sync without advancing the clock
         registry.rng = chance
         self.transport.latency = latency
         self.note(CLUSTER, f"{len(self.machines.by_name)} nodes, {', '.join(self._controllers)}")
@@ -185,7 +187,7 @@ class Cluster:
             self.inject(fault)
 
     def client_for(self, agent: str) -> Client:
-        """Return a client under a user agent, with limits of its own."""
+        """Return a client with the given user agent and its own rate limiter."""
         return self._client(self.transport, self.clock, agent)
 
     def _client(self, transport: Transport, clock: Clock, agent: str) -> Client:
@@ -221,10 +223,10 @@ class Cluster:
             clock.spawn(runs[name](), name=name)
 
     def inject(self, fault: Fault) -> None:
-        """Let something go wrong, now or when the fault says.
+        """Inject a fault, either immediately or at its scheduled time.
 
         Raises:
-            BadInput: It would be over already.
+            BadInput: The fault's end time has already passed.
         """
         self.faults.add(fault)
 
@@ -236,35 +238,35 @@ class Cluster:
         return self.clock.time()
 
     def run_for(self, seconds: float) -> None:
-        """Let so much time pass."""
+        """Advance the simulation by the given number of seconds."""
         self.clock.run_for(seconds)
 
     def run_until(self, when: float) -> None:
-        """Let time pass up to a second of the run."""
+        """Advance the simulation to time ``when``, in seconds since the start."""
         self.clock.run_until(when)
 
     def settle(self, *, until: float) -> float:
-        """Let time pass until nothing is left to happen, at the latest until ``until``."""
+        """Run until the cluster is idle or time ``until`` is reached."""
         return self.clock.settle(until=until)
 
     def close(self) -> None:
-        """Stop everything."""
+        """Stop the simulation."""
         self.clock.close()
 
     # ---- writing, as a user
 
     def apply(self, what: str | Manifest | Iterable[Manifest]) -> Applied:
-        """Create or change objects, as ``kubectl apply`` does.
+        """Create or update objects, as ``kubectl apply`` does.
 
         Args:
             what: YAML text, an object, a mapping, or several of them.
 
         Returns:
-            The objects as stored; kinds that are not simulated go to `inert` instead.
+            The stored objects. Kinds that are not simulated are added to `inert` instead.
 
         Raises:
-            BadInput: The YAML or an object cannot be read; nothing has been applied.
-            StatusError: The server refuses an object; those before it stay.
+            BadInput: The YAML or an object is invalid. Nothing was applied.
+            StatusError: The API server rejected an object. Earlier objects remain applied.
         """
         written: list[Manifest]
         if isinstance(what, str):
@@ -291,11 +293,11 @@ class Cluster:
         return Applied(lines, objects)
 
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:
-        """Create an object, or change the one of its name, as `kcm_lite.sim.apply` explains.
+        """Create or update a single object (see `kcm_lite.sim.apply`).
 
         Args:
             obj: The object.
-            manifest: As it was written, if it was: zeros that are spelled out count, too.
+            manifest: The original manifest, if any, so that explicit zero values are applied.
         """
         if isinstance(obj, Inert):
             same = [i for i, old in enumerate(self.inert) if old[:4] == obj[:4]]
@@ -317,16 +319,16 @@ class Cluster:
         return self.server.create(obj)
 
     def patch(self, ref: str, patch: Any, *, namespace: str = "", patch_type: str = "merge") -> Any:
-        """Patch the object that ``kind/name`` means."""
+        """Patch the object identified by ``kind/name``."""
         resource, where, name = self.locate(ref, namespace)
         return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
 
     def scale(self, ref: str, replicas: int, *, namespace: str = "") -> str:
-        """Set the wanted number of replicas of ``kind/name``; return what kubectl prints."""
+        """Set the desired replica count of ``kind/name`` and return kubectl's output."""
         return scale(self.server, self.locate(ref, namespace), replicas)
 
     def set_image(self, ref: str, images: Mapping[str, str], *, namespace: str = "") -> str:
-        """Set images by container (``*``: all) of ``kind/name``; return what kubectl prints."""
+        """Set images by container name (``*`` for all) and return kubectl's output."""
         return set_image(self.server, self.locate(ref, namespace), images)
 
     def delete(
@@ -337,7 +339,7 @@ class Cluster:
         propagation: str = "Background",
         grace_period_seconds: int | None = None,
     ) -> None:
-        """Delete ``kind/name`` and, unless ``propagation`` says otherwise, what it owns."""
+        """Delete ``kind/name`` and, depending on ``propagation``, its dependents."""
         resource, where, name = self.locate(ref, namespace)
         options = DeleteOptions(
             propagation_policy=propagation, grace_period_seconds=grace_period_seconds
@@ -345,7 +347,7 @@ class Cluster:
         self.server.delete(resource.type, where, name, options)
 
     def ensure_namespace(self, name: str) -> None:
-        """Create a namespace if it is not there."""
+        """Create a namespace if it does not exist."""
         if not name:
             return
         try:
@@ -354,16 +356,16 @@ class Cluster:
             self.server.create(Namespace(metadata=ObjectMeta(name=name)), agent=CLUSTER)
 
     def note(self, source: str, text: str) -> None:
-        """Write into the trace that something was done from outside."""
+        """Record an external action in the trace."""
         self.trace.write(Note(self.now, source, text))
 
     # ---- reading
 
     def locate(self, ref: str, namespace: str = "") -> tuple[Resource, str, str]:
-        """Return kind, namespace and name of ``kind/name``, such as ``rs/web``.
+        """Resolve a reference such as ``rs/web`` to a resource, namespace and name.
 
         Raises:
-            ValueError: It is not of this form, or the kind is not simulated.
+            ValueError: The reference is not ``kind/name``, or the kind is not simulated.
         """
         kind, slash, name = ref.partition("/")
         if not slash or not name:
@@ -372,10 +374,10 @@ class Cluster:
         return resource, (namespace or self.namespace) if resource.namespaced else "", name
 
     def object(self, ref: str, *, namespace: str = "") -> Any:
-        """Return the object that ``kind/name`` means.
+        """Return the object identified by ``kind/name``.
 
         Raises:
-            NotFound: There is none.
+            NotFound: The object does not exist.
         """
         resource, where, name = self.locate(ref, namespace)
         return self.server.get(resource.type, where, name)
@@ -392,9 +394,9 @@ class Cluster:
         return table(resource, objects, self.clock.now(), wide=wide)
 
     def timeline(self, *, start: float = 0.0) -> Timeline:
-        """Return what happened since a second of the run, in lines for people."""
+        """Return a human-readable timeline of the events since time ``start``."""
         return timeline(self.trace, start=start)
 
     def explain(self, ref: str, *, namespace: str = "") -> Explanation:
-        """Say why things happened to an object: why chosen, why retried, what held it up."""
+        """Explain the controllers' decisions about an object, including retries and delays."""
         return explain(self.trace, *self.locate(ref, namespace))

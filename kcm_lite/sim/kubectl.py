@@ -1,7 +1,7 @@
-"""What a user does to a rollout, as ``kubectl`` does it, and the text that it prints.
+"""Equivalents of ``kubectl rollout``, ``scale`` and ``set image``, with the same output.
 
-All of it happens on the user's side: a pause is a patch of ``spec.paused``, a restart an annotation
-of the template, an undo a patch that puts an old replica set's template back.
+These commands are implemented on the client side. Pausing patches ``spec.paused``, restarting
+annotates the pod template, and undoing restores the template of an old ReplicaSet.
 
 >>> cluster.rollout.undo("deployment/web", to_revision=1)      # doctest: +SKIP
 'deployment.apps/web rolled back'
@@ -40,16 +40,16 @@ Target = tuple[Resource, str, str]
 
 
 class CommandError(RuntimeError):
-    """A command that ``kubectl`` refuses by itself; the text is what it prints."""
+    """A client-side error, with the message that ``kubectl`` prints."""
 
     def __init__(self, text: str) -> None:
         super().__init__(f"error: {text}")
 
 
 def complaint(error: Exception) -> str:
-    """Return what ``kubectl`` prints when the server, or the command itself, refuses: on one line.
+    """Format a server-side or client-side error on one line, in the style of ``kubectl``.
 
-    The difference that follows some causes is left out.
+    The diff that follows some validation errors is omitted.
     """
     if not isinstance(error, StatusError):
         text = str(error.args[0]) if error.args else str(error)
@@ -65,7 +65,7 @@ def complaint(error: Exception) -> str:
 
 
 def said(target: Target, operation: str) -> str:
-    """Return what is printed when something has been done: ``deployment.apps/web scaled``."""
+    """Return kubectl's success message, such as ``deployment.apps/web scaled``."""
     resource, _, name = target
     group = f".{resource.group}" if resource.group else ""
     return f"{resource.kind.lower()}{group}/{name} {operation}"
@@ -75,19 +75,19 @@ def said(target: Target, operation: str) -> str:
 
 
 def set_image(server: APIServer, target: Target, images: Mapping[str, str]) -> str:
-    """Give containers other images.
+    """Update container images.
 
     Args:
-        server: Where the object is.
-        target: Anything with a pod template, or a Pod.
-        images: Image by name of container; ``*`` stands for all of them.
+        server: The API server.
+        target: A Pod, or any object with a pod template.
+        images: Maps container names to images. The name ``*`` matches all containers.
 
     Returns:
-        What is printed: nothing if the images are these already.
+        The output of kubectl, which is empty if no image changed.
 
     Raises:
-        CommandError: No container has this name, or the object has none.
-        StatusError: The object is not there, or the server refuses the change.
+        CommandError: A container name is unknown, or the object has no pod template.
+        StatusError: The object does not exist, or the API server rejected the change.
     """
     resource, namespace, name = target
     obj: Any = server.get(resource.type, namespace, name)
@@ -106,10 +106,10 @@ def set_image(server: APIServer, target: Target, images: Mapping[str, str]) -> s
 
 
 def pod_spec_of(obj: Object) -> PodSpec:
-    """Return what an object says about pods.
+    """Return the pod spec of a Pod or of an object's pod template.
 
     Raises:
-        CommandError: It is no Pod, and has no pod template.
+        CommandError: The object is not a Pod and has no pod template.
     """
     spec: Any = getattr(obj, "spec", None)
     found = spec if isinstance(obj, Pod) else getattr(getattr(spec, "template", None), "spec", None)
@@ -120,17 +120,17 @@ def pod_spec_of(obj: Object) -> PodSpec:
 
 
 def _changes(group: tuple[Container, ...], images: Mapping[str, str]) -> list[dict[str, str]]:
-    """Return the part of a patch that names the containers whose image becomes another."""
+    """Return the patch entries for the containers whose image changes."""
     new = {c.name: images.get(c.name, images.get("*", c.image)) for c in group}
     return [{"name": c.name, "image": new[c.name]} for c in group if new[c.name] != c.image]
 
 
 def scale(server: APIServer, target: Target, replicas: int) -> str:
-    """Set the wanted number of pods.
+    """Set the desired replica count.
 
     Raises:
         CommandError: The number is negative.
-        NotFound: The object is not there, or its kind has no size.
+        NotFound: The object does not exist, or its kind has no scale subresource.
     """
     resource, namespace, name = target
     if replicas < 0:
@@ -150,9 +150,9 @@ class Rollout:
     """The commands under ``kubectl rollout``; each takes ``kind/name`` and returns its output.
 
     Args:
-        server: Where the objects are.
-        locate: Tells what ``kind/name`` means.
-        now: The time, for the annotation of a restart.
+        server: The API server.
+        locate: Resolves a ``kind/name`` reference.
+        now: Returns the current time, for the restart annotation.
     """
 
     def __init__(
@@ -170,10 +170,10 @@ class Rollout:
         self._server.patch(resource.type, namespace, name, patch, patch_type=patch_type)
 
     def pause(self, ref: str, *, namespace: str = "") -> str:
-        """Let no new template roll out.
+        """Pause a Deployment so that template changes are not rolled out.
 
         Raises:
-            CommandError: It is paused, or it is no Deployment.
+            CommandError: The object is already paused or is not a Deployment.
         """
         target, obj = self._get(ref, namespace)
         if not isinstance(obj, Deployment):
@@ -184,10 +184,10 @@ class Rollout:
         return said(target, "paused")
 
     def resume(self, ref: str, *, namespace: str = "") -> str:
-        """Let it roll out again, with all that has changed in the meantime.
+        """Resume a Deployment and roll out the changes made while it was paused.
 
         Raises:
-            CommandError: It is not paused, or it is no Deployment.
+            CommandError: The object is not paused or is not a Deployment.
         """
         target, obj = self._get(ref, namespace)
         if not isinstance(obj, Deployment):
@@ -198,11 +198,11 @@ class Rollout:
         return said(target, "resumed")
 
     def restart(self, ref: str, *, namespace: str = "") -> str:
-        """Replace all pods by new ones of the same template.
+        """Trigger a rolling restart of all pods.
 
         Raises:
-            CommandError: It is paused, its kind does not roll, or the last restart was in this
-                second.
+            CommandError: The workload is paused, does not support restarts, or was already
+                restarted within the same second.
         """
         target, obj = self._get(ref, namespace)
         if obj.KIND not in RESTARTABLE:
@@ -220,7 +220,7 @@ class Rollout:
         return said(target, "restarted")
 
     def undo(self, ref: str, *, to_revision: int = 0, namespace: str = "") -> str:
-        """Go back to the template of an older revision, by default of the one before.
+        """Roll back to an earlier revision, by default the previous one.
 
         Raises:
             CommandError: There is no such revision, or the Deployment is paused.
@@ -276,10 +276,11 @@ class Rollout:
         return "\n".join([head, *_described(*found[revision])])
 
     def status(self, ref: str, *, revision: int = 0, namespace: str = "") -> str:
-        """Return how far the rollout is, as ``kubectl rollout status --watch=false`` prints it.
+        """Return the rollout status, as ``kubectl rollout status --watch=false`` prints it.
 
         Raises:
-            CommandError: It is past its deadline, of another revision, or of another kind.
+            CommandError: The progress deadline was exceeded, the revision does not match, or the
+                kind is not supported.
         """
         _, obj = self._get(ref, namespace)
         if isinstance(obj, StatefulSet | DaemonSet):
@@ -296,7 +297,7 @@ class Rollout:
         return status_text(d)
 
     def _restore(self, target: Target, obj: StatefulSet | DaemonSet, number: int) -> str:
-        """Bring back the template of a ControllerRevision."""
+        """Restore the pod template from a ControllerRevision."""
         try:
             patch = rollback_patch(self._server, obj, number)
         except LookupError as error:
@@ -310,7 +311,7 @@ class Rollout:
     def _deployment(
         self, ref: str, namespace: str, what: str, revision: int = 0
     ) -> tuple[Target, Deployment]:
-        """Return a Deployment; but for StatefulSets and DaemonSets no other kind has a history."""
+        """Return a Deployment, or raise kubectl's error for an unsupported kind."""
         target, obj = self._get(ref, namespace)
         if not isinstance(obj, Deployment):
             resource = target[0]
@@ -326,10 +327,10 @@ class Rollout:
 
 
 def status_text(d: Deployment) -> str:
-    """Return how far a rollout is.
+    """Return a Deployment's rollout status message.
 
     Raises:
-        CommandError: It has made no progress for longer than its deadline.
+        CommandError: The Deployment exceeded its progress deadline.
     """
     name, status, want = d.metadata.name, d.status, wanted(d)
     if d.metadata.generation > status.observed_generation:
@@ -360,7 +361,7 @@ def _refused(target: Target, why: str) -> CommandError:
 
 
 def _set_of_revision(d: Deployment, sets: list[ReplicaSet], number: int) -> ReplicaSet:
-    """Return the set of a revision; 0 means the second highest."""
+    """Return the ReplicaSet for a revision; 0 means the previous revision."""
     known = [(n, rs) for rs in sets if (n := number_of(rs)) is not None]
     if number:
         found = [rs for n, rs in known if n == number]
@@ -374,7 +375,7 @@ def _set_of_revision(d: Deployment, sets: list[ReplicaSet], number: int) -> Repl
 
 
 def _described(template: PodTemplateSpec, cause: str | None) -> list[str]:
-    """Return a pod template as ``kubectl describe`` tells it, in its main points."""
+    """Format the main fields of a pod template in the style of ``kubectl describe``."""
     meta = template.metadata
     annotations = {**meta.annotations, **({CHANGE_CAUSE: cause} if cause else {})}
     out = ["Pod Template:", *_pairs("  Labels:\t", meta.labels, "=")]

@@ -1,7 +1,8 @@
-"""Quotas in a cluster whose controllers do not count them.
+"""Keep ResourceQuota status up to date when the quota controller is disabled.
 
-Admission only counts up. What lowers ``used`` again, and what takes over a changed ``hard``, is the
-quota controller, ``controllers.resourcequota``; or, if only others were asked for, this loop.
+Admission only increases usage. Normally, ``controllers.resourcequota`` lowers ``used`` and copies
+changes to ``hard`` into the status. This loop does that job when only other controllers are
+enabled.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ AGENT = "resourcequota-controller"
 
 
 def count_now(server: APIServer, quota: ResourceQuota) -> ResourceQuota:
-    """Let a new quota bind at once: what follows in the same instant would come later in life."""
+    """Initialize a new quota's status so that it applies to objects created in the same instant."""
     if quota.status.hard:
         return quota
     counted = replace(quota, status=quota_status(server.registry, quota))
@@ -27,12 +28,12 @@ def count_now(server: APIServer, quota: ResourceQuota) -> ResourceQuota:
 
 
 class QuotaLoop:
-    """Watches quotas and what they count.
+    """Watches quotas and the objects that they track.
 
     Args:
-        server: Where it reads and writes.
-        clock: Its time.
-        delay: Seconds from a change to the status write that answers it.
+        server: The API server.
+        clock: The clock used to schedule updates.
+        delay: Seconds between a change and the resulting status update.
     """
 
     def __init__(self, server: APIServer, clock: Clock, *, delay: float) -> None:
@@ -60,7 +61,7 @@ class QuotaLoop:
             self._quotas.pop(key, None)
             return
         self._quotas[key] = quota
-        self._watch_kinds()  # whoever counts an object of a new kind writes the quota
+        self._watch_kinds()  # admitting an object of a newly registered kind updates the quota
         if quota.spec.hard != quota.status.hard:
             self._plan(key)
 

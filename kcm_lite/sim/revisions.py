@@ -1,4 +1,4 @@
-"""What ``kubectl rollout`` does to a StatefulSet or DaemonSet: its history is ControllerRevisions.
+"""``kubectl rollout`` for StatefulSets and DaemonSets, whose history is in ControllerRevisions.
 
 See: k8s.io/kubectl ``pkg/polymorphichelpers``.
 """
@@ -26,13 +26,13 @@ def revisions_of(server: APIServer, obj: StatefulSet | DaemonSet) -> list[Contro
 def rollback_patch(
     server: APIServer, obj: StatefulSet | DaemonSet, number: int
 ) -> dict[str, Any] | None:
-    """Return the patch that brings a revision's template back; None if it is there already.
+    """Return the patch that restores a revision's template, or None if it already matches.
 
     Args:
-        number: The revision; 0 stands for the last but one.
+        number: The revision number, or 0 for the previous revision.
 
     Raises:
-        LookupError: There is none of that number.
+        LookupError: The revision does not exist.
     """
     history = revisions_of(server, obj)
     if number:
@@ -48,10 +48,10 @@ def rollback_patch(
 
 
 def status_text(obj: StatefulSet | DaemonSet) -> str:
-    """Return how far a rollout is.
+    """Return the rollout status message.
 
     Raises:
-        ValueError: The object is updated only by hand.
+        ValueError: The update strategy is not RollingUpdate.
     """
     if obj.spec.update_strategy.type != ROLLING_UPDATE:
         raise ValueError(f"rollout status is only available for {ROLLING_UPDATE} strategy type")

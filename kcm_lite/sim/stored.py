@@ -1,4 +1,4 @@
-"""Objects of kinds that no controller here looks after: the API server keeps them all the same."""
+"""Store objects in the API server even though no simulated controller manages their kind."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from kcm_lite.sim.input.manifests import Inert
 
 
 def store(server: APIServer, inert: Inert) -> Object | None:
-    """Create an object, or replace the one of its name.
+    """Create an object, or replace the existing object with the same name.
 
     Returns:
-        The object as stored; None if the server does not know its kind, or refuses it.
+        The stored object, or None if the API server does not know its kind or rejects it.
     """
     resource = server.kinds.find(inert.api_version, inert.kind)
     if resource is None or not inert.raw.get("metadata", {}).get("name"):

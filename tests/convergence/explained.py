@@ -99,7 +99,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "a back-off that is forgotten",
         ("crash", "stale"),
         "end",
-        r"^(Job/\S+: status\.failed=\d+, not \d+$|(\d+ x )?Pod \S+ is (missing|too much): )",
+        r"^(Job/\S+: status\.failed=\d+, not \d+$|(\d+ x )?Pod \S+ is (missing|unexpected): )",
         "How many pods have failed in a row, and so how long to wait, is kept in memory. A new "
         "manager makes the next pod at once; a deadline or a limit then meets the pods at another "
         "moment, and one more or less has run. Upstream: podBackoffStore starts empty, and "
@@ -119,7 +119,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "sets summed up from a cache",
         ("drop", "stale"),
         "surge",
-        r"wants \d+ pods in all its sets, may want \d+$",
+        r"has \d+ replicas across its ReplicaSets, maximum \d+$",
         "The Deployment controller keeps no account of its own writes: it sums up the sizes of the "
         "sets in its cache. After a broken watch the Deployments may be up to date before the sets "
         "are. The next sync puts it right. Upstream: NewRSNewReplicas, without expectations.",
@@ -128,7 +128,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "pods that an old view does not show",
         STALE,
         "size",
-        r"has \d+ active pods, may have \d+$",
+        r"has \d+ active pods, maximum \d+$",
         "What a manager expects to see, and which versions it wrote, it keeps in memory. A new one "
         "that is served an old list creates pods again that it cannot see, and deletes the surplus "
         "later. Upstream: kubernetes/kubernetes#59848; expectations and ConsistencyStore start "
@@ -138,7 +138,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "pods that an old view still shows",
         STALE,
         "enough",
-        r"has \d+ active pods left, should keep \d+$",
+        r"has \d+ active pods left, minimum \d+$",
         "Likewise the other way: it counts pods that have gone since, believes that there are too "
         "many and deletes one more; it is replaced. Upstream: manageReplicas, as above.",
     ),
@@ -146,7 +146,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "available pods of an old view",
         STALE,
         "floor",
-        r"keeps \d+ of \d+ available pods, promised \d+$",
+        r"keeps \d+ of \d+ available pods, minimum \d+$",
         "A rollout goes by the sizes and the status of its sets as its cache shows them; in an old "
         "view more pods are available. Upstream: reconcileOldReplicaSets, without expectations.",
     ),
@@ -172,7 +172,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "numbers of an old view",
         STALE,
         "numbered",
-        r"creates \S+, though its last number is -?\d+$",
+        r"creates \S+, although its highest ordinal is -?\d+$",
         "A new manager that is served an old StatefulSet makes the pods that were wanted then, and "
         "deletes them when it knows better. Upstream: kubernetes/kubernetes#59848.",
     ),
@@ -189,7 +189,7 @@ EXPLAINED: tuple[Explanation, ...] = (
         "a pod that has ended unseen is a surplus",
         STALE,
         "freed",
-        r"has let pod \S+ \((Succeeded|Failed)\) go before it was counted$",
+        r"released pod \S+ \((Succeeded|Failed)\) before it was counted$",
         "A Job takes the finalizer off pods that it has no use for and deletes them, uncounted. In "
         "an old view the pod is active; by now it has ended. Another one does its work. Upstream: "
         "deleteJobPods patches what the cache shows.",

@@ -1,4 +1,4 @@
-"""Checks of whole runs: promises that hold at every moment, and ends that must be equal.
+"""Check invariants throughout a run, and compare the final states of runs.
 
-For tests of controllers, yours too.
+You can use these checks to test your own controllers.
 """

@@ -1,4 +1,4 @@
-"""Whose objects each controller may change."""
+"""The kinds that each controller manages."""
 
 from __future__ import annotations
 
@@ -19,6 +19,6 @@ KIND_OF = {
     STATEFUL_SET: "StatefulSet",
     DAEMON_SET: "DaemonSet",
 }
-"""Whose objects a controller may delete."""
+"""Maps each controller's user agent to the kind whose dependents it may delete."""
 
 CONTROLLERS = frozenset({*KIND_OF, COLLECTOR, TTL})

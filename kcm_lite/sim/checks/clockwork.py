@@ -1,4 +1,4 @@
-"""What the controllers promise that work by the clock: CronJobs and autoscalers."""
+"""Invariants of the CronJob and HorizontalPodAutoscaler controllers."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ def _once(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         if isinstance(job, Job) and (ref := controller_of(job)) is not None and ref.uid == uid
     ]
     if run and any(job.metadata.annotations.get(SCHEDULED_AT) == run for job in others):
-        yield owner, f"has two Jobs for the run of {run}"
+        yield owner, f"has two Jobs scheduled for {run}"
     # Forbid does not cover Jobs that a user has created from the CronJob.
     scheduled = [job for job in others if SCHEDULED_AT in job.metadata.annotations]
     running = [job.metadata.name for job in scheduled if not is_job_finished(job)]
     if owner.spec.concurrency_policy == FORBID and running:
-        yield owner, f"starts a Job beside {running[0]}, and forbids that"
+        yield owner, f"starts a Job while {running[0]} is active, despite concurrencyPolicy Forbid"
 
 
 def _bounds(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -46,11 +46,14 @@ def _bounds(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     ]
     if bounds and not any(least <= replicas <= most for least, most in bounds):
         least, most = bounds[0]
-        yield w.new, f"is scaled to {replicas} pods, its autoscaler allows {least} to {most}"
+        yield w.new, f"is scaled to {replicas} pods, but its HPA allows {least} to {most}"
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "once": ("a CronJob makes one Job a run, and none beside another if it forbids that", _once),
+    "once": (
+        "a CronJob creates one Job per scheduled time and respects concurrencyPolicy Forbid",
+        _once,
+    ),
     "bounds": ("an autoscaler keeps its target between minReplicas and maxReplicas", _bounds),
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

@@ -1,9 +1,10 @@
-"""What the controllers promise at every moment, checked on the writes of a trace.
+"""Check the controllers' invariants against every write in a trace.
 
 >>> [str(v) for v in violations(cluster.trace)]                       # doctest: +SKIP
-['t=12.4 size: ReplicaSet/web has 4 active pods, may have 3']
+['t=12.4 size: ReplicaSet/web has 4 active pods, maximum 3']
 
-`RULES` says what each rule is. A rule looks at one write, knowing every object as it was before.
+`RULES` describes the invariants. Each one checks a single write against the preceding cluster
+state.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ SECOND = 1.0  # times in objects are whole seconds
 
 
 class Violation(NamedTuple):
-    """A promise that was broken."""
+    """An invariant violation."""
 
     t: float
     rule: str
@@ -57,7 +58,7 @@ class Violation(NamedTuple):
 
 
 def violations(trace: Trace) -> list[Violation]:
-    """Return every promise that was broken, in the order of the writes."""
+    """Return all invariant violations in chronological order."""
     world, out = World(), []
     for w in trace.of(ApiWrite):
         if w.code >= 300 or w.old is w.new:
@@ -87,10 +88,10 @@ def _orphaned(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     for ref in w.old.metadata.owner_references:
         owner = world.objects.get(ref.uid)
         if owner is None or owner.metadata.namespace not in ("", w.namespace):
-            continue  # a reference does not lead into another namespace
+            continue  # owner references cannot cross namespaces
         waits = "foregroundDeletion" in owner.metadata.finalizers
         if owner.metadata.deletion_timestamp is None or not waits:
-            yield w.old, f"was collected though {ref.kind}/{ref.name} lives"
+            yield w.old, f"was garbage collected although {ref.kind}/{ref.name} still exists"
 
 
 def _adopted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -102,10 +103,10 @@ def _adopted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield w.new, f"was adopted by {ref.kind}/{ref.name} while it was being deleted"
         owner = world.objects.get(ref.uid)
         if owner is None or owner.metadata.deletion_timestamp is not None:
-            yield w.new, f"was adopted by {ref.kind}/{ref.name}, which is gone or going"
+            yield w.new, f"was adopted by {ref.kind}/{ref.name}, which is deleted or terminating"
 
 
-# ---- numbers of pods
+# ---- pod counts
 
 
 def _size(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -116,7 +117,7 @@ def _size(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         uid = owner.metadata.uid
         now, most = world.active(uid) + 1, world.limits[uid].at(w.t)[0]
         if now > most:
-            yield owner, f"has {now} active pods, may have {most}"
+            yield owner, f"has {now} active pods, maximum {most}"
 
 
 def _enough(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -128,7 +129,7 @@ def _enough(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         uid = owner.metadata.uid
         left, least = world.active(uid) - 1, world.limits[uid].at(w.t)[1]
         if left < least:
-            yield owner, f"has {left} active pods left, should keep {least}"
+            yield owner, f"has {left} active pods left, minimum {least}"
 
 
 def _sets_of(world: World, d: Deployment) -> list[ReplicaSet]:
@@ -143,7 +144,7 @@ def _sets_of(world: World, d: Deployment) -> list[ReplicaSet]:
 
 
 def _sizes(world: World, w: ApiWrite) -> tuple[Deployment, ReplicaSet, int, int] | None:
-    """Return Deployment, set, size before and after, of a write by the Deployment controller."""
+    """Return the Deployment, ReplicaSet, and old and new replicas for a scaling write."""
     d = world.owner(w.new)
     if w.agent != DEPLOYMENT or not isinstance(w.new, ReplicaSet) or not isinstance(d, Deployment):
         return None
@@ -157,7 +158,7 @@ def _surge(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     d, _, before, after = found
     most, total = wanted(d) + max_surge(d), sum(map(wanted, _sets_of(world, d))) + after - before
     if total > most:
-        yield d, f"wants {total} pods in all its sets, may want {most}"
+        yield d, f"has {total} replicas across its ReplicaSets, maximum {most}"
 
 
 def _floor(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -166,19 +167,19 @@ def _floor(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         return
     d, rs, _, after = found
     if w.old is None or w.old.metadata.annotations.get(DESIRED) != str(wanted(d)):
-        return  # the Deployment itself has another size now: its sets follow in proportion
+        return  # the Deployment was scaled, so its ReplicaSets scale proportionally
     kept = now = 0
     for other in _sets_of(world, d):
         wait = other.spec.min_ready_seconds
         ages = [w.t - t for t in world.pods.get(other.metadata.uid, {}).values() if t is not None]
-        now += sum(age >= wait + LAG for age in ages)  # for sure, and known
-        available = sum(age >= wait - SECOND for age in ages)  # as readiness is dated
+        now += sum(age >= wait + LAG for age in ages)  # available even in a stale cache
+        available = sum(age >= wait - SECOND for age in ages)  # timestamps are whole seconds
         kept += min(available, after if other.metadata.uid == rs.metadata.uid else wanted(other))
     if kept < min(min_available(d), now):
-        yield d, f"keeps {kept} of {now} available pods, promised {min_available(d)}"
+        yield d, f"keeps {kept} of {now} available pods, minimum {min_available(d)}"
 
 
-# ---- what only grows
+# ---- monotonic fields
 
 
 def _forward(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -199,7 +200,7 @@ def _ends(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Job) and isinstance(w.new, Job):
         for type in ("Complete", "Failed"):
             if is_condition_true(w.old, type) and not is_condition_true(w.new, type):
-                yield w.new, f"was {type} and is no more"
+                yield w.new, f"is no longer {type}"
         if is_condition_true(w.new, "Complete") and is_condition_true(w.new, "Failed"):
             yield w.new, "is both Complete and Failed"
     if (
@@ -208,7 +209,7 @@ def _ends(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         and not (isinstance(w.old, Job) and needs_cleanup(w.old))
     ):
         assert w.old is not None
-        yield w.old, "is not finished, or has no time to live, and was deleted"
+        yield w.old, "was deleted although it is unfinished or has no TTL"
 
 
 def _counts(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -217,11 +218,11 @@ def _counts(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         return
     was, now = old.status.uncounted_terminated_pods, new.status.uncounted_terminated_pods
     if was is None and now is None:
-        return  # counts the pods that are there, as before finalizers: it promises nothing
+        return  # legacy tracking without finalizers gives no such guarantee
     was, now = was or NOTHING, now or NOTHING
     moved = [uid for uid in was.failed if uid not in now.failed]
     if new.status.failed - old.status.failed != len(moved):
-        yield new, f"counts {new.status.failed - old.status.failed} failures, noted {len(moved)}"
+        yield new, f"counts {new.status.failed - old.status.failed} failures, expected {len(moved)}"
     if is_indexed(new):
         completions = new.spec.completions or 0
         done = parse_indexes(new.status.completed_indexes, completions)
@@ -233,7 +234,7 @@ def _counts(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         moved += good
         if new.status.succeeded - old.status.succeeded != len(good):
             more = new.status.succeeded - old.status.succeeded
-            yield new, f"counts {more} successes, noted {len(good)}"
+            yield new, f"counts {more} successes, expected {len(good)}"
     world.counted.update(moved)
     for uid, n in Counter((*now.succeeded, *now.failed)).items():
         if n > 1 or uid in world.counted:
@@ -267,7 +268,7 @@ def _freed(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             return
     elif not match_pod_failure_policy(job.spec.pod_failure_policy, old).counts:
         return
-    yield job, f"has let pod {old.metadata.name} ({old.status.phase}) go before it was counted"
+    yield job, f"released pod {old.metadata.name} ({old.status.phase}) before it was counted"
 
 
 def _over(job: Job) -> bool:
@@ -275,21 +276,24 @@ def _over(job: Job) -> bool:
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "owned": ("a controller deletes only what an object of its kind controls", _owned),
-    "orphaned": ("nothing is collected that has a living owner", _orphaned),
-    "adopted": ("nothing is adopted that is being deleted, or by what is being deleted", _adopted),
-    "size": ("no pod is created beyond replicas, or parallelism", _size),
-    "enough": ("a set deletes no pod if there are not too many", _enough),
-    "surge": ("the sets of a Deployment never grow beyond replicas + maxSurge", _surge),
-    "floor": ("a rollout takes no available pod below replicas - maxUnavailable", _floor),
-    "forward": ("revisions and observed generations never go back", _forward),
-    "ends": ("a finished Job stays finished, in one way; only such are cleaned up", _ends),
-    "counts": ("a Job that tracks its pods counts each that it has noted, once", _counts),
-    "freed": ("no ended pod loses its finalizer before it is noted", _freed),
+    "owned": ("a controller deletes only objects owned by the kind it manages", _owned),
+    "orphaned": ("an object is never garbage collected while it has a live owner", _orphaned),
+    "adopted": ("a terminating object never adopts and is never adopted", _adopted),
+    "size": ("no pod is created in excess of replicas or parallelism", _size),
+    "enough": ("a ReplicaSet deletes only surplus pods", _enough),
+    "surge": ("a Deployment's ReplicaSets never scale up beyond replicas + maxSurge", _surge),
+    "floor": (
+        "a rolling update never reduces availability below replicas - maxUnavailable",
+        _floor,
+    ),
+    "forward": ("revisions and observed generations never decrease", _forward),
+    "ends": ("a finished Job keeps its result, and only finished Jobs are cleaned up", _ends),
+    "counts": ("a Job counts each pod in uncountedTerminatedPods exactly once", _counts),
+    "freed": ("a finished pod keeps its finalizer until the Job status records it", _freed),
     **clockwork.RULES,
     **namespaces.RULES,
     **sets.RULES,
     **nodes.RULES,
     **services.RULES,
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

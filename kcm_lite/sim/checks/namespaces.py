@@ -1,4 +1,4 @@
-"""What the controllers of namespaces and of their accounts promise."""
+"""Invariants of the namespace and ServiceAccount controllers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def _emptied(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         name = w.old.metadata.name
         left = [o for o in world.objects.values() if o.metadata.namespace == name]
         if left:
-            yield w.old, f"is gone, and {len(left)} objects are still in it"
+            yield w.old, f"was removed while it still contained {len(left)} objects"
 
 
 def _account(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -26,7 +26,7 @@ def _account(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "emptied": ("a namespace goes when nothing is left in it", _emptied),
-    "account": ("a missing default account is created, and no other one is touched", _account),
+    "emptied": ("a namespace is removed only when it is empty", _emptied),
+    "account": ("the ServiceAccount controller only creates missing default accounts", _account),
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

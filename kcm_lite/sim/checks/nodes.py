@@ -1,4 +1,4 @@
-"""What the controllers promise that empty nodes, and the budgets that they must not overdraw."""
+"""Invariants for node health, pod eviction and PodDisruptionBudgets."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def _node(world: World, name: str) -> Node | None:
 def _vouched(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent == NODE_LIFECYCLE and _is_ready(w.new) and not _is_ready(w.old):
         assert w.new is not None
-        yield w.new, "was declared ready without a word from its kubelet"
+        yield w.new, "was declared ready without a heartbeat from its kubelet"
 
 
 def _is_ready(node: Object | None) -> bool:
@@ -41,7 +41,7 @@ def _evicted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     node = _node(world, w.old.spec.node_name)
     taints = no_execute_taints(node)
     if taints and stay(taints, w.old.spec.tolerations) is None:
-        yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates for ever"
+        yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates forever"
 
 
 def _forced(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -52,7 +52,7 @@ def _forced(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if old.metadata.deletion_timestamp is not None and not old.spec.node_name:
         return
     if node is not None and not any(t.key == OUT_OF_SERVICE for t in node.spec.taints):
-        yield old, f"was ended by force, and its node {old.spec.node_name} is there"
+        yield old, f"was force-deleted although its node {old.spec.node_name} exists"
 
 
 def _noted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -67,7 +67,7 @@ def _noted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         if pdb.metadata.namespace != w.namespace or not _selects(pdb, old):
             continue
         if old.metadata.name not in pdb.status.disrupted_pods:
-            yield old, f"was evicted without a word to {pdb.metadata.name}"
+            yield old, f"was evicted without being recorded in {pdb.metadata.name}"
 
 
 def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
@@ -79,8 +79,8 @@ def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
 
 RULES: Mapping[str, tuple[str, Rule]] = {
     "vouched": ("the node controller never declares a node ready", _vouched),
-    "evicted": ("no pod is evicted for taints that it tolerates for ever", _evicted),
-    "forced": ("no pod is ended by force whose node is there and in service", _forced),
-    "noted": ("no ready pod is evicted that its disruption budget has not let go", _noted),
+    "evicted": ("no pod is evicted for taints that it tolerates forever", _evicted),
+    "forced": ("a pod is never force-deleted while its node exists and is in service", _forced),
+    "noted": ("a ready pod is evicted only if its PodDisruptionBudget allows it", _noted),
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

@@ -1,4 +1,4 @@
-"""What is promised of the addresses of a service, and of what a quota has left."""
+"""Invariants for Service endpoints and resource quotas."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def _reachable(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         return
     for pod in pods:
         if pod is not None and pod.uid not in world.served:
-            service = _service(world, new)  # what is written by hand has none, and leads anywhere
+            service = _service(world, new)  # manually managed endpoints may point anywhere
             if not isinstance(service, Service) or service.spec.publish_not_ready_addresses:
                 return
             yield service, f"sends traffic to {pod.name}, which has never been ready"
@@ -39,16 +39,16 @@ def _service(world: World, found: EndpointSlice | Endpoints) -> Object | None:
 def _within(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != "kube-apiserver" or not isinstance(old, ResourceQuota):
-        return  # the controller counts what is there, however much it is
+        return  # the controller reports actual usage, even above the limit
     assert isinstance(new, ResourceQuota)
     for name, amount in new.status.used.items():
         used, hard = parse_quantity(amount), parse_quantity(new.status.hard[name])
         if used > hard and used > parse_quantity(old.status.used[name]):
-            yield new, f"lets in {amount} {name}, may let in {new.status.hard[name]}"
+            yield new, f"admits {amount} {name}, maximum {new.status.hard[name]}"
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "reachable": ("no pod gets traffic that has never been ready", _reachable),
-    "within": ("nothing is let in beyond what a quota has left", _within),
+    "reachable": ("a pod receives no traffic before it first becomes ready", _reachable),
+    "within": ("no request that exceeds the remaining quota is admitted", _within),
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

@@ -1,4 +1,4 @@
-"""What the StatefulSet and the DaemonSet controller promise."""
+"""Invariants of the StatefulSet and DaemonSet controllers."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 def _created(world: World, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
-    """Return a pod that a controller creates, and its owner if that has not just changed."""
+    """Return a newly created pod and its owner, unless the owner's spec has just changed."""
     if w.agent != agent or w.old is not None or not isinstance(w.new, Pod):
         return None
     owner = world.owner(w.new)
     if not isinstance(owner, kind):
         return None
     if w.t - world.changed.get(owner.metadata.uid, -math.inf) <= LAG:
-        return None  # the sync may have read it before
+        return None  # the sync may have used the previous spec
     return w.new, owner
 
 
@@ -39,7 +39,7 @@ def _numbered(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     pod, sts = found
     if ordinal(pod) not in ordinals(sts):
         last = first_ordinal(sts) + (sts.spec.replicas or 0) - 1
-        yield sts, f"creates {pod.metadata.name}, though its last number is {last}"
+        yield sts, f"creates {pod.metadata.name}, although its highest ordinal is {last}"
 
 
 def _in_order(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
@@ -70,12 +70,12 @@ def _one_a_node(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     others = [world.objects.get(uid) for uid in world.pods.get(ds.metadata.uid, ())]
     there = sum(isinstance(other, Pod) and target_node(other) == node for other in others)
     if there + 1 > most:
-        yield ds, f"has {there + 1} active pods on {node}, may have {most}"
+        yield ds, f"has {there + 1} active pods on {node}, maximum {most}"
 
 
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "numbered": ("a StatefulSet creates only pods whose number it has", _numbered),
-    "in order": ("a StatefulSet that goes in order leaves no pod out", _in_order),
-    "one a node": ("a DaemonSet has one active pod on a node, or two with surge", _one_a_node),
+    "numbered": ("a StatefulSet creates pods only within its ordinal range", _numbered),
+    "in order": ("an OrderedReady StatefulSet never skips an ordinal", _in_order),
+    "one a node": ("a DaemonSet has one active pod per node, or two with surge", _one_a_node),
 }
-"""What each rule promises, and how it is checked."""
+"""The description and check function of each invariant, by name."""

@@ -1,4 +1,4 @@
-"""Every object as it was before a write: what the rules of `invariants` look at."""
+"""The cluster state before each write, which the rules in `invariants` check against."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite
 
-LAG = 0.1  # seconds: how old a view may be that a sync goes by
+LAG = 0.1  # tolerated cache staleness, in seconds
 
 
 class Limits(msgspec.Struct):
-    """How many active pods an object may have, with a memory for changes that are under way.
+    """Bounds on an object's active pod count, allowing for scaling that is in progress.
 
-    A sync goes on with the number that it has read; so a limit that has changed counts once the
-    pods are within it, and `LAG` seconds later.
+    A running sync keeps using the replica count that it read. A new bound therefore takes effect
+    only `LAG` seconds after the pod count first satisfies it.
     """
 
     most: float = -math.inf
@@ -32,7 +32,7 @@ class Limits(msgspec.Struct):
     changed: float = -math.inf
 
     def note(self, t: float, wanted: int, active: int) -> None:
-        """Take in how many are wanted and active now."""
+        """Update the bounds from the current desired and active pod counts."""
         old = self.most, self.least
         self.most = wanted if active <= wanted else max(self.most, wanted)
         self.least = wanted if active >= wanted else min(self.least, wanted)
@@ -40,22 +40,22 @@ class Limits(msgspec.Struct):
             self.before, self.changed = old, t
 
     def at(self, t: float) -> tuple[float, float]:
-        """Return the most and the fewest that there may be."""
+        """Return the maximum and minimum pod counts allowed at time ``t``."""
         if t - self.changed > LAG:
             return self.most, self.least
         return max(self.most, self.before[0]), min(self.least, self.before[1])
 
 
 class World(msgspec.Struct):
-    """Every object as it is before the write that is looked at.
+    """The cluster state just before the write that is being checked.
 
     Attributes:
-        objects: By uid.
-        pods: The active pods, by the uid of their controller, with the second since when each is
-            ready; None: it is not.
-        limits: Of sets and Jobs, by uid.
-        counted: UIDs of pods that a Job has counted for good.
-        ended: When each pod ended, by its uid.
+        objects: All objects, by UID.
+        pods: The active pods, by their controller's UID, with the time at which each became ready
+            (None if it is not ready).
+        limits: The pod count bounds of ReplicaSets, ReplicationControllers and Jobs, by UID.
+        counted: UIDs of pods that a Job has added to its status counters.
+        ended: When each pod finished, by UID.
         left: When an object last lost an active pod, by its uid.
         changed: When each object's spec last changed, by its uid.
         served: UIDs of pods that are or were ready.
@@ -71,7 +71,7 @@ class World(msgspec.Struct):
     served: set[str] = set()
 
     def owner(self, obj: Object | None) -> Object | None:
-        """Return the controller of an object, if it is there."""
+        """Return an object's controlling owner, if it exists."""
         ref = controller_of(obj) if obj is not None else None
         return self.objects.get(ref.uid) if ref is not None else None
 
@@ -81,11 +81,11 @@ class World(msgspec.Struct):
 
 
 Rule = Callable[[World, ApiWrite], Iterator[tuple[Object, str]]]
-"""Yields each object that a write wrongs, and how."""
+"""An invariant check, which yields an (object, message) pair for each violation in a write."""
 
 
 def apply(world: World, w: ApiWrite) -> None:
-    """Take in what a write changed."""
+    """Update the tracked state with a write."""
     obj: Any = w.new if w.new is not None else w.old
     uid = obj.metadata.uid
     if w.new is None:

@@ -1,4 +1,4 @@
-"""What ``kcm-lite simulate`` and ``kcm-lite controller-manager`` do.
+"""Implementation of ``kcm-lite simulate`` and ``kcm-lite controller-manager``.
 
-``kcm_lite.cli`` reads the command line and calls it.
+``kcm_lite.cli`` parses the command line and calls this package.
 """

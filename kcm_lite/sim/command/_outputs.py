@@ -29,7 +29,9 @@ def check_outputs(json_path: str | None, html_path: str | None) -> dict[str, str
         if path is not None
     }
     if len(targets) == 2 and same_target(*targets.values()):
-        raise BadInput([Problem("--json and --html", f"only one of them can go to {json_path}")])
+        raise BadInput(
+            [Problem("--json and --html", f"cannot both write to {json_path}; use different paths")]
+        )
     for flag, target in targets.items():
         if target != "-":
             _check(flag, target)
@@ -59,4 +61,4 @@ def write_outputs(run: Run, targets: Mapping[str, str], page: Callable[[Run], st
 
 def _check(flag: str, target: str) -> None:
     check_target(target)
-    check_overwrite(Path(target), flag, "a report of kcm-lite simulate", is_report)
+    check_overwrite(Path(target), flag, "a kcm-lite report", is_report)

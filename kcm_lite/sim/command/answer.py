@@ -1,4 +1,4 @@
-"""What became of a workload, for people and for programs."""
+"""The outcome of a workload, as text and as structured data."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from kcm_lite.sim.report.deployments import Course
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """What became of a workload.
+    """The outcome of a workload.
 
     Attributes:
         subject: ``Kind/name``.
-        state: finished, stuck, paused or unfinished; of a Job Complete, Failed, Suspended or
-            unfinished; of the others see `verdict_of`.
-        line: The answer in one line.
-        facts: What else there is to know, a line each.
-        data: The same as plain data.
-        reason: Why it is not finished, in one line; empty if it is, or if nobody knows.
-        course: What became of a Deployment's pods over time.
+        state: For a Deployment, finished, stuck, paused or unfinished. For a Job, Complete, Failed,
+            Suspended or unfinished. For other kinds, see `verdict_of`.
+        line: A one-line summary.
+        facts: Additional details, one per line.
+        data: The outcome as JSON-compatible data.
+        reason: Why the workload has not finished. Empty if it finished or the cause is unknown.
+        course: A Deployment's pod counts over time.
     """
 
     subject: str
@@ -32,5 +32,5 @@ class Answer(msgspec.Struct, frozen=True):
     course: Course | None = None
 
     def lines(self) -> list[str]:
-        """Return all of it as lines of text."""
+        """Return the summary followed by the indented details."""
         return [self.line, *(f"  {fact}" for fact in self.facts)]

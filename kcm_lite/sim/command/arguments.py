@@ -1,7 +1,7 @@
-"""The values of options: read, or refused with what they should be.
+"""Parsers for command-line option values.
 
-Each raises ``ValueError`` for a text that it cannot read, and imports what it needs when it is
-called: most commands give few options.
+Each parser raises a ``ValueError`` that describes the expected format. Imports are deferred to keep
+startup fast, because most invocations use few options.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from typing import Any
 
 
 def duration(text: str) -> float:
-    """Return seconds: ``90``, ``5m``, ``1h30m``."""
+    """Parse a duration such as ``90``, ``5m`` or ``1h30m`` into seconds."""
     from kcm_lite.sim.input.durations import parse_duration
 
     return parse_duration(text)
 
 
 def amount(text: str) -> str:
-    """Return an amount of a resource in its canonical form: ``8Gi``."""
+    """Return the canonical form of a resource quantity such as ``8Gi``."""
     from kcm_lite.sim.nodes.shape import parse_amount
 
     return parse_amount(text)
@@ -32,14 +32,14 @@ def label(text: str) -> tuple[str, tuple[str, ...]]:
 
 
 def span(text: str) -> Any:
-    """Return seconds, or a range to draw them from: ``5s..20s``."""
+    """Parse a duration, or a range of durations such as ``5s..20s``."""
     from kcm_lite.sim.input.chance import parse_span
 
     return parse_span(text)
 
 
 def share(text: str) -> Any:
-    """Return a part of all: ``20%``."""
+    """Parse a percentage such as ``20%`` into a fraction."""
     from kcm_lite.sim.input.chance import parse_share
 
     return parse_share(text)
@@ -51,7 +51,7 @@ def reference(text: str) -> tuple[str, str]:
 
     parts = text.split("/")
     if len(parts) not in (2, 3) or not all(parts):
-        raise ValueError(f'got "{text}", want kind/name or kind/namespace/name: rs/web')
+        raise ValueError(f'got "{text}", want kind/name or kind/namespace/name, e.g. rs/web')
     resource_named(parts[0])
     return f"{parts[0]}/{parts[-1]}", parts[1] if len(parts) == 3 else ""
 
@@ -59,21 +59,21 @@ def reference(text: str) -> tuple[str, str]:
 def number(
     text: str, most: float = math.inf, want: str = "a whole number >= 0", least: int = 0
 ) -> int:
-    """Return a whole number from ``least`` to ``most``; ``want`` says what is wanted."""
+    """Parse an integer from ``least`` to ``most``; ``want`` describes the range in errors."""
     if not text.isascii() or not text.isdigit() or not least <= int(text) <= most:
         raise ValueError(f'got "{text}", want {want}')
     return int(text)
 
 
 def node_count(text: str) -> int:
-    """Return a number of nodes that a cluster can have."""
+    """Parse a node count and check that it is within the supported range."""
     from kcm_lite.sim.scenario.parse import MOST_NODES
 
     return number(text, MOST_NODES, f"a whole number from 0 to {MOST_NODES}")
 
 
 def release(text: str) -> str:
-    """Return a release whose rules are known."""
+    """Check that a Kubernetes version can be emulated, and return it."""
     from kcm_lite.sim.scenario.parse import RELEASES
 
     if text not in RELEASES:
@@ -82,17 +82,17 @@ def release(text: str) -> str:
 
 
 def burst(text: str) -> int:
-    """Return how many requests may come at once."""
+    """Parse the burst size of the client rate limiter."""
     return number(text, want="a whole number >= 1", least=1)
 
 
 def exit_code(text: str) -> int:
-    """Return an exit code."""
+    """Parse an exit code from 0 to 255."""
     return number(text, 255, "a whole number from 0 to 255")
 
 
 def rate(text: str) -> float:
-    """Return requests a second."""
+    """Parse a rate in requests per second."""
     try:
         rate = float(text)
     except ValueError:

@@ -1,7 +1,7 @@
-"""What pods ask for and a run does not play: it goes well here, or it does not count.
+"""Report the pod features that the simulator ignores or assumes will succeed.
 
-Each line of the tables is a field of a pod's spec; ``[]`` stands for every item of a list. Only
-what could change the answer is listed.
+The tables are keyed by field path in the pod spec, where ``[]`` matches every item of a list. They
+list only fields that could change the outcome.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ GRANTED = {
     "resourceClaims[]": "resource claims are allocated",
     "runtimeClassName": "runtime classes exist",
 }
-"""What is taken to go well."""
+"""Features that are assumed to succeed."""
 
 IGNORED = {
     f"affinity.nodeAffinity.{PREFERRED}": "preferred nodes",
@@ -33,7 +33,7 @@ IGNORED = {
     f"affinity.podAntiAffinity.{PREFERRED}": "preferred neighbours",
     "priorityClassName": "priorities (nobody is preempted)",
 }
-"""What does not count."""
+"""Features that the simulator ignores."""
 
 OF_CONTAINERS = {
     "envFrom[].configMapRef": ("ConfigMap", "name"),
@@ -49,20 +49,20 @@ REFERENCES = {
     "volumes[].projected.sources[].configMap": ("ConfigMap", "name"),
     "volumes[].projected.sources[].secret": ("Secret", "name"),
 }
-"""Objects without which a container does not start: their kind, and the field with the name."""
+"""Objects that a container needs in order to start, as (kind, name field) pairs."""
 
 NEEDED = {
     "priorityClassName": ("PriorityClass", ("system-cluster-critical", "system-node-critical")),
     "serviceAccountName": ("ServiceAccount", ("default",)),
 }
-"""Objects without which a server refuses a pod: their kind, and those that every cluster has."""
+"""Objects that must exist for a pod to be admitted, as (kind, built-in names) pairs."""
 
 EVERYWHERE = {"PriorityClass"}
-"""Those of them that are in no namespace."""
+"""The cluster-scoped kinds in `NEEDED`."""
 
 
 def found(value: Any, path: str) -> Iterator[Any]:
-    """Yield what is at a path, if anything is."""
+    """Yield the non-empty values at a field path."""
     head, _, rest = path.partition(".")
     inner = value.get(head.removesuffix("[]")) if isinstance(value, Mapping) else None
     for item in (inner or ()) if head.endswith("[]") else [inner]:
@@ -73,7 +73,7 @@ def found(value: Any, path: str) -> Iterator[Any]:
 
 
 def assumed(cluster: Cluster) -> dict[str, list[str]]:
-    """Return what the pods of a run ask for in vain: ``granted``, ``missing`` and ``ignored``."""
+    """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
     there = {
         (kind.KIND, obj.metadata.namespace, obj.metadata.name)
         for kind in (ConfigMap, ServiceAccount)
@@ -102,7 +102,7 @@ def assumed(cluster: Cluster) -> dict[str, list[str]]:
 
 
 def _specs(cluster: Cluster) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Yield namespace and spec of a pod of each controller, and of every pod without one."""
+    """Yield the namespace and spec of one pod per controller, and of every standalone pod."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):
         ref = controller_of(pod)
@@ -112,13 +112,13 @@ def _specs(cluster: Cluster) -> Iterator[tuple[str, Mapping[str, Any]]]:
 
 
 def told(cluster: Cluster) -> list[str]:
-    """Return the same in one line for people, or none."""
+    """Format the assumptions as a single line, or return an empty list if there are none."""
     lists, most = assumed(cluster), 3
     granted, missing, ignored = lists["granted"], lists["missing"], lists["ignored"]
     if missing:
         more = ", ..." if len(missing) > most else ""
         verb = "exists" if len(missing) == 1 else "exist"
         granted = [*granted, f"{', '.join(missing[:most])}{more} {verb}"]
-    parts = [f"taken for granted: {', '.join(granted)}"] if granted else []
+    parts = [f"assumed: {', '.join(granted)}"] if granted else []
     parts += [f"ignored: {', '.join(ignored)}"] if ignored else []
     return ["; ".join(parts)] if parts else []

@@ -1,4 +1,4 @@
-"""Autoscalers in a run of the command: the load that is assumed, and what became of them."""
+"""Default load and outcomes for HorizontalPodAutoscalers (HPAs) in ``kcm-lite simulate``."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ from kcm_lite.trace import ApiWrite
 def assumed_load(
     objects: Iterable[Object | Inert], given: Sequence[Load]
 ) -> tuple[tuple[Load, ...], tuple[str, ...]]:
-    """Return loads for autoscalers that have none, and lines that say so.
+    """Return default loads for HPAs that have none, and notes that describe them.
 
-    Each metric is taken to be at its target with the pods that the manifest asks for, so that the
-    autoscaler has no reason to change their number.
+    Each metric is assumed to be on target at the manifest's replica count, so the HPA has no reason
+    to scale.
     """
     known = {(load.metric, load.target or load.object, load.namespace) for load in given}
     every = [o for o in objects if not isinstance(o, Inert)]
@@ -56,9 +56,9 @@ def assumed_load(
                 found.append(load)
         if names := ", ".join(load.metric for load in found if load.at(0)):
             lines.append(
-                f"HorizontalPodAutoscaler/{hpa.metadata.name}: there is no load, so {names} is "
-                "taken to be as it should with the pods that are asked for; a scenario says "
-                "otherwise under load"
+                f"HorizontalPodAutoscaler/{hpa.metadata.name}: no load is defined, so the "
+                f"simulation keeps {names} on target at the initial replica count; "
+                "to change this, set load in a scenario"
             )
         loads += found
     return tuple(loads), tuple(lines)
@@ -67,7 +67,7 @@ def assumed_load(
 def _at_target(
     metric: MetricSpec, hpa: HorizontalPodAutoscaler, workload: Any, ranges: Sequence[LimitRange]
 ) -> Load:
-    """Return the load at which a metric is on target; none at all if the pods request nothing."""
+    """Return the load that puts a metric on target; zero if the pods lack resource requests."""
     pods = 1 if workload.spec.replicas is None else workload.spec.replicas
     pods = max(pods, hpa.spec.min_replicas or 0)
     ref = hpa.spec.scale_target_ref
@@ -81,7 +81,7 @@ def _at_target(
                 pod = with_defaults(default_pod(Pod(spec=workload.spec.template.spec)), ranges)
                 (requested,) = requests_of([pod], resource.name, container).values()
             except ValueError:
-                requested = 0  # the autoscaler will say what is missing
+                requested = 0  # the HPA reports the missing request itself
             each = requested * (target.average_utilization or 0) // 100
         total = ((0.0, pods * each),)
         return Load(metric=resource.name, total=total, target=where, container=container)
@@ -98,17 +98,17 @@ def _at_target(
 
 
 def _whole(target: MetricTarget, pods: int) -> int:
-    """Return the value at which a metric that is not of the pods is on target."""
+    """Return the value that puts an Object or External metric on target."""
     if target.average_value is not None:
         return pods * milli(target.average_value)
     return milli(target.value)
 
 
-# --- what became of them ------------------------------------------------------------------------
+# --- outcomes
 
 
 def autoscaler_answers(cluster: Cluster) -> list[Answer]:
-    """Return what became of the autoscalers that are there."""
+    """Return the outcome of each HPA in the cluster."""
     autoscalers = cluster.objects(HorizontalPodAutoscaler, namespace="")
     steps: dict[tuple[str, str, str], list[int]] = {}
     for w in cluster.trace.of(ApiWrite, agent=AGENT) if autoscalers else ():
@@ -132,15 +132,15 @@ def _answer(
     )
     if bad is not None:
         reason = f"{bad.reason}: {bad.message}"
-        line = f"{subject} does not scale {target}: {reason}"
+        line = f"{subject} cannot scale {target}: {reason}"
         return Answer(subject, "stuck", line, data={**data, "state": "stuck"}, reason=reason)
     if not status.conditions:
-        line = f"{subject} has not looked at {target} yet: it does so every 15 s"
+        line = f"{subject} has not evaluated {target} yet; it syncs every 15 s"
     elif sizes:
         times = "once" if len(sizes) == 2 else f"{len(sizes) - 1} times"
         span = f"between {min(sizes)} and {max(sizes)} pods, {sizes[-1]} at the end"
         line = f"{subject} scaled {target} {times}: {span}"
     else:
         pods = status.current_replicas
-        line = f"{subject} left {target} at {pods} {plural(pods)}"
+        line = f"{subject} kept {target} at {pods} {plural(pods)}"
     return Answer(subject, "scaling", line, data={**data, "state": "scaling"})

@@ -1,6 +1,7 @@
-"""Volumes that one node can have at a time, and pods on several nodes that use them at once.
+"""Detect ReadWriteOnce volumes that pods on different nodes use concurrently.
 
-A run does not play volumes: such pods start. In a cluster the later one waits for the earlier.
+Volume attachment is not simulated, so these pods start normally. In a real cluster, the second pod
+would wait for the first to release the volume.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ ALONE = {"ReadWriteOnce", "ReadWriteOncePod"}
 
 
 def shared_claims(cluster: Cluster) -> list[str]:
-    """Return a line about each claim that pods on several nodes have used at once."""
+    """Return a warning for each ReadWriteOnce PVC that several nodes used concurrently."""
     alone = {
         (claim.metadata.namespace, claim.metadata.name)
         for claim in cluster.objects(PersistentVolumeClaim, namespace="")
@@ -47,10 +48,10 @@ def _claims_of(pod: Pod) -> set[tuple[str, str]]:
 def _told(claim: str, pods: list[Pod], when: float) -> str:
     first, second = (f"{pod.metadata.name} on {pod.spec.node_name}" for pod in pods[-2:])
     line = (
-        f"claim {claim} is ReadWriteOnce: {second} needs it from {stamp(when)} on, while {first} "
-        "has it; with most volumes the later pod would wait (Multi-Attach error)"
+        f"PVC {claim} is ReadWriteOnce, but {second} needs it at {stamp(when)} while {first} "
+        "is using it; with most volume types, the new pod would be blocked (Multi-Attach error)"
     )
     owners = [ref for pod in pods if (ref := controller_of(pod)) is not None]
     if len({ref.uid for ref in owners if ref.kind == "ReplicaSet"}) > 1:
-        line += "; strategy: {type: Recreate} ends the old pod first"
+        line += "; use strategy: {type: Recreate} to terminate the old pod first"
     return line

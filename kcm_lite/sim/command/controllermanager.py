@@ -1,6 +1,6 @@
-"""The command ``kcm-lite controller-manager``: a manager in a simulated cluster.
+"""The ``kcm-lite controller-manager`` command.
 
-Upstream's flags decide which controllers run and how; ours say in which cluster.
+The upstream flags select and configure the controllers. Additional flags select the cluster.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.trace import Note
 
 USAGE = """\
-The Kubernetes controller manager: the loops that watch a cluster's state and
-move it towards the wanted one. Here they run in a simulated cluster, in virtual
-time, or against a real API server. FILE is what "kcm-lite simulate" reads:
-manifests, or a scenario.
+The Kubernetes controller manager runs the control loops that move a cluster's
+current state towards the desired state. This command runs them in a simulated
+cluster, in virtual time, or against a real API server. FILE contains manifests
+or a scenario, as for "kcm-lite simulate".
 
 Usage:
   kcm-lite controller-manager [flags] --cluster FILE [--until TIME] [--all]
@@ -44,12 +44,13 @@ Usage:
                               [--token TOKEN]
   kcm-lite controller-manager [flags] --kubeconfig KUBECONFIG [--until TIME]
 
-With --kubeconfig, or --master, the controllers run against that API server. That
-is for test clusters: no other manager may work there.
+With --kubeconfig or --master, the controllers connect to that API server. Use
+this only with a test cluster in which no other controller manager is running.
 
-In real time it serves /healthz, /metrics, /configz and /debug over HTTPS until
-SIGINT or SIGTERM; all but /healthz ask for the bearer token. Either way it leads
-by a lease, and ends with 1 when it loses it.
+When running in real time, the manager serves /healthz, /metrics, /configz and
+/debug over HTTPS until it receives SIGINT or SIGTERM. All endpoints except
+/healthz require the bearer token. In every mode, the manager uses leader
+election and exits with status 1 if it loses its lease.
 """
 
 
@@ -64,7 +65,7 @@ class OwnFlags(Group):
 
 
 class Remote(Protocol):
-    """Runs a manager against the API server that its config names."""
+    """Runs a controller manager against the API server in its config."""
 
     def __call__(
         self,
@@ -74,14 +75,14 @@ class Remote(Protocol):
         token: str,
         seconds: float | None,
     ) -> tuple[int, str]:
-        """Return the exit code and why it ended."""
+        """Return the exit code and the reason for exiting."""
 
 
 class Refused(Exception):
-    """The command does not run.
+    """The command failed.
 
     Attributes:
-        lines: Why; each names the flag, or the file, and what is wrong with it.
+        lines: Error messages, each of which identifies a flag or file and its problem.
     """
 
     def __init__(self, *lines: object) -> None:
@@ -97,20 +98,20 @@ def command(
     say: Callable[[str], None] = lambda line: None,
     remote: Remote | None = None,
 ) -> tuple[list[str], bool]:
-    """Do what the command line says.
+    """Parse the arguments and run the controller manager.
 
     Args:
-        words: What follows ``controller-manager``.
-        columns: The terminal's width; 0: unknown.
-        now: From when a new certificate holds.
-        say: Prints a line at once, in real time.
-        remote: What works for a real API server; None: nothing does.
+        words: The arguments after ``controller-manager``.
+        columns: The terminal width, or 0 if unknown.
+        now: The start of the validity period for generated certificates.
+        say: Prints a line immediately, while the manager is running.
+        remote: Runs the manager against a real API server. None disables that mode.
 
     Returns:
-        The lines to print, and whether every expectation of a scenario held.
+        The lines to print, and whether all of the scenario's assertions passed.
 
     Raises:
-        Refused: Something is wrong and nothing has been started, or the manager has ended.
+        Refused: The input is invalid, or the manager exited with an error.
     """
     own, said = OwnFlags(), Answer()
     usage = USAGE.splitlines()
@@ -120,7 +121,7 @@ def command(
             return list(said.lines), True
         if remote is not None and said.config.config.client.host and not own.cluster:
             if own.all:
-                raise Refused("--all: there is no report of a real cluster")
+                raise Refused("--all: no report is printed for a real cluster; remove --all")
             seconds = _until(own)
             return _ended(*remote(said.config, say=say, token=own.token, seconds=seconds)), True
         _check_use(own)
@@ -148,19 +149,19 @@ def command(
 def _live(
     own: OwnFlags, completed: CompletedConfig, scenario: Scenario, say: Callable[[str], None]
 ) -> list[str]:
-    """Run in real time; return the last words."""
+    """Run in real time and return the exit message."""
     return _ended(*live(completed, scenario, say=say, token=own.token, endless=not own.until))
 
 
 def _ended(code: int, why: str) -> list[str]:
-    """Return a manager's last words."""
+    """Return the manager's exit message, or raise `Refused` if it failed."""
     if code:
         raise Refused(why)
     return [why] if why else []
 
 
 def _until(own: OwnFlags) -> float | None:
-    """Read when the run ends; None: the flag does not say."""
+    """Parse ``--until``; return None if it is not set."""
     try:
         return parse_duration(own.until) if own.until else None
     except ValueError as error:
@@ -168,24 +169,24 @@ def _until(own: OwnFlags) -> float | None:
 
 
 def _told(problem: Problem, completed: CompletedConfig | None) -> Problem:
-    """Return a problem with the value of its flag, if it was found when the config was complete."""
+    """Add the flag's value to a problem that was found after the config was completed."""
     flags = {} if completed is None else flags_of(completed.config.component)
     value = flags[problem.flag].value if problem.flag in flags else ""
     return problem if problem.value else replace(problem, value=str(value))
 
 
 def _check_use(own: OwnFlags) -> None:
-    """Refuse flags that would change nothing."""
+    """Reject flags that would have no effect."""
     if own.real_time and own.all:
-        raise Refused("--all: there is no report with --real-time")
+        raise Refused("--all: no report is printed with --real-time; remove --all")
     if own.token and not own.real_time:
-        raise Refused("--token: nothing is served without --real-time")
+        raise Refused("--token: the HTTPS server runs only in real time; add --real-time")
 
 
 def _scenario(own: OwnFlags) -> Scenario:
-    """Read the cluster that the flags name."""
+    """Load the scenario specified by ``--cluster``."""
     if not own.cluster:
-        text = "name a simulated cluster, or with --kubeconfig a real one"
+        text = "use --cluster for a simulated cluster, or --kubeconfig for a real one"
         raise Refused(f"--cluster is missing: {text}")
     until = _until(own)
     try:
@@ -197,24 +198,24 @@ def _scenario(own: OwnFlags) -> Scenario:
     except ManifestError as error:
         raise Refused(f"--cluster: {error}") from None
     if scenario.release != RELEASES[-1]:
-        text = "here the flags say it, --emulated-version and --feature-gates"
+        text = "remove this key and use --emulated-version and --feature-gates instead"
         raise Refused(f"--cluster: {own.cluster}: release: got {scenario.release}; {text}")
     return scenario
 
 
 def manage(completed: CompletedConfig, scenario: Scenario) -> tuple[Run, str]:
-    """Run a scenario in a cluster of its own, under a manager.
+    """Run a scenario in a new cluster with a full controller manager.
 
     Args:
-        completed: The manager's config; its release and client limits outrank the scenario's.
-        scenario: The cluster, what is done to it, and what is expected.
+        completed: The manager's config. Its release and rate limits override the scenario's.
+        scenario: The cluster, actions and assertions.
 
     Returns:
-        The run, and why the manager ended before the scenario did; nothing if it did not.
+        The run, and the reason if the manager exited early (otherwise an empty string).
 
     Raises:
-        InvalidOptions: A controller cannot be built; nothing has been done to the cluster.
-        StatusError: The server refuses an object of ``objects``.
+        InvalidOptions: A controller cannot be built. The cluster is unchanged.
+        StatusError: The API server rejected one of the scenario's objects.
     """
     client, why = completed.config.client, ""
     release = text_of(completed.config.feature_gates.release)

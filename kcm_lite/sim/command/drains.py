@@ -1,4 +1,4 @@
-"""What became of the nodes that were drained: empty, or what keeps their pods there."""
+"""Report whether each node drain completed, and what blocked it if not."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
 
 
 def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
-    """Return how each drain went, as plain data."""
+    """Return the outcome of each drain as JSON-compatible data."""
     return [
         {
             "node": drain.node,
@@ -26,7 +26,7 @@ def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
 
 
 def drain_lines(cluster: Cluster) -> list[str]:
-    """Return the same for people."""
+    """Return the outcome of each drain as lines of text."""
     out = []
     for drain, report in zip(drains(cluster.trace), drain_reports(cluster), strict=True):
         span = f"{report['seconds']:.1f} s"
@@ -40,7 +40,7 @@ def drain_lines(cluster: Cluster) -> list[str]:
 
 
 def _held_up_by(cluster: Cluster, drain: Drain) -> list[str]:
-    """Return what is wrong with the pods that should have left: budgets first, then the rest."""
+    """Explain why pods remain on a node, listing rejected evictions first."""
     if drain.ended is not None and not drain.failed:
         return []
     every = [s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node)]

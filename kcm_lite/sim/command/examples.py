@@ -1,4 +1,4 @@
-"""The examples that come with the package: ``example:web`` wherever a file is expected."""
+"""Built-in examples. A name such as ``example:web`` is accepted in place of a file path."""
 
 from __future__ import annotations
 
@@ -19,38 +19,38 @@ def names() -> list[str]:
 
 
 def summary(name: str) -> str:
-    """Return what an example is about: the first sentence of the comment at its top."""
+    """Return the first sentence of an example's leading comment."""
     text = (FOLDER / f"{name}.yaml").read_text(encoding="utf-8")
     comment = " ".join(line[1:].strip() for line in re.findall(r"^#.*", text, re.MULTILINE))
     return re.split(r"[.:](?: |$)", comment)[0]
 
 
 def located(path: str) -> str:
-    """Return the file that a path means: an example's, or the path itself.
+    """Resolve ``example:NAME`` to its file; return other paths unchanged.
 
     Raises:
-        ValueError: There is no example of that name.
+        ValueError: The example does not exist.
     """
     if not path.startswith(PREFIX):
         return path
     name = path.removeprefix(PREFIX)
     if name not in names():
-        raise ValueError(f"no example of this name; there are {', '.join(names())}")
+        raise ValueError(f'unknown example "{name}"; available: {", ".join(names())}')
     return str(FOLDER / f"{name}.yaml")
 
 
 def write(folder: Path) -> list[Path]:
-    """Write all examples into a folder, and return the files.
+    """Copy all examples to a directory and return their paths.
 
     Raises:
-        FileExistsError: One of them is there already; nothing has been written.
-        OSError: The folder cannot be written to.
+        FileExistsError: A destination file already exists. No files were written.
+        OSError: The directory is not writable.
     """
     files = sorted([*FOLDER.glob("*.yaml"), *FOLDER.glob("*.py")])
     texts = {folder / path.name: path.read_bytes() for path in files}
     for path in texts:
         if path.exists():
-            raise FileExistsError(0, "exists already; nothing has been written", str(path))
+            raise FileExistsError(0, "already exists; no files were written", str(path))
     folder.mkdir(parents=True, exist_ok=True)
     for path, text in texts.items():
         path.write_bytes(text)

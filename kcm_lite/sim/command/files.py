@@ -1,4 +1,4 @@
-"""The files that ``kcm-lite simulate`` writes: a run as data, whole files or none."""
+"""JSON serialization and atomic file output for ``kcm-lite simulate``."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run
 
 TOLD = ("title", "until", "seed", "nodes", "release", "reference", "lesson")
-"""What a run as data says of its scenario."""
+"""The scenario fields that are included in the JSON report."""
 
 VERSION = 1
-"""The format of what `as_json` returns. New keys may join; a change of an old one makes it 2."""
+"""Format version of `as_json`. Changing a key requires a new version; adding one does not."""
 
 
 def as_json(run: Run) -> dict[str, Any]:
-    """Return a run as plain data: timeline, final objects, outcomes."""
+    """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
     cluster = run.cluster
     objects = [
         encode(obj)
@@ -70,15 +70,15 @@ def as_json(run: Run) -> dict[str, Any]:
         ],
         "objects": objects,
         "not_simulated": [i.raw for i in cluster.inert],
-        "not_followed": [],  # what had no controller once; the key stays
+        "not_followed": [],  # always empty; kept for compatibility
     }
 
 
 def check_target(path: str) -> None:
-    """Check before the run that a file can be written after it.
+    """Check that an output file is writable before starting the simulation.
 
     Raises:
-        OSError: It cannot.
+        OSError: The file is not writable.
     """
     code, target = 0, Path(path)
     if not path or not target.parent.is_dir():
@@ -92,10 +92,10 @@ def check_target(path: str) -> None:
 
 
 def write_file(path: str, text: str) -> None:
-    """Write a file in one piece: it is there whole, or not at all.
+    """Write a file atomically.
 
     Raises:
-        OSError: It cannot be written.
+        OSError: The file cannot be written.
     """
     data = text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
     try:

@@ -1,7 +1,6 @@
-"""What holds a workload up at the end of a run: pods and what is wrong with them, refusals.
+"""Diagnose what blocks a workload at the end of a run, such as unready or rejected pods.
 
-A condition tells what a controller thought when it last wrote it. Here the objects are asked, as
-they are at the end, and the trace.
+A status condition can be out of date, so the diagnosis uses the final objects and the trace.
 """
 
 from __future__ import annotations
@@ -23,17 +22,17 @@ from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite
 
 SIMILAR = "(combined from similar events): "
-MOST_PODS = 3  # that are named
+MOST_PODS = 3  # maximum number of pod names to list
 
 
 def plural(pods: int) -> str:
-    """Return the word that goes with a number of pods."""
+    """Return "pod" or "pods" to match a count."""
     return "pod" if pods == 1 else "pods"
 
 
 @dataclass(frozen=True)
 class Scene:
-    """A cluster at the end of a run; what belongs to whom is looked up once for all workloads."""
+    """The final state of a cluster, with ownership indexes shared by all workloads."""
 
     cluster: Cluster
 
@@ -50,7 +49,7 @@ class Scene:
 
     @cached_property
     def sets(self) -> dict[str, list[ReplicaSet]]:
-        """All replica sets by the uid of their Deployment."""
+        """All ReplicaSets, indexed by the UID of their Deployment."""
         out: dict[str, list[ReplicaSet]] = {}
         for rs in self.cluster.objects(ReplicaSet, namespace=""):
             if (ref := controller_of(rs)) is not None:
@@ -59,7 +58,7 @@ class Scene:
 
     @cached_property
     def refused(self) -> dict[str, str]:
-        """Why the last try to create a pod failed, by the uid of who tried."""
+        """The error from the last attempt to create a pod, indexed by the owner's UID."""
         out: dict[str, tuple[float, str]] = {}
         for w in self.cluster.trace.of(ApiWrite):
             if isinstance(w.new, Event) and w.new.reason == "FailedCreate":
@@ -72,7 +71,7 @@ class Scene:
 
 
 def missing(scene: Scene, d: Deployment) -> list[Pod]:
-    """Return the pods of a Deployment's new template that are not available, the oldest first."""
+    """Return the unavailable pods of a Deployment's new ReplicaSet, oldest first."""
     new = find_new_replica_set(d, by_creation(scene.sets.get(d.metadata.uid, [])))
     if new is None:
         return []
@@ -90,9 +89,9 @@ def _unavailable(scene: Scene, uid: str, min_ready: int) -> list[Pod]:
 
 
 def holdups(scene: Scene, obj: Object) -> list[str]:
-    """Return what holds a workload up, the most important thing first; nothing if nothing does."""
+    """Return the reasons that a workload is blocked, most important first."""
     if not scene.cluster.manager.alive:
-        return ["no controller manager runs any more"]
+        return ["the controller manager is no longer running"]
     if isinstance(obj, Deployment):
         return _of_deployment(scene, obj)
     if isinstance(obj, Job):
@@ -106,7 +105,7 @@ def holdups(scene: Scene, obj: Object) -> list[str]:
 
 
 def _of_deployment(scene: Scene, d: Deployment) -> list[str]:
-    """Tell of the new set, and of old pods if it has to wait for their end."""
+    """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
     sets = by_creation(scene.sets.get(d.metadata.uid, []))
     new = find_new_replica_set(d, sets)
     old = [p for rs in sets if rs is not new for p in scene.pods.get(rs.metadata.uid, [])]
@@ -114,7 +113,7 @@ def _of_deployment(scene: Scene, d: Deployment) -> list[str]:
     if not is_rolling_update(d) and (left := [p for p in old if not is_pod_terminal(p)]):
         out = described(scene, left, "old ")
     if new is None:
-        return out or ["no pod of the new template was created yet"]
+        return out or ["no pods have been created from the new template yet"]
     return out + _of_set(scene, new, wanted(d)) or ["the Deployment's status is not up to date yet"]
 
 
@@ -124,7 +123,7 @@ def _of_set(scene: Scene, rs: Object, replicas: int) -> list[str]:
     min_ready = getattr(rs.spec, "min_ready_seconds", 0)  # type: ignore[attr-defined]
     out = _refusal(scene, rs, short=short > 0)
     out += described(scene, _unavailable(scene, rs.metadata.uid, min_ready))
-    if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # others wait for them
+    if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # these block new pods
         out += described(scene, [p for p in pods if p.metadata.deletion_timestamp is not None])
     if short > 0 and not out:
         out.append(f"{short} {plural(short)} not created yet")
@@ -132,7 +131,7 @@ def _of_set(scene: Scene, rs: Object, replicas: int) -> list[str]:
 
 
 def _refusal(scene: Scene, obj: Object, *, short: bool) -> list[str]:
-    """Return why there are fewer pods than wanted, if the server refused one."""
+    """Return the API server's error if a rejected create left the workload short of pods."""
     message = scene.refused.get(obj.metadata.uid) if short else None
     if message is None:
         return []
@@ -144,7 +143,7 @@ def _refusal(scene: Scene, obj: Object, *, short: bool) -> list[str]:
 
 
 def described(scene: Scene, pods: Iterable[Pod], adjective: str = "") -> list[str]:
-    """Return how many pods are in which state, and the names of the first of them."""
+    """Return one line per pod state, with a count and the first few pod names."""
     by_state: dict[str, list[str]] = {}
     for pod in pods:
         by_state.setdefault(_state(scene, pod), []).append(pod.metadata.name)
@@ -159,16 +158,16 @@ def _first(names: list[str]) -> str:
 
 
 def _silence(scene: Scene, pod: Pod) -> str:
-    """Say what is wrong with a pod's node, if it does nothing for its pods any more."""
+    """Describe a pod's node if it is unreachable or has been deleted."""
     name = pod.spec.node_name
     machine = scene.cluster.machines.by_name.get(name)
     if not name or (machine is not None and not machine.frozen):
         return ""
-    return f"on {name}, which {'is gone' if machine is None else 'does not answer'}"
+    return f"on {name}, which {'no longer exists' if machine is None else 'is unreachable'}"
 
 
 def _state(scene: Scene, pod: Pod) -> str:
-    """Say what a pod waits for."""
+    """Describe what a pod is waiting for."""
     where = _silence(scene, pod)
     if pod.metadata.deletion_timestamp is not None:
         held = f"held by the finalizer {pod.metadata.finalizers[0]}" if _held(pod) else ""
@@ -177,7 +176,7 @@ def _state(scene: Scene, pod: Pod) -> str:
         return where
     if not pod.spec.node_name:
         why = _unplaced(pod)
-        return f"without a node: {why}" if why else "without a node"
+        return f"not scheduled: {why}" if why else "not scheduled"
     if pod.status.phase == "Pending":
         return _unstarted(pod)
     if pod.status.phase != "Running":
@@ -187,10 +186,10 @@ def _state(scene: Scene, pod: Pod) -> str:
     if (ref := controller_of(pod)) is not None and ref.kind == "Job":
         return f"running{more}"
     if is_ready(pod):
-        return "ready, but not yet for minReadySeconds"
+        return "ready but waiting for minReadySeconds"
     seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
     if seen is not None and (why := impatience(pod.spec, seen.behaviour.ready_after)):
-        return f"ended and started again and again: {why}"
+        return f"restarting repeatedly: {why}"
     return f"running but not ready{more}"
 
 
@@ -199,7 +198,7 @@ def _held(pod: Pod) -> bool:
 
 
 def _unplaced(pod: Pod) -> str:
-    """Return the scheduler's message, without what it says about preemption."""
+    """Return the scheduler's message without the preemption details."""
     for c in pod.status.conditions:
         if c.type == "PodScheduled" and c.status == "False":
             return c.message.partition(" preemption:")[0]
@@ -207,7 +206,7 @@ def _unplaced(pod: Pod) -> str:
 
 
 def _unstarted(pod: Pod) -> str:
-    """Say why a pod with a node does not run: its containers' word, or the images it needs."""
+    """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
     for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
         if waiting := status.state.waiting:
             said = filter(None, (waiting.get("reason"), waiting.get("message")))

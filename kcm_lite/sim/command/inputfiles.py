@@ -1,4 +1,4 @@
-"""Files and folders as people have them: the manifests, and a line on what was passed over."""
+"""Load manifests from files and directories, and report the files that were skipped."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from kcm_lite.sim.scenario.parse import is_scenario
 
 
 def read_files(paths: Iterable[str]) -> tuple[list[Document], list[str]]:
-    """Read files, folders with everything in them, and ``-``, the standard input.
+    """Read files, directories (recursively) and standard input (``-``).
 
-    A folder may hold other things beside manifests: charts, kustomizations, Compose files. They are
-    passed over there, and refused if they are all that there is.
+    Helm charts, kustomizations and Compose files in a directory are skipped. A directory that
+    contains no manifests is an error.
 
     Returns:
-        The documents, by file name, those of a folder before those of its folders; and a line about
-        each thing that was passed over.
+        The documents, and a note for each skipped item. Documents are sorted by file name, with a
+        directory's files before its subdirectories.
 
     Raises:
         ManifestError: A file cannot be read.
-        BadInput: It is something else than a manifest; the message says what, and what to do.
+        BadInput: A file is not a manifest. The message identifies its type and suggests a fix.
     """
     documents: list[Document] = []
     notes: list[str] = []
@@ -32,14 +32,14 @@ def read_files(paths: Iterable[str]) -> tuple[list[Document], list[str]]:
         if path == "-" or not Path(path).is_dir():
             found = load_documents(read_text(path), path)
             texts = [_foreign(document) for document in found]
-            if found and all(texts):  # else it is a mistake among manifests, and told as one
+            if found and all(texts):  # a mixed file fails manifest validation later
                 raise BadInput([Problem("", texts[0])], found[0])
         else:
             found, passed = _folder(Path(path))
             if not found:
                 nothing = f"{path}: no file named *{', *'.join(SUFFIXES)} in this directory"
                 raise BadInput([Problem("", line) for line in passed or [nothing]])
-            notes += [f"passed over {line}" for line in passed]
+            notes += [f"skipped {line}" for line in passed]
         documents += found
     return documents, notes
 

@@ -1,4 +1,4 @@
-"""The nodes of a living cluster, as far as its pods name them: they stay where they were."""
+"""Recreate the nodes of pods exported from a live cluster, to preserve their placement."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from kcm_lite.sim.nodes.shape import NodeShape
 def nodes_of_pods(
     objects: Iterable[Object | Inert], *, least: int, namespace: str, shape: NodeShape
 ) -> list[Node]:
-    """Return a node for each that a pod from a living cluster is on; none if none is.
+    """Return a Node for each node name that the exported pods refer to.
 
     Args:
-        objects: What was read.
-        least: How many there are at least, unless a DaemonSet has a pod on each of them.
-        namespace: Part of the nodes' labels.
-        shape: What they are like.
+        objects: The loaded manifests.
+        least: The minimum node count. Ignored if DaemonSet pods already identify every node.
+        namespace: Used in the node labels.
+        shape: The resources, labels and taints of each node.
     """
     pods = [obj for obj in objects if isinstance(obj, Pod) and obj.metadata.uid]
     names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))

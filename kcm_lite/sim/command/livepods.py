@@ -1,4 +1,4 @@
-"""Pods that were down in the cluster that they were exported from: they stay so."""
+"""Reproduce the failures of pods that were exported from a live cluster."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ CRASHING = "CrashLoopBackOff"
 
 
 def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list[str]]:
-    """Return what keeps exported pods down, for all pods of their template, and a line about each.
+    """Return overrides that apply each pod's failure to its whole template, with notes.
 
     Args:
-        objects: As they were read, with their status.
+        objects: The loaded manifests, including their status.
     """
     every = list(objects)
     late = {
@@ -43,26 +43,29 @@ def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list
         override = Override(match=_siblings(pod), changes=changes)
         if changes and override not in overrides:
             overrides.append(override)
-            lines.append(f"Pod/{pod.metadata.name} {why}, and pods of its template stay so")
+            lines.append(
+                f"Pod/{pod.metadata.name} {why}, so all pods with its template are simulated "
+                "that way"
+            )
     return overrides, lines
 
 
 def _unexplained(every: Iterable[Object | Inert], late: set[tuple[str, str]]) -> list[str]:
-    """Return a line about each Deployment that had timed out and whose pods are not there."""
+    """Return a note for each timed-out Deployment that was exported without its pods."""
     owners = [
         (obj.metadata.namespace, ref.name.rpartition("-")[0])
         for obj in every
         if isinstance(obj, Pod) and (ref := controller_of(obj)) is not None
     ]
     return [
-        f"Deployment/{name} had timed out in its cluster; its pods would show why: "
+        f"Deployment/{name} had exceeded its progress deadline; to see why, export its pods too: "
         "kubectl get deployments,replicasets,pods -o yaml"
         for namespace, name in sorted(late - {*owners})
     ]
 
 
 def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], list[str]]:
-    """Return how the next pods of exported Jobs end all of whose pods have failed so far."""
+    """Return overrides and notes for exported Jobs whose finished pods have all failed."""
     ended: dict[tuple[str, str], list[Pod]] = {}
     for pod in objects:
         if not isinstance(pod, Pod) or not pod.metadata.uid or not is_pod_terminal(pod):
@@ -83,12 +86,15 @@ def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], lis
         match = Match(owner=f"{Job.KIND}/{name}", namespace=namespace)
         overrides.append(Override(match=match, changes={"exit": end, "restarts": -1}))
         count = "its pod has" if len(pods) == 1 else f"all {len(pods)} of its pods have"
-        lines.append(f"Job/{name}: {count} failed with exit code {end.code}, so the next ones do")
+        lines.append(
+            f"Job/{name}: {count} failed with exit code {end.code}, so new pods are assumed "
+            "to fail too"
+        )
     return overrides, lines
 
 
 def _trouble(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
-    """Return how a pod behaves that has not come up, and what its status says."""
+    """Return the behavior that reproduces a pod's failure, and a description of it."""
     status, meta = pod.status, pod.metadata
     for state in (*status.init_container_statuses, *status.container_statuses):
         reason = (state.state.waiting or {}).get("reason") or ""
@@ -99,12 +105,12 @@ def _trouble(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], s
     ref = controller_of(pod)
     owner = ref.name.rpartition("-")[0] if ref is not None else ""
     if status.phase == "Running" and not is_pod_ready(pod) and (meta.namespace, owner) in late:
-        return {"never_ready": True}, "was not ready when the rollout's deadline was over"
+        return {"never_ready": True}, "was not ready when the progress deadline expired"
     return {}, ""
 
 
 def _siblings(pod: Pod) -> Match:
-    """Return what the pods of a template have in common."""
+    """Return a matcher for all pods that share this pod's template."""
     meta, ref = pod.metadata, controller_of(pod)
     if ref is None:
         return Match(name=meta.name, namespace=meta.namespace)

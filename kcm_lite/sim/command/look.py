@@ -1,4 +1,4 @@
-"""How a report looks where it is printed: lines wrapped, colours, blocks, as the output allows."""
+"""Adapt line wrapping, colors and block characters to the output stream."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ RED, GREEN, YELLOW, BOLD = 31, 32, 33, 1
 
 @dataclass(frozen=True)
 class Look:
-    """What an output can show.
+    """The capabilities of an output stream.
 
     Attributes:
-        columns: Where a terminal ends; 0: it is a pipe or a file, where scripts find a fact in one
-            line.
-        blocks: Whether it can show more than ASCII.
-        colours: Whether it wants them.
+        columns: The terminal width, or 0 for a pipe or file. Piped output is not wrapped, so that
+            scripts can match whole lines.
+        blocks: Whether Unicode block characters are supported.
+        colours: Whether color is enabled.
     """
 
     columns: int = 0
@@ -32,19 +32,19 @@ class Look:
 
     @property
     def terminal(self) -> bool:
-        """Whether people look at it as it is printed."""
+        """Whether the output is a terminal."""
         return self.columns > 0
 
     def paint(self, text: str, code: int) -> str:
-        """Give a text a colour, if there are any."""
+        """Apply an ANSI style to a string if color is enabled."""
         return Styled(f"\x1b[{code}m{escape(text)}\x1b[0m") if self.colours else text
 
     def bold(self, text: str) -> str:
-        """Make a heading of a text."""
+        """Format a string in bold."""
         return self.paint(text, BOLD)
 
     def wrapped(self, line: str, indent: int = 4) -> list[str]:
-        """Break a line where the terminal ends; what follows is indented."""
+        """Wrap a line to the terminal width, indenting continuation lines."""
         line = escape(line)
         if not self.terminal or len(line) <= self.columns:
             return [line]
@@ -58,11 +58,11 @@ class Look:
 
 
 PAGE = Look()
-"""A file or a pipe."""
+"""The settings for output to a file or pipe."""
 
 
 def look_of(out: TextIO | None, environ: Mapping[str, str]) -> Look:
-    """Return what an output can show."""
+    """Detect the capabilities of an output stream."""
     if out is None:
         return PAGE
     if not out.isatty():

@@ -1,4 +1,4 @@
-"""Pods that have no node at the end: why, and what would help."""
+"""Explain why pods are unschedulable at the end of a run, and suggest fixes."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from kcm_lite.sim.cluster import Cluster
 MOST_NAMES, MOST_HINTS = 3, 4
 FLAGS = {"cpu": "--node-cpu", "memory": "--node-memory", "pods": "--node-pods"}
 USUAL_PODS = 110
-"""How many pods a kubelet takes unless it is told otherwise."""
+"""The kubelet's default limit on pods per node."""
 
 
 class Unplaced(NamedTuple):
-    """Pods that lack a node for the same reason.
+    """Pods that are unschedulable for the same reason.
 
     Attributes:
-        pods: Their names.
+        pods: The pod names.
         why: The scheduler's message.
-        hints: What would help, in a line each.
+        hints: Suggested fixes, one per line.
     """
 
     pods: tuple[str, ...]
@@ -34,22 +34,22 @@ class Unplaced(NamedTuple):
     hints: tuple[str, ...]
 
     def lines(self) -> list[str]:
-        """Return all of it as lines of text."""
+        """Format the reason and hints as lines of text."""
         more = ", ..." if len(self.pods) > MOST_NAMES else ""
         names = ", ".join(self.pods[:MOST_NAMES]) + more
         count = f"{len(self.pods)} {'pod' if len(self.pods) == 1 else 'pods'}"
-        return [f"no node for {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
+        return [f"cannot schedule {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
 
 
 def unplaced(cluster: Cluster) -> list[Unplaced]:
-    """Return the pods that no node is fit for, grouped by the reason."""
+    """Return the unschedulable pods, grouped by reason."""
     nodes = cluster.objects(Node)
     there = {node.metadata.name for node in nodes}
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for pod in cluster.objects(Pod, namespace=""):
         name = pod.spec.node_name
         if name and name not in there and pod.status.phase == "Pending":
-            why = f"there is no node {name}, which spec.nodeName demands"
+            why = f"spec.nodeName refers to node {name}, which does not exist"
             groups.setdefault((why, ()), []).append(pod.metadata.name)
         elif not name and (why := _why(pod)):
             hints = tuple(dict.fromkeys(_hints(pod, why, nodes)))[:MOST_HINTS]
@@ -62,7 +62,7 @@ def _why(pod: Pod) -> str:
         if condition.type == "PodScheduled" and condition.status == "False":
             if condition.reason == "SchedulingGated":
                 gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
-                return f"held back by scheduling gates: {gates}"
+                return f"blocked by scheduling gates: {gates}"
             return condition.message.partition(" preemption:")[0]
     return ""
 
@@ -84,11 +84,11 @@ def _names(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
     there = {node.metadata.name for node in nodes}
     for name in named_nodes(spec) or ():
         if name not in there:
-            yield f"there is no node {name}"
+            yield f"node {name} does not exist"
 
 
 def _labels(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
-    """Name the labels that no node has."""
+    """Yield a hint for each required label that no node has."""
     for key, operator, values in label_demands(spec):
         try:
             test = Selector((requirement({"key": key, "operator": operator, "values": values}),))
@@ -98,11 +98,11 @@ def _labels(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
             continue
         label = f"{key}={values[0]}" if values and values[0] else key
         flag = f"--node-label {key}={values[0] if values else ''}"
-        yield f"no node has the label {label}: {flag} gives it to all of them"
+        yield f"no node has the label {label}; add it to all nodes with {flag}"
 
 
 def _taints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
-    """Name the taints that the pod does not tolerate."""
+    """Yield a hint for each taint that the pod does not tolerate."""
     found: dict[str, list[str]] = {}
     for node in nodes:
         taint = untolerated(node.spec.taints, spec.tolerations)
@@ -110,22 +110,19 @@ def _taints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
             found.setdefault(_text(taint), []).append(node.metadata.name)
     for taint_text, names in found.items():
         more = ", ..." if len(names) > MOST_NAMES else ""
-        yield f"no toleration for the taint {taint_text} of {', '.join(names[:MOST_NAMES])}{more}"
+        yield f"no toleration for the taint {taint_text} on {', '.join(names[:MOST_NAMES])}{more}"
 
 
 def _domains(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:
-    """Say which nodes count as one place, where pods must be apart."""
+    """Yield a hint for each topology key that has too few domains to spread pods across."""
     keys = [term.topology_key for term in pod_terms(pod).apart]
     keys += [spread.topology_key for spread in spreads(pod)]
     for key in dict.fromkeys(keys):
         values = {node.metadata.labels.get(key) for node in nodes}
         if values == {None}:
-            yield f"no node has the label {key}: --node-label {key}=a,b,c gives them one in turn"
+            yield f"no node has the label {key}; add it with --node-label {key}=a,b,c"
         elif len(values) == 1 and len(nodes) > 1:
-            yield (
-                f"all nodes have the same {key}: --node-label {key}=a,b,c gives them "
-                "different ones in turn"
-            )
+            yield f"all nodes have the same {key}; vary it with --node-label {key}=a,b,c"
 
 
 def _text(taint: Taint) -> str:
@@ -133,7 +130,7 @@ def _text(taint: Taint) -> str:
 
 
 def _sizes(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
-    """Say what the pod asks for and what the nodes have, where that decides."""
+    """Compare the pod's requests with node capacity for each insufficient resource."""
     requests = {name: str(amount) for name, amount in pod_requests(spec).items()}
     short = [name for name in requests if f"Insufficient {name}" in why]
     if "Too many pods" in why:
@@ -147,8 +144,8 @@ def _sizes(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
     flags = ", ".join(FLAGS[name] for name in short if name in FLAGS)
     change = f"{flags} or " if flags else ""
     yield (
-        f"{f'each pod asks for {asked}, ' if asked else ''}{who} {has} "
-        f"({change}a manifest of Nodes says otherwise)"
+        f"{f'each pod requests {asked}, ' if asked else ''}{who} {has} "
+        f"(change this with {change}Node manifests)"
     )
 
 
@@ -158,7 +155,7 @@ def _listed(allocatable: Mapping[str, Any], names: list[str]) -> str:
 
 
 def crowded(cluster: Cluster) -> list[str]:
-    """Name the fullest node if it has more pods than a kubelet takes by default."""
+    """Return a warning if the fullest node exceeds the kubelet's default pod limit."""
     places = cluster.kubelets.scheduler.occupancy.places
     name = max(places, key=lambda n: len(places[n].pods), default="")
     count = len(places[name].pods) if name else 0
@@ -166,6 +163,6 @@ def crowded(cluster: Cluster) -> list[str]:
     if machine is None or count <= USUAL_PODS or machine.allocatable.get("pods", 0) < 10**6:
         return []
     return [
-        f"{name} runs {count} pods; most kubelets take {USUAL_PODS} "
+        f"{name} runs {count} pods; the kubelet's default limit is {USUAL_PODS} "
         f"(--node-pods {USUAL_PODS} sets that limit)"
     ]

@@ -1,7 +1,7 @@
-"""What the command line asks about a plain manifest: what if the image changes, if pods fail?
+"""What-if options for manifests, such as ``--set-image`` and ``--fail``.
 
-A question becomes a timed action, or an exception in what pods do, for the pods of one workload:
-the *target*. Pods of a Job end, by default well, after `DURATION` seconds.
+Each option becomes a timed action or a pod behavior override for one workload, the *target*. By
+default, Job pods succeed after `DURATION` seconds.
 """
 
 from __future__ import annotations
@@ -42,25 +42,25 @@ from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.steps import Step, check_action
 
 DURATION = 10.0
-"""Seconds that a Job's pods run if nobody says how long."""
+"""Default run time of a Job's pods, in seconds."""
 
 AT = 30.0
-"""When actions happen if nobody says when."""
+"""Default time at which actions run, in seconds."""
 
 LONGEST = 3600.0
-"""Seconds after which a run ends that has not come to rest by itself, if nothing takes longer."""
+"""Default time limit, in seconds, for a run that never becomes idle."""
 
 DAY = 86400.0
 
 ROUNDS = 10
-"""So often a time that is asked about may pass one after the other: pods in turn, retries."""
+"""Multiplier for pod durations in the time limit, to allow for sequential pods and retries."""
 
 Span = float | Range
 
 
 @dataclass(frozen=True)
 class Questions:
-    """What is asked; None is not asked. See the options of the same names."""
+    """The what-if options. Each field matches the flag of the same name and is None if unset."""
 
     target: str | None = None
     set_image: tuple[str, ...] = ()
@@ -88,40 +88,40 @@ KINDS: dict[str, tuple[type[Object], ...]] = {
     "duration": ENDING,
     "do": WORKLOADS,
 }
-"""About which kinds each question can be."""
+"""The workload kinds that each option supports."""
 
 TIMED = {"set_image", "scale", "do"}
-"""Those that happen at a moment."""
+"""The options that take effect at the time given by ``--at``."""
 
 
 def flag(name: str) -> str:
-    """Return how the command line spells a question."""
+    """Return the command-line flag for an option name."""
     return f"--{name.replace('_', '-')}"
 
 
 def asked(questions: Questions) -> list[str]:
-    """Return the names of the questions that are asked, target and time aside."""
+    """Return the names of the options that are set, excluding ``target`` and ``at``."""
     return [name for name in KINDS if getattr(questions, name) not in (None, ())]
 
 
 def check_use(questions: Questions, *, scenario: bool) -> None:
-    """Check what can be checked without the manifests.
+    """Validate the combination of options, independently of the manifests.
 
     Raises:
-        BadInput: A question is put to a scenario, or an option lacks the one that it goes with.
+        BadInput: A what-if option is used with a scenario, or without an option that it requires.
     """
     names = asked(questions)
     extra = [name for name in ("target", "at") if getattr(questions, name) is not None]
     problems = []
     if scenario:
-        where = "is for plain manifests: a scenario says it under actions and kubelet"
+        where = "cannot be used with a scenario; edit its actions or kubelet section instead"
         problems = [Problem(flag(name), where) for name in [*names, *extra]]
     elif questions.target is not None and not names:
-        problems.append(Problem("--target", f"goes with {', '.join(map(flag, KINDS))}"))
+        problems.append(Problem("--target", f"requires one of {', '.join(map(flag, KINDS))}"))
     if not scenario and questions.at is not None and not TIMED & {*names}:
-        problems.append(Problem("--at", "goes with --set-image, --scale and --do"))
+        problems.append(Problem("--at", "requires --set-image, --scale or --do"))
     if questions.fail is not None and questions.exit_code == 0:
-        problems.append(Problem("--fail", "pods that fail have an exit code other than 0"))
+        problems.append(Problem("--fail", "failing pods need a nonzero --exit-code"))
     if problems:
         raise BadInput(problems)
 
@@ -129,17 +129,17 @@ def check_use(questions: Questions, *, scenario: bool) -> None:
 def ask(
     scenario: Scenario, objects: Sequence[Object | Inert], questions: Questions, *, ends: bool
 ) -> Scenario:
-    """Return the scenario of plain manifests with the questions in it.
+    """Return the scenario with the what-if options applied.
 
     Args:
-        scenario: Without the manifests.
+        scenario: The base scenario, without the manifests.
         objects: The manifests.
-        questions: Checked by `check_use`.
-        ends: Whether the end of the run was chosen; else it is when nothing is left to happen,
-            if there are questions or Jobs, and later if CronJobs have to show what they do.
+        questions: The options, already validated by `check_use`.
+        ends: Whether the user set the duration. If not, a run with what-if options or Jobs
+            continues until the cluster is idle, and one with CronJobs covers their first runs.
 
     Raises:
-        BadInput: A question does not fit the manifests.
+        BadInput: An option does not apply to the manifests.
     """
     names = asked(questions)
     jobs = [o for o in objects if isinstance(o, Job)]
@@ -151,8 +151,8 @@ def ask(
             never = dict.fromkeys(serving)
             overrides.append(Override(match=_pods_of(job), changes={"exits": never}))
             notes.append(
-                f"{name_of(job)}: {', '.join(never)} is taken for a container that never ends; a "
-                "scenario says otherwise under kubelet: exits"
+                f"{name_of(job)}: {', '.join(never)} is assumed to run forever; "
+                "to change this, set kubelet.exits in a scenario"
             )
     steps: list[Step] = []
     if names:
@@ -165,7 +165,7 @@ def ask(
                 steps += _steps(target, questions, problems)
                 overrides += _overrides(target, questions)
         if scenario.until < (questions.at or 0) and ends:
-            text = f"is after the end of the run (--until {scenario.until:g})"
+            text = f"is after the end of the run (--until {scenario.until:g}); increase --until"
             problems.append(Problem("--at", text))
         if problems:
             raise BadInput(problems)
@@ -177,7 +177,7 @@ def ask(
         actions=(*scenario.actions, *steps),
         notes=(*scenario.notes, *notes),
     )
-    if cron_jobs and not ends:  # they never come to rest
+    if cron_jobs and not ends:  # a cluster with CronJobs never becomes idle
         more = _most(questions.duration)
         return with_fields(scenario, until=max(long_enough(cron_jobs) + more, questions.at or 0))
     if (names or jobs) and not ends:
@@ -186,7 +186,7 @@ def ask(
 
 
 def _longest(objects: Sequence[Object | Inert], questions: Questions) -> float:
-    """Return when a run ends at the latest: later if a question or a manifest has long times."""
+    """Return the run's time limit, extended for long durations in options or manifests."""
     spans = (questions.start, questions.ready, questions.duration)
     waits = [0]
     for obj in objects:
@@ -200,34 +200,34 @@ def _longest(objects: Sequence[Object | Inert], questions: Questions) -> float:
 
 
 def _most(span: Span | None) -> float:
-    """Return a time, or the longest that can be drawn."""
+    """Return a duration, or the upper bound of a range."""
     return span.high if isinstance(span, Range) else span or 0.0
 
 
-# ---- whom it is about
+# ---- target selection
 
 
 def find_target(
     objects: Sequence[Object | Inert], questions: Questions, namespace: str
 ) -> Workload:
-    """Return the workload that the questions are about.
+    """Return the workload that the what-if options apply to.
 
     Raises:
-        BadInput: There is none, or it is not clear which.
+        BadInput: No workload matches, or the target is ambiguous.
     """
     every = [o for o in objects if isinstance(o, Workload) and not o.metadata.owner_references]
-    found = {name_of(o, namespace): o for o in every}  # what is there twice is one workload
+    found = {name_of(o, namespace): o for o in every}  # deduplicates repeated manifests
     every = [*found.values()]
     first, have = flag(asked(questions)[0]), ", ".join(found)
     if not found:
         kinds = ", ".join(k.KIND for k in WORKLOADS)
-        raise BadInput([Problem(first, f"the manifests hold no workload ({kinds})")])
+        raise BadInput([Problem(first, f"the manifests contain no workload ({kinds})")])
     if questions.target is None:
         fit = [o for o in every if not _misfits(o, asked(questions))]
         fit = [o for o in fit if isinstance(o, FIRST)] or fit
         if len(every) > 1 and len(fit) != 1:
             have = ", ".join(name_of(o, namespace) for o in fit or every)
-            text = f"which workload? add --target, one of {have}"
+            text = f"found several workloads; set --target to one of {have}"
             raise BadInput([Problem(first, text)])
         return (fit or every)[0]
     kind, _, name = questions.target.partition("/")
@@ -236,9 +236,7 @@ def find_target(
     except Unknown:
         wanted = questions.target
     alike = [text for text, o in found.items() if name_of(o) == wanted]
-    if (
-        wanted not in found and len(alike) == 1
-    ):  # in another namespace, but nobody else is called so
+    if wanted not in found and len(alike) == 1:  # in another namespace, but the name is unambiguous
         wanted = alike[0]
     if wanted not in found:
         hint = nearest(wanted, found)
@@ -248,18 +246,19 @@ def find_target(
 
 
 def _misfits(target: Workload, names: Sequence[str]) -> list[Problem]:
-    """Return what is wrong with asking this of that."""
+    """Return a problem for each option that the target's kind does not support."""
     return [
         Problem(
             flag(name),
-            f"is for {' and '.join(k.KIND for k in KINDS[name])}, not for {name_of(target)}",
+            f"cannot be used with {name_of(target)}; supported kinds: "
+            f"{', '.join(k.KIND for k in KINDS[name])}",
         )
         for name in names
         if not isinstance(target, KINDS[name])
     ]
 
 
-# ---- what is done
+# ---- actions
 
 
 def _steps(target: Workload, questions: Questions, problems: list[Problem]) -> list[Step]:
@@ -277,8 +276,8 @@ def _steps(target: Workload, questions: Questions, problems: list[Problem]) -> l
 
 
 def _nameless(target: Workload, where: str) -> list[Problem]:
-    """Return what is wrong with an action on a workload that the server is to name."""
-    text = f"{name_of(target)} has no name yet"
+    """Reject an action on a workload that only has a ``generateName``."""
+    text = f"{name_of(target)} has no name yet; set metadata.name instead of generateName"
     return [] if target.metadata.name else [Problem(where, text)]
 
 
@@ -288,7 +287,7 @@ def _done(
     namespace: str,
     problems: list[Problem],
 ) -> list[Step]:
-    """Return the actions that ``--do`` names: about the target, unless they say of what."""
+    """Parse the ``--do`` actions. Each applies to the target unless it specifies an object."""
     steps = []
     for text in questions.do:
         raw = _action(text)
@@ -308,7 +307,7 @@ def _done(
 
 
 def _home(objects: Sequence[Object | Inert], questions: Questions, namespace: str) -> str:
-    """Return the namespace in which an action looks for pods: that of the target or of all."""
+    """Return an action's default namespace: the target's, or the one that all workloads share."""
     if questions.target is not None:
         return find_target(objects, questions, namespace).metadata.namespace
     homes = {o.metadata.namespace for o in objects if isinstance(o, Workload | Pod)}
@@ -316,19 +315,19 @@ def _home(objects: Sequence[Object | Inert], questions: Questions, namespace: st
 
 
 def _action(text: str) -> dict[str, Any]:
-    """Read an action as a scenario has it, in a line: ``undo, at: 60``."""
+    """Parse an inline scenario action such as ``undo, at: 60``."""
     try:
         (document,) = load_documents(f"{{do: {text}}}", "--do")
         if isinstance(document.raw.get("do"), str):
             return {**document.raw}
     except (ManifestError, ValueError):
-        pass  # said below
-    want = 'an action, and its keys: "undo, at: 60"'
+        pass  # reported below
+    want = 'an action followed by its keys, e.g. "undo, at: 60"'
     raise BadInput([Problem("--do", f"got {show(text)}, want {want}")])
 
 
 def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> dict[str, str]:
-    """Return image by container from texts such as ``web=app:2`` or ``app:2``."""
+    """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
     pod, path = template_of(target).spec, "--set-image"
     every: dict[str, Container] = {c.name: c for c in (*pod.init_containers, *pod.containers)}
     out: dict[str, str] = {}
@@ -338,28 +337,30 @@ def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> di
             problems.append(Problem(path, f"got {show(text)}, want [NAME=]IMAGE"))
         elif not sign and len(pod.containers) > 1:
             names = ", ".join(c.name for c in pod.containers)
-            problems.append(Problem(path, f"which container? want NAME={image}, NAME: {names}"))
+            problems.append(
+                Problem(path, f"the pod has several containers ({names}); use NAME={image}")
+            )
         elif sign and name not in every:
             have = f"{name_of(target)} has {', '.join(every)}{nearest(name, every)}"
             problems.append(Problem(path, f'unable to find container named "{name}": {have}'))
         elif (name := name or pod.containers[0].name) in out:
-            problems.append(Problem(path, f"container {name} is there twice"))
+            problems.append(Problem(path, f"container {name} is specified twice"))
         elif every[name].image == image:
-            problems.append(Problem(path, f"container {name} has the image {image} already"))
+            problems.append(Problem(path, f"container {name} already uses the image {image}"))
         else:
             out[name] = image
     return out
 
 
-# ---- what pods do
+# ---- pod behavior
 
 
 def _pods_of(target: Workload) -> Match:
-    """Return what tells the pods of a workload from others."""
+    """Return a matcher for a workload's pods."""
     where = target.metadata.namespace
-    if isinstance(target, Deployment):  # a replica set of unknown name owns them
+    if isinstance(target, Deployment):  # the owning ReplicaSet's name is not known yet
         return Match(labels=target.spec.template.metadata.labels, namespace=where)
-    if isinstance(target, CronJob):  # Jobs of unknown names own them
+    if isinstance(target, CronJob):  # the owning Jobs' names are not known yet
         template = template_of(target)
         images = {c.name: c.image for c in template.spec.containers}
         labels = template.metadata.labels
@@ -390,7 +391,7 @@ def _overrides(target: Workload, questions: Questions) -> list[Override]:
 
 
 def _ends(pods: Match, code: int, duration: Span) -> Override:
-    """Let pods end by themselves; in place they are restarted as often as it takes."""
+    """Make pods exit with a code. Failing containers keep failing after each restart."""
     changes: dict[str, Any] = {"exit": Exit(after=0.0, code=code), "restarts": -1 if code else 0}
     if isinstance(duration, Range):
         return Override(match=pods, changes=changes, ranges={EXIT_AFTER: duration})

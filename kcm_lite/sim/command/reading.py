@@ -1,4 +1,4 @@
-"""What ``kcm-lite simulate`` is given: files and questions become one scenario."""
+"""Combine the files and options passed to ``kcm-lite simulate`` into one scenario."""
 
 from __future__ import annotations
 
@@ -30,15 +30,17 @@ from kcm_lite.sim.scenario.parse import (
 
 @dataclass(frozen=True)
 class Options:
-    """What the command line says.
+    """The command-line options of ``kcm-lite simulate``.
 
     Attributes:
         paths: Files, directories, or ``-`` for standard input.
-        scenario: A scenario file that goes with plain manifests.
-        until: Seconds to simulate; None: what the scenario says, or 60.
-        questions: What is asked about plain manifests.
-        node_cpu: What each node has of it; node_memory and node_pods likewise.
-        node_label: Labels of the nodes, and the values that they get in turn.
+        scenario: A scenario file to run against the manifests.
+        until: Seconds to simulate. Defaults to the scenario's duration, or 60.
+        questions: The what-if options.
+        node_cpu: Allocatable CPUs per node.
+        node_memory: Allocatable memory per node.
+        node_pods: Maximum number of pods per node.
+        node_label: Node label keys, each with values to assign round-robin.
     """
 
     paths: tuple[str, ...]
@@ -64,10 +66,10 @@ def _located(path: str) -> str:
 
 
 def read_input(options: Options) -> Scenario:
-    """Read everything that the command was given into one scenario.
+    """Load all input files and combine them with the options into one scenario.
 
     Raises:
-        BadInput: Something in it is wrong.
+        BadInput: A manifest, scenario or option is invalid.
         OSError: A file cannot be read.
     """
     documents, passed = read_files(tuple(map(_located, options.paths)))
@@ -76,7 +78,13 @@ def read_input(options: Options) -> Scenario:
         for document in read_path(_located(options.scenario)):
             if "kind" in document.raw:
                 raise BadInput(
-                    [Problem("kind", "a scenario has none: this is a manifest")], document
+                    [
+                        Problem(
+                            "kind",
+                            "this file is a manifest, not a scenario; pass it without --scenario",
+                        )
+                    ],
+                    document,
                 )
             scenarios.append(document)
     check_use(options.questions, scenario=bool(scenarios))
@@ -89,7 +97,7 @@ def read_input(options: Options) -> Scenario:
     elif plain:
         scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=plain[0].source)
     else:
-        raise BadInput([Problem(", ".join(options.paths), "nothing to simulate in it")])
+        raise BadInput([Problem(", ".join(options.paths), "no manifests or scenario found")])
     chosen = {
         name: value
         for name in ("until", "seed", "nodes", "release", "qps", "burst")
@@ -106,7 +114,7 @@ def read_input(options: Options) -> Scenario:
             least, where = scenario.nodes, scenario.namespace
             named += nodes_of_pods(manifests, least=least, namespace=where, shape=scenario.node)
         if described or named:
-            scenario = replace(scenario, nodes=0)  # the cluster is the one that they describe
+            scenario = replace(scenario, nodes=0)  # use only the nodes from the manifests
     machines = {obj.metadata.name for obj in (*described, *named) if isinstance(obj, Node)}
     nodes = machines | {node_name(n) for n in range(1, scenario.nodes + 1)}
     objects, lines = adapted([*named, *manifests], nodes)
@@ -134,7 +142,7 @@ def read_input(options: Options) -> Scenario:
 
 
 def _shape(shape: NodeShape, options: Options) -> NodeShape:
-    """Return what the nodes have: as the command line says, or else the scenario."""
+    """Override the scenario's node settings with the command-line options."""
     given = {"cpu": options.node_cpu, "memory": options.node_memory, "pods": options.node_pods}
     allocatable = {name: amount for name, amount in given.items() if amount is not None}
     return NodeShape(

@@ -1,4 +1,4 @@
-"""What ``kcm-lite simulate`` prints: what became of the workloads, a timeline, the final state."""
+"""The text report of ``kcm-lite simulate``: workload outcomes, timeline and final state."""
 
 from __future__ import annotations
 
@@ -40,23 +40,23 @@ FINAL = (
     "ConfigMap",
     "Node",
 )
-"""The kinds whose tables end a report, if there are any; nodes only if one takes no pods."""
+"""The kinds shown in the final state. Nodes appear only if one is unready, cordoned or tainted."""
 
 LONGEST = 40
-"""Rows of a table or lines of a timeline that are printed; what is left out is counted."""
+"""Maximum number of table rows or timeline lines to print before truncating."""
 
 
 TABLES = 12
-"""Tables of the final state that are printed: a kind has one in each namespace."""
+"""Maximum number of final-state tables to print. There is one table per kind and namespace."""
 
 TIME = 9
-"""Columns of a timeline that hold the time."""
+"""Width of the timeline's timestamp column."""
 
 
 def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str]:
-    """Return the lines of a run's report: how it ended, what was expected, what happened.
+    """Return the lines of a run's report, including outcomes, assertions and the timeline.
 
-    On a terminal the answer comes first. In a pipe or a file, which scripts read, it comes last.
+    The outcomes come first on a terminal, and last in a pipe or file, where scripts read them.
     """
     scenario, cluster = run.scenario, run.cluster
     title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
@@ -80,7 +80,7 @@ def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str
         escaped = Table(table.columns, tuple(tuple(map(escape, row)) for row in table.rows))
         state += ["", name, *shortened(str(fitted(escaped, look)).splitlines(), every_line)]
     if len(tables) > TABLES and not every_line:
-        state += ["", f"... {len(tables) - TABLES} tables left out; --all prints them"]
+        state += ["", f"... {len(tables) - TABLES} tables omitted; use --all to show them"]
     answer = [line for part in (ending, expected) if part for line in ("", *part)]
     parts = [answer, said, ["", *happened], state]
     if not look.terminal:
@@ -95,7 +95,7 @@ def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str
 
 
 def places(cluster: Cluster, found: Iterable[Answer]) -> list[str]:
-    """Return what is to be said about nodes, unless an answer says it already."""
+    """Return drain, scheduling, Service and volume diagnostics that the outcomes do not cover."""
     said = "\n".join(answer.reason for answer in found)
     groups = [group for group in unplaced(cluster) if group.hints or group.why not in said]
     lines = [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
@@ -104,7 +104,7 @@ def places(cluster: Cluster, found: Iterable[Answer]) -> list[str]:
 
 
 def notes(run: Run) -> list[Sequence[str]]:
-    """Return what else one must know to read the answers, in paragraphs: what was left out."""
+    """Return paragraphs that describe what the simulation assumed or skipped."""
     scenario, cluster = run.scenario, run.cluster
     out = list[Sequence[str]]()
     if cluster.inert:
@@ -117,19 +117,19 @@ def notes(run: Run) -> list[Sequence[str]]:
     if said := (*scenario.notes, *api_note(scenario.release)):
         out.append(said)
     if count := cluster.faults.waiting:
-        out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not begun"])
+        out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
     if run.refused:
         count, what = len(run.refused), ", ".join(f"{r.action} at {r.t:g}" for r in run.refused)
-        out.append([f"{count} {'action was' if count == 1 else 'actions were'} refused: {what}"])
+        out.append([f"{count} {'action was' if count == 1 else 'actions were'} rejected: {what}"])
     if late := [step for step in scenario.actions if step.at > scenario.until]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
-        verb = "action comes" if count == 1 else "actions come"
-        out.append([f"{count} {verb} too late: {what}"])
+        verb = "action is" if count == 1 else "actions are"
+        out.append([f"{count} {verb} scheduled after the end of the run: {what}"])
     return out
 
 
 def conditions(scenario: Scenario) -> str:
-    """Return the conditions of a run in a few words."""
+    """Summarize a run's node count, seed, rate limits and Kubernetes version."""
     count = scenario.nodes + sum(isinstance(obj, Node) for obj in scenario.objects)
     nodes = "1 node" if count == 1 else f"{count} nodes"
     limits = f"{scenario.qps:g}/{scenario.burst}" if scenario.qps > 0 else "none"
@@ -138,16 +138,16 @@ def conditions(scenario: Scenario) -> str:
 
 
 def shortened(lines: list[str], every_line: bool) -> list[str]:
-    """Leave out the middle of something long."""
+    """Truncate a long list of lines by omitting the middle."""
     if every_line or len(lines) <= LONGEST:
         return lines
     half = LONGEST // 2
-    left_out = f"... {len(lines) - 2 * half} lines left out; --all prints them"
+    left_out = f"... {len(lines) - 2 * half} lines omitted; use --all to show them"
     return [*lines[:half], left_out, *lines[-half:]]
 
 
 def fitted(table: Table, look: Look) -> Table:
-    """Return a table without the addresses if a terminal is too narrow for them."""
+    """Drop a table's IP column if the terminal is too narrow."""
     width = max(map(len, str(table).splitlines()))
     if not look.terminal or width <= look.columns or "IP" not in table.columns:
         return table
@@ -157,7 +157,7 @@ def fitted(table: Table, look: Look) -> Table:
 
 
 def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
-    """Return the tables of all kinds of which there is something to see, with their headings."""
+    """Return the heading and table for each reported kind that has objects."""
     out = []
     for kind in FINAL:
         resource = resource_named(kind)
@@ -182,23 +182,23 @@ def _namespaces(cluster: Cluster) -> list[str]:
 
 
 def verdicts(run: Run) -> list[Answer]:
-    """Return what became of each workload: whether it got where its spec wants it."""
+    """Return each workload's outcome, which shows whether it reached its desired state."""
     return answers(run.cluster, run.scenario.until, settled=run.settled)
 
 
 def expectations(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str]:
-    """Return how the expectations came out; around a failure with what happened then."""
+    """Format the assertion results, with a timeline excerpt around each failure."""
     out = []
     good = [o for o in outcomes if o.ok]
     bad = [o for o in outcomes if not o.ok]
     for outcome in bad:
         e = outcome.expectation
         what = {
-            "at": f"not at {stamp(outcome.t)}",
-            "within": f"not once until {stamp(outcome.t)}",
-            "always": f"no more at {stamp(outcome.t)}",
+            "at": f"not true at {stamp(outcome.t)}",
+            "within": f"never true up to {stamp(outcome.t)}",
+            "always": f"no longer true at {stamp(outcome.t)}",
         }[e.mode]
         out.append(f"FAILED {e.where} ({e.text}): {what}, found {outcome.found!r}")
         out += [f"    {line}" for line in around(lines, outcome.t)]
-    out.append(f"{len(good)} of {len(good) + len(bad)} expectations held")
+    out.append(f"{len(good)} of {len(good) + len(bad)} assertions passed")
     return out

@@ -1,4 +1,4 @@
-"""CronJobs in a run of the command: how long it must go on, and what became of them."""
+"""Default simulation length and outcomes for CronJobs in ``kcm-lite simulate``."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ RUNS = 3
 
 
 def long_enough(cron_jobs: Iterable[CronJob]) -> float:
-    """Return the seconds after which each CronJob has shown what it does.
+    """Return how many seconds to simulate to cover each CronJob's first runs.
 
-    That is a minute after its third run, or after its first if the third takes more than an hour.
+    The simulation covers up to three runs in the first hour, plus one minute. If no run is due in
+    that hour, it covers the first run, provided that it is due within 40 days.
     """
     seconds = [AFTER]
     for cron_job in cron_jobs:
@@ -47,7 +48,7 @@ def next_runs(cron_job: CronJob, after: datetime, count: int) -> list[datetime]:
 
 
 def cron_job_answers(cluster: Cluster, end: float) -> list[Answer]:
-    """Return what became of the CronJobs that are there."""
+    """Return the outcome of each CronJob in the cluster."""
     cron_jobs = cluster.objects(CronJob, namespace="")
     made: dict[str, dict[str, Job]] = {}
     for w in cluster.trace.of(ApiWrite, resource="jobs") if cron_jobs else ():
@@ -60,7 +61,7 @@ def cron_job_answers(cluster: Cluster, end: float) -> list[Answer]:
 
 
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
-    """Return the time after which the next run is looked for: ``@every`` counts from the last."""
+    """Return the base time for finding the next run; ``@every`` counts from the previous run."""
     schedule = parse_schedule(format_schedule(cron_job))
     last = cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp
     if not isinstance(schedule, Every) or last is None or last >= now:
@@ -78,16 +79,18 @@ def _answer(cron_job: CronJob, jobs: list[Job], start: datetime, end: float) -> 
     elif last == "Failed":
         state = "Failed"
     following = next_runs(cron_job, _counted_from(cron_job, start + timedelta(seconds=end)), 1)
-    then = "no further run"
+    then = "no more runs scheduled"
     data = {"subject": subject, "namespace": cron_job.metadata.namespace, "state": state}
     if following:
         seconds = round((following[0] - start).total_seconds())
         then = f"next run at {stamp(seconds)} ({following[0].astimezone(UTC):%Y-%m-%d %H:%M} UTC)"
     names = {"Complete": "complete", "Failed": "failed", "active": "active"}
     parts = ", ".join(f"{counts[key]} {name}" for key, name in names.items() if counts[key])
-    told = f"made {len(jobs)} {'Job' if len(jobs) == 1 else 'Jobs'}" if jobs else "made no Job"
+    told = (
+        f"created {len(jobs)} {'Job' if len(jobs) == 1 else 'Jobs'}" if jobs else "created no Jobs"
+    )
     line = f"{subject} {told}{f' ({parts})' if parts else ''}; {then}"
-    reason = "its last Job that ended has failed" if state == "Failed" else ""
+    reason = "its most recently finished Job failed" if state == "Failed" else ""
     more = {name: counts[key] for key, name in names.items()}
     data_of_runs = {"jobs": len(jobs), **more, "reason": reason}
     return Answer(subject, state, line, data=data | data_of_runs, reason=reason)

@@ -1,4 +1,4 @@
-"""Services that lead nowhere though there are pods: a selector or the name of a port is wrong."""
+"""Detect Services that have no endpoints because of a wrong selector or port name."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from kcm_lite.sim.input.manifests import Inert
 
 
 def lost_services(cluster: Cluster) -> list[str]:
-    """Return a line about each service that finds no pod, or no port of its pods.
+    """Return a warning for each Service whose selector or target port matches no pod.
 
-    Services whose pods may come from elsewhere are left out: no pod is known in their namespace, or
-    a custom resource may stand for some.
+    A Service is skipped if its pods might be defined elsewhere, because its namespace has no known
+    pods or contains a custom resource that could create them.
     """
     there: dict[str, list[Pod]] = {}
     for pod in _pods(cluster):
@@ -42,25 +42,28 @@ def lost_services(cluster: Cluster) -> list[str]:
             out.append(
                 f"Service/{service.metadata.name} has no endpoints: no pod has {wanted}{hint}"
             )
-    ingress = ("networking.k8s.io/v1", "Ingress")  # others have kinds of this name, too
+    ingress = ("networking.k8s.io/v1", "Ingress")  # other API groups also define an Ingress kind
     ours = [i for i in cluster.inert if (i.api_version, i.kind) == ingress]
     return out + [line for i in ours for line in _lost(i, cluster)]
 
 
 def _lost(ingress: Inert, cluster: Cluster) -> Iterator[str]:
-    """Yield a line for each backend whose service has another name, or not this port."""
+    """Yield a warning for each backend with a misspelled Service name or an unknown port."""
     services = cluster.objects(Service, namespace=ingress.namespace)
     there = {service.metadata.name: service for service in services}
     spec = normalize(ingress.raw.get("spec"), "networking.v1.IngressSpec")
     for name, port in dict.fromkeys(_backends(spec)):
         if name not in there:
             if hint := nearest(name, there):  # otherwise it may well be in other manifests
-                yield f"{ingress} leads to the service {name}, which is not there{hint}"
+                yield f"{ingress} routes to Service {name}, which does not exist{hint}"
             continue
         ports = there[name].spec.ports
         if not any(port in (own.port, own.name) for own in ports):
             has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
-            yield f"{ingress} leads to port {port} of the service {name}, which has {has or 'none'}"
+            yield (
+                f"{ingress} routes to unknown port {port} of Service {name} (ports: "
+                f"{has or 'none'})"
+            )
 
 
 def _backends(spec: Mapping[str, Any]) -> Iterator[tuple[str, int | str]]:
@@ -80,13 +83,13 @@ def _lost_ports(service: Service, pods: list[Pod]) -> Iterator[str]:
         names = {own.name for pod in pods for c in pod.spec.containers for own in c.ports}
         hint = nearest(str(port.target_port), names - {""})
         yield (
-            f"Service/{service.metadata.name} reaches no pod on port {port.port}: "
-            f"no container calls a port {port.target_port}{hint}"
+            f"Service/{service.metadata.name} has no endpoints for port {port.port}: "
+            f"no container has a port named {port.target_port}{hint}"
         )
 
 
 def _pods(cluster: Cluster) -> Iterator[Pod]:
-    """Yield a pod of every sort there is, and for each workload one as it would make it."""
+    """Yield one pod per owner and label set, plus one built from each workload's template."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):
         ref = controller_of(pod)

@@ -1,4 +1,4 @@
-"""The run of ``kcm-lite simulate``, with a line that says how far it is."""
+"""Run the simulation for ``kcm-lite simulate`` with a progress indicator."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def simulate(scenario: Scenario) -> Run:
     """Run a scenario, with a progress line if standard error is a terminal.
 
     Raises:
-        BadInput: The server refuses an object.
+        BadInput: The API server rejected an object.
     """
     err = sys.stderr
     meter = Meter(scenario.until, err) if err is not None and err.isatty() else None
@@ -25,7 +25,7 @@ def simulate(scenario: Scenario) -> Run:
         return run_scenario(scenario, progress=meter)
     except (CommandError, StatusError) as error:
         named = [where for name, where in scenario.places if f'"{name}"' in str(error)]
-        place = named[-1] if named else scenario.source  # what is there twice fails the second time
+        place = named[-1] if named else scenario.source  # with duplicates, the last one fails
         raise BadInput([Problem(place, str(error))]) from error
     finally:
         if meter is not None:
@@ -33,7 +33,7 @@ def simulate(scenario: Scenario) -> Run:
 
 
 class Meter:
-    """A line that says how far a run is; it rewrites itself."""
+    """A progress line that updates in place."""
 
     def __init__(self, until: float, err: TextIO) -> None:
         self.until, self.err = until, err
@@ -41,14 +41,14 @@ class Meter:
 
     def __call__(self, t: float) -> None:
         """Show that the run has reached second ``t``."""
-        text = f"\r{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f} %)"
+        text = f"\r{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f}%)"
         if text != self._shown:
             self._shown = text
             self.err.write(text)
             self.err.flush()
 
     def clear(self) -> None:
-        """Wipe the line."""
+        """Clear the progress line."""
         if self._shown:
             self.err.write("\r\x1b[K")
             self.err.flush()

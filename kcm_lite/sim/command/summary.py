@@ -1,4 +1,4 @@
-"""The answers as they are printed: each with its plot, or for a crowd a summary."""
+"""Format workload outcomes, either individually with plots or as a summary."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kcm_lite.sim.command.workloads import Answer
 from kcm_lite.sim.report.chart import chart
 
 CROWD = 10
-"""Workloads from which on they are counted, and only those are named that need somebody."""
+"""Above this many workloads, print counts and list only the workloads that need attention."""
 
 NAMED = 20
 PLOTS = 3
@@ -26,21 +26,22 @@ WORDS = {
     "progressing": "unfinished",
     "Suspended": "suspended",
 }
-"""What a state is called where workloads of all kinds are counted; others by their own name."""
+"""Maps kind-specific states to the terms used in the summary. Other states are unchanged."""
 
 COLOURS = {"finished": GREEN, "stuck": RED, "failed": RED}
 BAD = ("stuck", "failed")
 
 
 def word(answer: Answer) -> str:
-    """Return what became of a workload, in the word for all kinds."""
+    """Return a workload's state in terms that apply to every kind."""
     return WORDS.get(answer.state, answer.state)
 
 
 def endings(found: Sequence[Answer], end: float, *, every_line: bool, look: Look) -> list[str]:
     """Return the lines for all workloads.
 
-    A terminal gets plots, and of a crowd the summary; a pipe every workload, and the summary last.
+    On a terminal, the output includes plots, or just a summary if there are many workloads. Piped
+    output lists every workload, followed by the summary.
     """
     crowd = summary(found, look) if len(found) > CROWD else []
     if not look.terminal:
@@ -61,17 +62,19 @@ def endings(found: Sequence[Answer], end: float, *, every_line: bool, look: Look
 
 
 def summary(found: Sequence[Answer], look: Look) -> list[str]:
-    """Return how many workloads came out how, and what holds up those that need somebody."""
+    """Count the workloads by outcome, and explain those that are stuck or failed."""
     counts = Counter(map(word, found))
     first = [w for w in ("finished", *BAD, "unfinished") if counts[w]]
     order = first + [w for w in counts if w not in first]
     out = [f"{len(found)} workloads: {', '.join(f'{counts[w]} {w}' for w in order)}"]
     bad = [a for a in found if word(a) in BAD]
     for answer in bad[:NAMED]:
-        text = f"  {answer.subject} is {word(answer)}: {answer.reason or 'nobody says why'}"
+        text = f"  {answer.subject} is {word(answer)}: {answer.reason or 'no reason reported'}"
         out += [look.paint(part, RED) for part in look.wrapped(text)]
     if len(bad) > NAMED:
-        out.append(f"  ... {len(bad) - NAMED} more; --all prints them")
+        out.append(f"  ... {len(bad) - NAMED} more; use --all to show them")
     if late := next((a for a in found if word(a) == "unfinished"), None):
-        out += look.wrapped(f"  a longer --until may show the end of the unfinished: {late.line}")
+        out += look.wrapped(
+            f"  increase --until to give unfinished workloads more time: {late.line}"
+        )
     return out

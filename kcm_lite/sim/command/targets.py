@@ -1,4 +1,4 @@
-"""The workloads that a question of the command line can be about."""
+"""The workload kinds that the what-if options can target."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ WORKLOADS = (*SERVING, *ENDING)
 
 Workload = Deployment | ReplicaSet | ReplicationController | StatefulSet | DaemonSet | Job | CronJob
 FIRST: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, Job)
-"""Whose kinds a question is about if it would fit others, too, and nobody says which."""
+"""The preferred kinds when several workloads match and ``--target`` is not set."""
 
 
 def name_of(obj: Object, namespace: str = "") -> str:
-    """Return ``kind/name``, or ``kind/namespace/name`` outside a namespace."""
+    """Return ``kind/name``, or ``kind/namespace/name`` for an object in another namespace."""
     meta = obj.metadata
     where = f"{meta.namespace}/" if namespace and meta.namespace != namespace else ""
     return f"{obj.KIND.lower()}/{where}{meta.name or meta.generate_name}"
 
 
 def template_of(target: Workload) -> PodTemplateSpec:
-    """Return the template of a workload's pods."""
+    """Return a workload's pod template."""
     made = target.spec.job_template if isinstance(target, CronJob) else target
     return made.spec.template or PodTemplateSpec()

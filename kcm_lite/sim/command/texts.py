@@ -1,4 +1,4 @@
-"""What the command's help ends with."""
+"""The examples and notes printed at the end of ``--help``."""
 
 START = """\
 try:
@@ -6,28 +6,43 @@ try:
   kcm-lite simulate example:deployment --set-image registry.example/shop:2 --fail-ready 20%
   kcm-lite simulate example:job --fail 30% --duration 20s..40s
 
-kcm-lite COMMAND --help tells more.
+Run "kcm-lite COMMAND --help" for more information about a command.
 """
 
 EPILOG = """\
 examples:
-  kcm-lite simulate web.yaml                     a manifest: what becomes of it in a minute
-  kcm-lite simulate k8s/ --until 5m --nodes 10   all manifests of a directory
-  helm template . | kcm-lite simulate -          from standard input
+  # Simulate a manifest for one minute
+  kcm-lite simulate web.yaml
+
+  # Simulate all manifests in a directory
+  kcm-lite simulate k8s/ --until 5m --nodes 10
+
+  # Read manifests from standard input
+  helm template . | kcm-lite simulate -
+
+  # Roll out a new image where one pod in five never becomes ready
   kcm-lite simulate web.yaml --set-image app:2 --fail-ready 20%
-                                                 a new image, and every fifth pod never gets ready
+
+  # Roll out a new image, and roll it back ten seconds later
   kcm-lite simulate web.yaml --set-image app:2 --do "undo, at: 40"
-                                                 and it is taken back ten seconds later
+
+  # Simulate a node failure after 30 seconds
   kcm-lite simulate web.yaml --do "nodeDeath, node: 1" --until 10m
-                                                 a machine dies after 30 seconds
+
+  # Run a Job in which 30% of the pods fail
   kcm-lite simulate job.yaml --fail 30% --duration 20s..40s
+
+  # Explain the controllers' decisions about a Deployment
   kcm-lite simulate web.yaml --explain deploy/web
-                                                 and why: what was decided, what held it up
+
+  # Run a scenario and write an HTML report
   kcm-lite simulate scenario.yaml --html run.html
-                                                 a scenario with timed actions and expectations
 
-A scenario is a YAML document with objects, actions, a kubelet profile and expectations; see
-the documentation of kcm_lite.sim.scenario.parse.
+A scenario is a YAML document that defines objects, timed actions, pod behavior
+and assertions. See the scenario reference in the book for the format.
 
-exit codes: 0 the run ended and every expectation held, 1 one did not, 2 the input is wrong
+exit codes:
+  0  the simulation finished and all assertions passed
+  1  an assertion failed
+  2  the input is invalid
 """

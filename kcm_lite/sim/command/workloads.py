@@ -1,7 +1,7 @@
-"""What became of each workload, for people: finished or stuck, when, why, at what price.
+"""Describe each workload's outcome, including its timing, availability and any blockers.
 
-ReplicaSets and ReplicationControllers have a line each, see `kcm_lite.sim.report.verdicts`; those
-of a Deployment are left to its own answer.
+ReplicaSets and ReplicationControllers get one line each (see `kcm_lite.sim.report.verdicts`).
+ReplicaSets that belong to a Deployment are covered by the Deployment's outcome.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from kcm_lite.sim.report.verdicts import verdict_of
 
 
 def answers(cluster: Cluster, end: float, *, settled: bool = False) -> list[Answer]:
-    """Return the answers for all workloads that there were.
+    """Return the outcome of every workload in the run.
 
     Args:
-        cluster: As it is at the end.
-        end: Second at which the run ended.
-        settled: Whether nothing was left to happen then.
+        cluster: The cluster in its final state.
+        end: The end time of the run, in seconds.
+        settled: Whether the cluster was idle at that time.
     """
     out, scene = [], Scene(cluster)
     for resource in RESOURCES:
@@ -48,7 +48,7 @@ def answers(cluster: Cluster, end: float, *, settled: bool = False) -> list[Answ
 
 
 def _replicas(scene: Scene, obj: Object, verdict: str) -> Answer:
-    """Return the answer for a set of pods without a Deployment above it."""
+    """Return the outcome of a replicated workload that no Deployment owns."""
     subject = f"{obj.KIND}/{obj.metadata.name}"
     why = [] if verdict == "complete" else holdups(scene, obj)
     data = {"heldUpBy": why} if why else {}
@@ -60,7 +60,7 @@ def _replicas(scene: Scene, obj: Object, verdict: str) -> Answer:
 
 
 def _left(obj: StatefulSet | DaemonSet) -> Iterator[str]:
-    """Say how many pods keep an old template though all is well, and by which field."""
+    """Report the pods that the update strategy deliberately leaves on the old template."""
     if isinstance(obj, StatefulSet):
         pods, new = obj.status.replicas, obj.status.updated_replicas
     else:
@@ -71,7 +71,7 @@ def _left(obj: StatefulSet | DaemonSet) -> Iterator[str]:
     if isinstance(obj, StatefulSet) and (rolling := obj.spec.update_strategy.rolling_update):
         why = f": updateStrategy.rollingUpdate.partition is {rolling.partition}"
     else:
-        why = " until somebody deletes them: updateStrategy.type is OnDelete"
+        why = " until deleted manually: updateStrategy.type is OnDelete"
     yield f"{pods - new} of {pods} {plural(pods)} with the old template{why}"
 
 
@@ -99,16 +99,16 @@ def _deployment(scene: Scene, course: Course, end: float, settled: bool) -> Answ
     head = {
         "finished": f"{subject} finished in {_span(seconds)}, from {stamp(course.changed)} "
         f"to {stamp(stop)}",
-        "stuck": f"{subject} is stuck: {first or 'nothing more will happen'}",
-        "paused": f"{subject} is paused, with {d.status.updated_replicas} of {wanted(d)} pods of "
-        "the new template",
+        "stuck": f"{subject} is stuck: {first or 'no further progress is possible'}",
+        "paused": f"{subject} is paused with {d.status.updated_replicas} of {wanted(d)} "
+        "pods updated",
         "unfinished": f"{subject} has not finished after {_span(seconds)}"
         + (f": {first}" if first else ""),
         "deleted": f"{subject} was deleted",
     }[state]
     facts = [f"held up by: {text}" for text in why if bare(text) not in bare(head)]
     if course.gone is not None:
-        facts.append(f"gone at {stamp(course.gone[0])} ({course.gone[1]})")
+        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
     points = course.window(end)
     numbers = _numbers(course, points, stop)
     facts += _sizes(d, points, numbers)
@@ -116,7 +116,7 @@ def _deployment(scene: Scene, course: Course, end: float, settled: bool) -> Answ
         numbers["shortage"] = lack
         again = "the end" if lack["to"] is None else stamp(lack["to"])
         facts.append(
-            f"later only {lack['available']} of {lack['wanted']} available (fewer than wanted "
+            f"availability later fell to {lack['available']} of {lack['wanted']} (degraded "
             f"for {_span(lack['seconds'])} between {stamp(lack['from'])} and {again})"
         )
     data = _data(d, state, condition, course.changed, course.finished, seconds)
@@ -132,7 +132,7 @@ def _data(
     finished: float | None,
     seconds: float,
 ) -> dict[str, Any]:
-    """Return what is reported about every workload, as plain data."""
+    """Return the JSON fields that Deployment and Job outcomes share."""
     return {
         "subject": f"{obj.KIND}/{obj.metadata.name}",
         "namespace": obj.metadata.namespace,
@@ -146,7 +146,7 @@ def _data(
 
 
 def _state(course: Course, settled: bool) -> tuple[str, Condition | None]:
-    """Return how a rollout ended, and the condition that says why, if one says that it fails."""
+    """Return a rollout's final state and its failure condition, if any."""
     d = course.last
     if course.finished is not None:
         return "finished", None
@@ -168,7 +168,7 @@ def _text(condition: Condition) -> str:
 
 
 def _numbers(course: Course, points: list[Point], stop: float) -> dict[str, Any]:
-    """Return peak and lowest availability of a rollout; the latter not for the very first."""
+    """Return the peak pod count and, except for the initial rollout, the lowest availability."""
     peak = max(points, key=lambda p: p.pods)
     every = max(p.pods + p.terminating for p in points)
     out: dict[str, Any] = {
@@ -196,8 +196,8 @@ def _numbers(course: Course, points: list[Point], stop: float) -> dict[str, Any]
 
 
 def _shortage(course: Course, end: float) -> dict[str, Any] | None:
-    """Return how many pods a finished rollout lost, from when, until it had all for good."""
-    end = end if course.gone is None else course.gone[0]  # then none is wanted any more
+    """Return the size and duration of any drop in availability after the rollout finished."""
+    end = end if course.gone is None else course.gone[0]  # stop measuring at deletion
     after = [
         p for p in course.points if course.finished is not None and course.finished < p.t < end
     ]
@@ -217,24 +217,24 @@ def _shortage(course: Course, end: float) -> dict[str, Any] | None:
 
 
 def _sizes(d: Deployment, points: list[Point], n: dict[str, Any]) -> list[str]:
-    """Return what a rollout cost in pods and in availability, in words."""
+    """Describe a rollout's peak pod count and lowest availability."""
     top = max(points, key=lambda p: p.pods)
-    peak = f"at most {top.pods} {plural(top.pods)} at once ({top.wanted} wanted"
+    peak = f"peak of {top.pods} {plural(top.pods)} ({top.wanted} desired"
     if top.wanted < top.pods <= top.ceiling:
-        peak += f", {top.ceiling - top.wanted} more allowed"
+        peak += f", maxSurge {top.ceiling - top.wanted}"
     peak += ")"
     if n["peakWithTerminating"] > n["peak"]:
-        peak += f", {n['peakWithTerminating']} with those on their way out"
+        peak += f", {n['peakWithTerminating']} including terminating pods"
     out = [peak]
     if "promised" in n:
         least = f"at least {n['lowestAvailable']} available"
-        promised = f"{n['promised']} promised" if is_rolling_update(d) else "none promised"
+        promised = f"{n['promised']} required" if is_rolling_update(d) else "no minimum required"
         if n["secondsBelow"]:
-            promised += f": below that for {_span(n['secondsBelow'])}"
+            promised += f"; below the minimum for {_span(n['secondsBelow'])}"
         out.append(f"{least} (at {stamp(n['lowestAt'])}), {promised}")
         if n["availableBefore"] < n["wantedBefore"]:
             of = f"{n['availableBefore']} of {n['wantedBefore']}"
-            out.append(f"it began when only {of} were available")
+            out.append(f"the rollout started with only {of} pods available")
     return out
 
 
@@ -256,26 +256,26 @@ def _job(scene: Scene, course: JobCourse, end: float) -> Answer:
         state, ending = verdict.type, _ending(verdict)
         line = f"{subject} is {state} after {_span(seconds)}, at {stamp(stop)}{ending}"
     elif course.gone is not None:
-        state, line = "deleted", f"{subject} was deleted before its end"
+        state, line = "deleted", f"{subject} was deleted before it finished"
     elif job.spec.suspend:
         state, line = "Suspended", f"{subject} is suspended"
     else:
-        why = [f"in back-off after {course.waits}"] if course.waits else []
+        why = [f"in backoff after {course.waits}"] if course.waits else []
         why += holdups(scene, job)
-        state, line = "unfinished", f"{subject} has not ended after {_span(seconds)}"
+        state, line = "unfinished", f"{subject} has not finished after {_span(seconds)}"
         line += f": {why[0]}" if why else ""
     counts = f"{status.succeeded} succeeded, {status.failed} failed"
     other = course.pods - status.succeeded - status.failed - status.active
     counts += f", {status.active} active" if status.active else ""
     counts += f", {other} not counted" if other > 0 else ""
     facts = [f"held up by: {text}" for text in why[1:]]
-    facts.append(f"{course.pods} {plural(course.pods)} used: {counts}")
+    facts.append(f"{course.pods} {plural(course.pods)} created: {counts}")
     if course.stopped:
-        facts.append(f"{course.stopped} of them stopped by the controller before their end")
+        facts.append(f"{course.stopped} of them terminated early by the controller")
     if course.backoff:
-        facts.append(f"{_span(course.backoff)} lost in back-off")
+        facts.append(f"{_span(course.backoff)} spent in backoff")
     if course.gone is not None:
-        facts.append(f"gone at {stamp(course.gone[0])} ({course.gone[1]})")
+        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
     data = _data(job, state, verdict, course.started, course.ended, seconds) | {
         "pods": course.pods,
         "succeeded": status.succeeded,

@@ -1,4 +1,4 @@
-"""What people write: checked values, spans of time, kinds by their short names, manifests.
+"""Parsing and validation of user input, such as durations, kind names and manifests.
 
-Everything in ``sim`` may use it.
+Any module in ``sim`` may import this package.
 """

@@ -1,7 +1,6 @@
-"""Times and shares that are drawn by lot: ``5s..20s``, ``20%``. The same seed draws the same.
+"""Seeded random durations and percentages, such as ``5s..20s`` and ``20%``.
 
-Every place that draws has random numbers of its own, so that another range in one place changes
-nothing in the others.
+Each call site has its own random stream, so changing one range does not affect the others.
 """
 
 from __future__ import annotations
@@ -17,38 +16,38 @@ from kcm_lite.sim.input.durations import ALLOWED, parse_duration
 
 
 class Range(Struct, frozen=True):
-    """From ``low`` to ``high`` seconds, all equally likely."""
+    """A uniform distribution from ``low`` to ``high`` seconds."""
 
     low: float
     high: float
 
 
 class Exponential(Struct, frozen=True):
-    """Short as a rule and long now and then; ``mean`` seconds."""
+    """An exponential distribution with a mean of ``mean`` seconds."""
 
     mean: float
 
 
 class LogNormal(Struct, frozen=True):
-    """Half of them up to ``median`` seconds, one in a hundred above ``p99``."""
+    """A log-normal distribution, defined by its median and 99th percentile in seconds."""
 
     median: float
     p99: float
 
 
 Times = float | Range | Exponential | LogNormal
-"""Seconds that are the same each time, or that vary."""
+"""A constant duration in seconds, or a distribution of durations."""
 
 
 def draw(times: Times, rng: random.Random) -> float:
-    """Return one of the times, to the microsecond."""
+    """Sample a duration, rounded to microseconds."""
     match times:
         case Range(low, high):
             seconds = rng.uniform(low, high)
         case Exponential(mean):
             seconds = rng.expovariate(1 / mean) if mean else 0.0
         case LogNormal(median, p99):
-            sigma = log(p99 / median) / 2.3263478740408408  # the normal distribution's 99 %
+            sigma = log(p99 / median) / 2.3263478740408408  # z-score of the 99th percentile
             seconds = median * exp(rng.gauss(0.0, sigma))
         case constant:
             return constant
@@ -56,16 +55,16 @@ def draw(times: Times, rng: random.Random) -> float:
 
 
 class Chance:
-    """The lots of a run.
+    """The independent random streams of a run.
 
     Args:
-        seed: Decides all of them.
+        seed: The seed from which all streams are derived.
     """
 
     def __init__(self, seed: str) -> None:
         self._seed = seed
         self._random: dict[str, random.Random] = {}
-        self._urns: dict[str, tuple[int, int]] = {}  # how many winning lots are left, and all
+        self._urns: dict[str, tuple[int, int]] = {}  # remaining (successes, samples) per stream
 
     def _of(self, place: str) -> random.Random:
         if place not in self._random:
@@ -73,13 +72,13 @@ class Chance:
         return self._random[place]
 
     def seconds(self, place: str, values: Range) -> float:
-        """Draw a time, to the millisecond."""
+        """Sample a duration, rounded to milliseconds."""
         return round(self._of(place).uniform(values.low, values.high), 3)
 
     def wins(self, place: str, share: Fraction) -> bool:
-        """Draw a lot, of which a share wins; it is not put back until all are drawn.
+        """Return True for a fraction of the calls, sampling without replacement.
 
-        So of any five in a row that begin a round exactly one wins at 20 %, at random.
+        For example, at 20%, exactly one randomly chosen call in each batch of five returns True.
         """
         winning, left = self._urns.get(place, (0, 0))
         if left == 0:
@@ -90,10 +89,10 @@ class Chance:
 
 
 def parse_span(text: str) -> float | Range:
-    """Return the seconds in ``5s``, or the range in ``5s..20s``.
+    """Parse a duration such as ``5s`` or a range such as ``5s..20s``.
 
     Raises:
-        ValueError: It is neither, or it goes backwards.
+        ValueError: The format is invalid, or the lower bound exceeds the upper bound.
     """
     low, dots, high = text.partition("..")
     try:
@@ -101,30 +100,30 @@ def parse_span(text: str) -> float | Range:
             return parse_duration(text)
         both = Range(parse_duration(low), parse_duration(high))
     except ValueError:
-        raise ValueError(f"got {show(text)}, want {ALLOWED}, or a range: 5s..20s") from None
+        raise ValueError(f"got {show(text)}, want {ALLOWED}, or a range such as 5s..20s") from None
     if both.low > both.high:
-        raise ValueError(f"got {show(text)}, want a range from the smaller to the larger")
+        raise ValueError(f"got {show(text)}, want a range with the lower bound first")
     return both if both.low < both.high else both.low
 
 
 def parse_share(text: str) -> Fraction:
-    """Return the share in ``20%`` or ``0.2``.
+    """Parse a fraction written as ``20%`` or ``0.2``.
 
     Raises:
-        ValueError: It is neither, or not from 0 to 100 %.
+        ValueError: The format is invalid, or the value is not between 0% and 100%.
     """
     number, percent, rest = text.strip().partition("%")
     plain = number.replace(".", "", 1)
     if rest or not (plain.isascii() and plain.isdigit() and len(plain) < 10):
-        raise ValueError(f"got {show(text)}, want a share from 0% to 100%, such as 20%")
+        raise ValueError(f"got {show(text)}, want a percentage from 0% to 100%, such as 20%")
     part = Fraction(number) / (100 if percent else 1)
     if part > 1:
-        raise ValueError(f"got {show(text)}, want a share from 0% to 100%, such as 20%")
+        raise ValueError(f"got {show(text)}, want a percentage from 0% to 100%, such as 20%")
     return part
 
 
 def span(value: Any, path: str, problems: list[Problem]) -> float | Range:
-    """Check for a time or a range of times."""
+    """Validate a duration or a range of durations."""
     if isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value < 1e9:
         return float(value)
     try:
@@ -132,35 +131,35 @@ def span(value: Any, path: str, problems: list[Problem]) -> float | Range:
     except ValueError as error:
         text = str(error)
         if not isinstance(value, str):
-            text = f"got {show(value)}, want seconds >= 0, or a range: 5s..20s"
+            text = f"got {show(value)}, want seconds >= 0, or a range such as 5s..20s"
         problems.append(Problem(path, text))
         return 0.0
 
 
 def share(value: Any, path: str, problems: list[Problem]) -> Fraction:
-    """Check for a share: ``20%``, ``0.2``."""
+    """Validate a fraction written as ``20%`` or ``0.2``."""
     plain = isinstance(value, int | float) and not isinstance(value, bool)
     try:
         return parse_share(str(value) if plain or isinstance(value, str) else "")
     except ValueError:
-        text = f"got {show(value)}, want a share from 0% to 100%, such as 20%"
+        text = f"got {show(value)}, want a percentage from 0% to 100%, such as 20%"
         problems.append(Problem(path, text))
         return Fraction(0)
 
 
 def rate(value: Any, path: str, problems: list[Problem]) -> float:
-    """Check for a share that is a probability."""
+    """Validate a probability."""
     return float(share(value, path, problems))
 
 
 def times(value: Any, path: str, problems: list[Problem]) -> Times:
-    """Check for times: ``2``, ``2s..5s``, ``[2, 5]``, ``{mean: 2}``, ``{median: 1, p99: 9}``."""
+    """Validate ``2``, ``2s..5s``, ``[2, 5]``, ``{mean: 2}`` or ``{median: 1, p99: 9}``."""
     if isinstance(value, Range | Exponential | LogNormal):
         return value
     if isinstance(value, list | tuple) and len(value) == 2:
         low, high = (number(v, f"{path}[{i}]", problems) for i, v in enumerate(value))
         if low > high:
-            problems.append(Problem(path, f"got {show(value)}, want the smaller one first"))
+            problems.append(Problem(path, f"got {show(value)}, want the lower bound first"))
         return Range(low, high)
     if not isinstance(value, dict):
         return span(value, path, problems)

@@ -1,7 +1,8 @@
-"""Checking what people write: every problem at once, each with its place, value and remedy.
+"""Input validators that collect all errors, each with its path, value and expected format.
 
-A *check* is a function of a raw value, its path and the list of problems so far; it returns the
-value to go on with. Records, lists and choices are built from smaller checks.
+A *check* takes a raw value, its path and a list to append problems to. It returns the validated
+value, or a fallback so that validation can continue. Checks for records and lists are composed from
+simpler checks.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ Check = Callable[[Any, str, "list[Problem]"], Any]
 
 
 class Problem(NamedTuple):
-    """Something that is wrong with an input: where, and what."""
+    """A validation error and the path of the invalid field."""
 
     path: str
     message: str
@@ -29,11 +30,11 @@ class Problem(NamedTuple):
 
 
 class BadInput(ValueError):
-    """An input that cannot be used; nothing has been done with it.
+    """The input is invalid and was not applied.
 
     Attributes:
-        problems: All that is wrong.
-        document: Where the paths of the problems lead; None if that is clear without.
+        problems: All validation errors.
+        document: The document that the error paths refer to, if needed to locate them.
     """
 
     def __init__(self, problems: Iterable[Problem], document: Document | None = None) -> None:
@@ -42,7 +43,7 @@ class BadInput(ValueError):
         super().__init__("\n".join(self.lines()))
 
     def lines(self) -> list[str]:
-        """Return one line per problem, each complete in itself."""
+        """Return one self-contained message per problem."""
         document = self.document
         if document is None:
             return [str(p) for p in self.problems]
@@ -51,20 +52,20 @@ class BadInput(ValueError):
 
 
 def show(value: Any) -> str:
-    """Return a value as it would stand in YAML, shortened."""
+    """Format a value as inline YAML, truncated to 60 characters."""
     text = json.dumps(value, default=str, ensure_ascii=False)
     return text if len(text) <= 60 else text[:57] + "..."
 
 
 def nearest(word: str, words: Iterable[str]) -> str:
-    """Return ``" (did you mean X?)"`` for the most similar of some words, or nothing."""
+    """Return ``" (did you mean X?)"`` for the closest match, or an empty string."""
     lower = {w.lower(): w for w in words}
     close = difflib.get_close_matches(str(word).lower(), lower, n=1, cutoff=0.6)
     return f' (did you mean "{lower[close[0]]}"?)' if close else ""
 
 
 def number(value: Any, path: str, problems: list[Problem]) -> float:
-    """Check for a number of seconds, zero or more."""
+    """Validate a non-negative number of seconds."""
     if isinstance(value, bool) or not isinstance(value, int | float):
         problems.append(Problem(path, f"got {show(value)}, want a number of seconds"))
         return 0.0
@@ -75,7 +76,7 @@ def number(value: Any, path: str, problems: list[Problem]) -> float:
 
 
 def offset(value: Any, path: str, problems: list[Problem]) -> float:
-    """Check for a number of seconds, less than zero too."""
+    """Validate a number of seconds that may be negative."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not abs(value) < 1e9:
         problems.append(Problem(path, f"got {show(value)}, want a number of seconds"))
         return 0.0
@@ -100,7 +101,7 @@ def integer(minimum: int = 0, maximum: float = math.inf) -> Check:
 
 
 def boolean(value: Any, path: str, problems: list[Problem]) -> bool:
-    """Check for true or false."""
+    """Validate a boolean."""
     if not isinstance(value, bool):
         problems.append(Problem(path, f"got {show(value)}, want true or false"))
         return False
@@ -108,17 +109,17 @@ def boolean(value: Any, path: str, problems: list[Problem]) -> bool:
 
 
 def string(value: Any, path: str, problems: list[Problem]) -> str:
-    """Check for a text that is not empty."""
+    """Validate a non-empty string."""
     if not isinstance(value, str) or not value:
-        problems.append(Problem(path, f"got {show(value)}, want a text"))
+        problems.append(Problem(path, f"got {show(value)}, want a string"))
         return ""
     return value
 
 
 def which_node(value: Any, path: str, problems: list[Problem]) -> int | str:
-    """Check for a node, by its number or its name."""
+    """Validate a node number or name."""
     if isinstance(value, bool) or not isinstance(value, int | str) or value in ("", 0):
-        text = f"got {show(value)}, want the number of a node, from 1, or its name"
+        text = f"got {show(value)}, want a node name or a node number (starting at 1)"
         problems.append(Problem(path, text))
         return 1
     return value if isinstance(value, str) else integer(1)(value, path, problems)
@@ -130,7 +131,7 @@ def anything(value: Any, path: str, problems: list[Problem]) -> Any:
 
 
 def mapping(value: Any, path: str, problems: list[Problem]) -> Mapping[str, Any]:
-    """Check for a mapping with text keys."""
+    """Validate a mapping with string keys."""
     if not isinstance(value, Mapping) or not all(isinstance(k, str) for k in value):
         problems.append(Problem(path, f"got {show(value)}, want a mapping"))
         return {}
@@ -138,21 +139,23 @@ def mapping(value: Any, path: str, problems: list[Problem]) -> Mapping[str, Any]
 
 
 def strings(value: Any, path: str, problems: list[Problem]) -> Mapping[str, str]:
-    """Check for a mapping of text to text, such as labels."""
+    """Validate a mapping of strings to strings, such as labels."""
     out = mapping(value, path, problems)
     for key, text in out.items():
         if not isinstance(text, str):
-            problems.append(Problem(f"{path}.{key}", f"got {show(text)}, want a text (quote it)"))
+            problems.append(Problem(f"{path}.{key}", f"got {show(text)}, want a string (quote it)"))
     return out
 
 
 def choice(*allowed: str) -> Check:
-    """Return a check for one of some words."""
+    """Return a check that accepts only the given strings."""
 
     def check(value: Any, path: str, problems: list[Problem]) -> str:
         if value not in allowed:
             hint = nearest(value, allowed) if isinstance(value, str) else ""
             message = f"got {show(value)}, want one of {', '.join(allowed)}{hint}"
+            if hint and len(allowed) > 20:  # a long list would bury the suggestion
+                message = f"unknown value {show(value)}{hint}"
             problems.append(Problem(path, message))
             return allowed[0]
         return str(value)
@@ -173,7 +176,7 @@ def list_of(item: Check) -> Check:
 
 
 def optional(item: Check) -> Check:
-    """Return a check that also takes null, which means "not set"."""
+    """Return a check that also accepts null, which means "not set"."""
     return lambda value, path, problems: None if value is None else item(value, path, problems)
 
 
@@ -216,6 +219,6 @@ def record(fields: Mapping[str, Check], *, required: Iterable[str] = ()) -> Chec
 
 
 def unknown_key(key: str, allowed: Iterable[str]) -> str:
-    """Return the message for a key that means nothing here."""
+    """Return the error message for an unknown key."""
     words = sorted(allowed)
     return f'unknown key "{key}"{nearest(key, words)}; allowed: {", ".join(words)}'

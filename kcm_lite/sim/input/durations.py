@@ -1,4 +1,4 @@
-"""Spans of time as people write and read them, and the date at which every run begins."""
+"""Parse and format durations, and define the default start time of a simulation."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ PATTERN = re.compile(
 ALLOWED = "seconds or a duration such as 90, 90s, 5m, 1h30m"
 
 LONGEST_SPAN = 3650 * 86400.0
-"""Seconds of the longest time that can be asked for: ten years."""
+"""The longest supported duration, ten years, in seconds."""
 
 
-TOO_LONG = "ten years (3650d) at most"
+TOO_LONG = "at most ten years (3650d)"
 
 
 def parse_duration(text: str) -> float:
-    """Return the seconds in ``90``, ``90s``, ``1.5``, ``5m``, ``1h30m``, ``2d``.
+    """Parse a duration such as ``90``, ``1.5``, ``5m``, ``1h30m`` or ``2d`` into seconds.
 
     Raises:
-        ValueError: The text is none of these, or means more than `LONGEST_SPAN`.
+        ValueError: The format is invalid, or the duration exceeds `LONGEST_SPAN`.
     """
     found = PATTERN.fullmatch(text.strip())
     if not found or not any(found.groups()):
@@ -41,7 +41,7 @@ def parse_duration(text: str) -> float:
 
 
 def duration(value: object, path: str, problems: list[Problem]) -> float:
-    """Check for a duration, as a number of seconds or as text."""
+    """Validate a duration given as a number of seconds or as a string."""
     if isinstance(value, int | float) and not isinstance(value, bool) and value >= 0:
         if value <= LONGEST_SPAN:
             return float(value)
@@ -58,7 +58,7 @@ def duration(value: object, path: str, problems: list[Problem]) -> float:
 
 
 def moment(value: object, path: str, problems: list[Problem]) -> datetime | None:
-    """Check for a date and time such as ``2026-03-29T00:30:00Z``; without a zone it is UTC."""
+    """Validate a timestamp such as ``2026-03-29T00:30:00Z``. The default time zone is UTC."""
     try:
         found = datetime.fromisoformat(str(value))
         found = found.replace(tzinfo=UTC) if found.tzinfo is None else found.astimezone(UTC)
@@ -72,7 +72,7 @@ def moment(value: object, path: str, problems: list[Problem]) -> datetime | None
 
 
 def stamp(seconds: float) -> str:
-    """Return a time of a run for people: ``00:02.0``, ``1:02:03.4``."""
+    """Format a simulated time, for example as ``00:02.0`` or ``1:02:03.4``."""
     tenths = round(seconds * 10)
     minutes, tenths = divmod(tenths, 600)
     hours, minutes = divmod(minutes, 60)

@@ -1,8 +1,8 @@
-"""Objects that were read from a living cluster, made fit for a new one.
+"""Prepare objects exported from a live cluster for use in a new cluster.
 
-``kubectl get -o yaml`` prints what the server added: versions, uids, status, the node of a pod. A
-new cluster gives its own. Owner references are kept when the owner is among the objects, and
-dropped otherwise: the garbage collector would take the object for an orphan and delete it.
+The output of ``kubectl get -o yaml`` includes fields that the new cluster must set itself, such as
+resource versions, UIDs, status and node assignments. An owner reference is kept only if the owner
+was also exported, because the garbage collector would otherwise delete the object.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ FRESH: dict[str, Any] = {
 def adapted(
     objects: Iterable[Object | Inert], nodes: Collection[str]
 ) -> tuple[list[Object | Inert], list[str]]:
-    """Return the objects without what only the old server knew: namespaces, owners, the owned.
+    """Strip server-set metadata, and sort namespaces first and owners before dependents.
 
     Args:
-        objects: As they were read.
-        nodes: Names of the nodes that there will be; a pod on another one is scheduled anew.
+        objects: The loaded manifests.
+        nodes: The node names in the new cluster. Pods on other nodes are rescheduled.
 
     Returns:
-        The objects, and a line about each thing that was taken away.
+        The objects, and notes that describe what was removed.
     """
     every = list(objects)
     known = {_key(o): o for o in every if not isinstance(o, Inert)}
@@ -56,9 +56,7 @@ def adapted(
             obj = _on_a_known_node(obj, nodes, lines)
         fresh.append(obj)
     if ended:
-        lines.append(
-            f"left out: {ended} {'pod that has' if ended == 1 else 'pods that have'} ended"
-        )
+        lines.append(f"skipped {ended} finished {'pod' if ended == 1 else 'pods'}")
     return sorted(fresh, key=lambda o: (not isinstance(o, Namespace), _depth(o, known))), lines
 
 
@@ -94,7 +92,7 @@ def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
 
 
 def _depth(obj: Object | Inert, known: dict[Key, Object], seen: tuple[Key, ...] = ()) -> int:
-    """Return how many owners are above an object; those in a circle are at the top."""
+    """Return an object's depth in the ownership graph, stopping at cycles."""
     if isinstance(obj, Inert) or _key(obj) in seen:
         return 0
     above = 0

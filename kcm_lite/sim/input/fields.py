@@ -1,4 +1,4 @@
-"""Fields of objects by their path in a manifest, and how a value compares with what is wanted."""
+"""Look up object fields by path and compare them with expected values."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches"
 
 STEP = re.compile(r"\.?([A-Za-z_][\w-]*)|\[(\d+)\]|\[([\w-]+)=([^\]]*)\]|\['([^']+)'\]")
 Step = str | int | tuple[str, str]
-"""A key of a mapping, an index of a list, or (key, value) of the item of a list that has it."""
+"""A path segment: a mapping key, a list index, or a (key, value) pair that selects a list item."""
 
 
 def steps_of(text: str, path: str, problems: list[Problem]) -> list[Step]:
-    """Return the steps of a path such as ``status.conditions[type=Ready].status``."""
+    """Split a path such as ``status.conditions[type=Ready].status`` into segments."""
     out: list[Step] = []
     at = 0
     while at < len(text):
@@ -32,7 +32,7 @@ def steps_of(text: str, path: str, problems: list[Problem]) -> list[Step]:
 
 
 def walk(value: Any, steps: Iterable[Step]) -> Any:
-    """Return the field of a wire document that the steps lead to, or None if it is not there."""
+    """Return the value at a path in a JSON document, or None if it is missing."""
     for step in steps:
         if isinstance(step, str):
             value = value.get(step) if isinstance(value, Mapping) else None
@@ -47,12 +47,12 @@ def walk(value: Any, steps: Iterable[Step]) -> Any:
 
 
 def holds(word: str, wanted: Any, found: Any) -> bool:
-    """Report whether a value compares as wanted; an absent one counts as 0 beside a number.
+    """Evaluate a comparison. A missing value counts as 0 when compared with a number.
 
     Args:
         word: One of `COMPARISONS`.
-        wanted: For ``matches`` a compiled pattern.
-        found: The value, None if there is none.
+        wanted: The expected value, or a compiled pattern for ``matches``.
+        found: The actual value, or None if it is missing.
     """
     if found is None and isinstance(wanted, int | float) and not isinstance(wanted, bool):
         found = 0

@@ -1,4 +1,4 @@
-"""Files that are written like manifests and are something else: what they are, what to do."""
+"""Recognize YAML files that are not manifests, and suggest how to render or convert them."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ CONFIGURES = {
     "audit.k8s.io": "the API server",
     "client.authentication.k8s.io": "kubectl",
 }
-"""Groups whose objects are files of a program: no API server knows them."""
+"""API groups that are used only in configuration files, mapped to the tool that reads them."""
 
 
 def folder_to_render(folder: Path) -> str:
-    """Return what a folder is that has to be rendered first, and how; nothing if it has not."""
+    """Return rendering instructions for a Helm chart or kustomization, or an empty string."""
     if any((folder / name).is_file() for name in KUSTOMIZATIONS):
         return f"a kustomization; render it: kubectl kustomize {folder} | {SIMULATE}"
     if (folder / CHART).is_file():
@@ -37,29 +37,27 @@ def folder_to_render(folder: Path) -> str:
 
 
 def foreign(raw: Mapping[str, Any], source: str) -> str:
-    """Return what a document is that is not a Kubernetes object, and what to do with it.
+    """Identify a document that is not a Kubernetes object, and suggest how to use it.
 
     Args:
         raw: The document.
         source: The file's name.
 
     Returns:
-        Nothing, if it may be an object: one with a mistake, too.
+        The message, or an empty string if the document could be an object, even an invalid one.
     """
     file, version, kind = Path(source), raw.get("apiVersion"), raw.get("kind")
     group = version.rpartition("/")[0] if isinstance(version, str) else ""
     if file.name in KUSTOMIZATIONS or group == "kustomize.config.k8s.io":
         return f"a kustomization; render it: kubectl kustomize {file.parent} | {SIMULATE}"
     if group in CONFIGURES:
-        return f"a configuration of {CONFIGURES[group]}, not an object of the API"
+        return f"a configuration file for {CONFIGURES[group]}, not an API object"
     if kind == "Config" and {"clusters", "contexts"} & raw.keys():
-        return "a kubeconfig, not an object of the API"
+        return "a kubeconfig, not an API object"
     if kind is not None:
         return ""
     if file.name == CHART or (version is not None and {"name", "version"} <= raw.keys()):
-        return (
-            f"the description of a Helm chart; render it: helm template {file.parent} | {SIMULATE}"
-        )
+        return f"Helm chart metadata; render it: helm template {file.parent} | {SIMULATE}"
     if version is not None:
         return ""
     if file.name.startswith("values"):
@@ -69,7 +67,7 @@ def foreign(raw: Mapping[str, Any], source: str) -> str:
         render = f"kompose convert --stdout --file {file} | {SIMULATE}"
         return f"a Docker Compose file; convert it: {render}"
     if "jobs" in raw and {"on", "true"} & raw.keys():
-        return "a workflow of GitHub Actions, not a Kubernetes object"
+        return "a GitHub Actions workflow, not a Kubernetes object"
     if "metadata" in raw or "spec" in raw:
         return ""
     return "not a Kubernetes object: it has neither apiVersion nor kind"

@@ -1,4 +1,4 @@
-"""Kinds and controllers by the names that people use."""
+"""Look up kinds and controllers by their full or short names."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Unknown(ValueError):
 
 
 def is_simulated(resource: Resource) -> bool:
-    """Report whether the cluster knows a kind: it was registered and has not left."""
+    """Return whether a kind is currently registered."""
     return BY_KIND.get((resource.api_version, resource.kind)) is resource
 
 
@@ -32,10 +32,10 @@ def simulated_kind(api_version: str, kind: str) -> Resource | None:
 
 
 def resource_named(name: str) -> Resource:
-    """Return the resource with this kind, plural or short name, whatever its case.
+    """Look up a resource by kind, plural or short name, ignoring case.
 
     Raises:
-        Unknown: No simulated kind is called so.
+        Unknown: No simulated kind has this name.
     """
     found = BY_NAME.get(name.lower())
     if found is None:
@@ -46,7 +46,7 @@ def resource_named(name: str) -> Resource:
 
 
 def check_kind(name: str, path: str, problems: list[Problem]) -> Resource | None:
-    """Return the resource of this name; name the problem if there is none."""
+    """Look up a resource by name, and record a problem if it is unknown."""
     try:
         return resource_named(name)
     except Unknown as error:

@@ -1,4 +1,4 @@
-"""Manifests as people have them: several documents, lists, kinds that are not simulated."""
+"""Decode and validate manifests, including those of kinds that are not simulated."""
 
 from __future__ import annotations
 
@@ -29,19 +29,19 @@ from kcm_lite.sim.input.refusals import described, refused, with_remedy, wrong_f
 
 T = TypeVar("T", bound=Object)
 
-LIVE_UID = "$UID"  # or $UID/namespace: of an owner that is not where it should be
-"""In an owner reference: the uid of the object of that name, whatever it turns out to be."""
+LIVE_UID = "$UID"  # or $UID/namespace for an owner in another namespace
+"""A placeholder in an owner reference that is replaced with the named owner's UID."""
 
 
 BUILT_IN = {version: SERVED[version] for version in ("v1", "apps/v1", "batch/v1")}
 """All kinds of the groups whose workloads are simulated."""
 
 OWN_GROUPS = ("", "apps", "batch", "extensions")
-"""The groups of `BUILT_IN`, and the one that workloads came from once."""
+"""The API groups in `BUILT_IN`, plus the legacy ``extensions`` group."""
 
 
 class Inert(NamedTuple):
-    """An object of a kind that is not simulated: kept, and otherwise ignored."""
+    """An object that is stored but otherwise ignored, because its kind is not simulated."""
 
     api_version: str
     kind: str
@@ -54,7 +54,7 @@ class Inert(NamedTuple):
 
 
 def in_namespace(obj: T, namespace: str) -> T:
-    """Return the object in its namespace, by default in this one; some kinds have none."""
+    """Default an object's namespace, or clear it if the kind is cluster-scoped."""
     where = (obj.metadata.namespace or namespace) if resource_of(obj).namespaced else ""
     if where == obj.metadata.namespace:
         return obj
@@ -64,21 +64,23 @@ def in_namespace(obj: T, namespace: str) -> T:
 def read_manifest(
     raw: Mapping[str, Any], *, namespace: str, where: str = "", release: str = LATEST
 ) -> Object | Inert:
-    """Read an object strictly; a kind that is not simulated becomes `Inert`.
+    """Decode a manifest strictly. A kind that is not simulated becomes `Inert`.
 
     Args:
         raw: The manifest.
-        namespace: For objects that name none.
+        namespace: The default namespace.
         where: Path of the manifest in its document, for messages.
-        release: Whose API server reads it: each knows its own versions and fields.
+        release: The Kubernetes version, which determines the valid API versions and fields.
 
     Raises:
-        BadInput: It is not an object, a field does not fit, or the API server would refuse it.
+        BadInput: The manifest is malformed, or the API server would reject it.
     """
     problems: list[Problem] = []
     for field in ("apiVersion", "kind"):
         if not isinstance(raw.get(field), str) or not raw[field]:
-            problems.append(Problem(join(where, field), f"got {show(raw.get(field))}, want a text"))
+            problems.append(
+                Problem(join(where, field), f"got {show(raw.get(field))}, want a string")
+            )
     meta = raw.get("metadata")
     if not isinstance(meta, Mapping):
         problems.append(Problem(join(where, "metadata"), f"got {show(meta)}, want a mapping"))
@@ -101,7 +103,7 @@ def read_manifest(
         raise BadInput([Problem(join(where, p.path), p.message) for p in problems])
     try:
         obj = without_generated(in_namespace(decode(raw, strict=True), namespace))
-    except DecodeError as error:  # the first of them: now for all
+    except DecodeError as error:  # decoding stops at the first error, so collect the rest
         problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
         raise BadInput([Problem(join(where, p.path), p.message) for p in problems]) from None
     if causes := would_be_refused(obj):
@@ -113,7 +115,7 @@ GENERATED = (CONTROLLER_UID, LEGACY_CONTROLLER_UID, JOB_NAME, LEGACY_JOB_NAME)
 
 
 def without_generated(obj: T) -> T:
-    """Return a Job from a living cluster without the selector and labels that its server made."""
+    """Remove the server-generated selector and labels from an exported Job."""
     if not isinstance(obj, Job) or obj.spec.manual_selector or obj.spec.selector is None:
         return obj
     selected = obj.spec.selector.match_labels
@@ -130,18 +132,18 @@ def without_generated(obj: T) -> T:
 
 
 def misnamed(api_version: str, kind: str, release: str = LATEST) -> str:
-    """Return what is wrong if a group of Kubernetes' own has no such version or kind."""
-    known = (api_version, kind) in BY_KIND  # also what a program has registered
+    """Return an error message if a built-in API group has no such version or kind."""
+    known = (api_version, kind) in BY_KIND  # includes kinds registered at run time
     return "" if known else no_match(api_version, kind, release)
 
 
 def read_documents(
     documents: Iterable[Document], namespace: str, *, release: str = LATEST
 ) -> list[Object | Inert]:
-    """Read manifests, all of them before anything happens.
+    """Decode and validate all manifests without applying them.
 
     Raises:
-        BadInput: Some are wrong; every problem names its file, document and field.
+        BadInput: A manifest is invalid. Each problem includes the file, document and field.
     """
     out: list[Object | Inert] = []
     errors: list[BadInput] = []
@@ -159,7 +161,7 @@ _SOME_UID = new_uid(Random(0))
 
 
 def would_be_refused(obj: Object) -> Sequence[Cause]:
-    """Return what the API server would find wrong with a new object, without asking it."""
+    """Run the API server's create validation locally and return the errors."""
     strategy = STRATEGIES[type(obj)]
     obj = strategy.default(obj)
     meta = replace(obj.metadata, uid=_SOME_UID)
@@ -169,7 +171,7 @@ def would_be_refused(obj: Object) -> Sequence[Cause]:
 
 
 def join(where: str, field: str) -> str:
-    """Return the path of a field inside another."""
+    """Append a field name to a path."""
     return f"{where}.{field}" if where and field else where or field
 
 
@@ -177,7 +179,7 @@ def live_owners(obj: T, server: APIServer) -> T:
     """Return the object with ``$UID`` in its owner references replaced by the owners' uids.
 
     Raises:
-        NotFound: An owner is not there.
+        NotFound: An owner does not exist.
     """
     refs = obj.metadata.owner_references
     if not any(ref.uid.startswith(LIVE_UID) for ref in refs):
@@ -185,7 +187,7 @@ def live_owners(obj: T, server: APIServer) -> T:
     found = tuple(_live(ref, obj.metadata.namespace, server) for ref in refs)
     labels = dict(obj.metadata.labels)
     for ref in found:
-        if ref.kind == "Job":  # which finds its pods by this
+        if ref.kind == "Job":  # a Job selects its pods by its UID
             by_uid = [k for k in (CONTROLLER_UID, LEGACY_CONTROLLER_UID) if k in labels]
             labels |= dict.fromkeys(by_uid, ref.uid)
     return replace(obj, metadata=replace(obj.metadata, owner_references=found, labels=labels))
@@ -203,7 +205,7 @@ def _live(ref: OwnerReference, namespace: str, server: APIServer) -> OwnerRefere
 
 
 def removals(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
-    """Return ``after`` with a null for every field that is no longer there."""
+    """Return ``after`` with a null for every field that was removed since ``before``."""
     out = dict(after)
     for key, value in before.items():
         if key not in after:

@@ -1,4 +1,4 @@
-"""What an API server refuses of a manifest, in the words of a report."""
+"""Convert API validation errors into messages with suggested fixes."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from kcm_lite.sim.input.check import Problem, nearest, show
 
 
 def wrong_fields(raw: Mapping[str, Any], release: str) -> list[Problem]:
-    """Return the fields of a manifest that a release does not know or that have a wrong type."""
+    """Return the fields that are unknown or have the wrong type in a Kubernetes version."""
     return _problems(check_fields(raw, Reading(parse_release(release))))
 
 
 def refused(raw: Mapping[str, Any], release: str) -> list[Problem]:
-    """Return what is wrong with an object of a kind that is only stored."""
+    """Validate an object whose kind is stored but not simulated."""
     if wrong := check_fields(raw, Reading(parse_release(release), complete=True)):
         return _problems(wrong)
     try:
@@ -32,10 +32,10 @@ def refused(raw: Mapping[str, Any], release: str) -> list[Problem]:
 REMEDIES = {
     "$": 'fill it in first, as in "envsubst < FILE | kcm-lite simulate -"',
     "{": RENDER,
-    "<": "put a value of your own there",
-    "_": "put a value of your own there",
+    "<": "replace it with a real value",
+    "_": "replace it with a real value",
 }
-"""What to do about a placeholder, by its first letter."""
+"""Suggested fixes for unexpanded placeholders, keyed by their first character."""
 
 PLACEHOLDER = re.compile(
     r'"[^"]*?(\$\{\w+\}|\$[A-Z][A-Z0-9_]+|\{\{.*?\}\}|<[^<>"]+>|__[A-Z0-9_]+__)[^"]*"'
@@ -43,7 +43,7 @@ PLACEHOLDER = re.compile(
 
 
 def with_remedy(problem: str) -> str:
-    """Return what is wrong, and what to do if the value is one that a tool or a reader fills in."""
+    """Append a suggested fix if an error message quotes an unexpanded placeholder."""
     found = PLACEHOLDER.search(problem)
     if found is None:
         return problem
@@ -55,14 +55,14 @@ def _problems(errors: Iterable[DecodeError]) -> list[Problem]:
 
 
 def described(error: DecodeError) -> str:
-    """Return an error with the value that was found, and what to do about it if that is clear."""
+    """Format a decoding error with the invalid value and, where possible, a suggested fix."""
     text, value = error.problem, show(error.value)
     if error.value is not None and not text.endswith(value):
         text += f" ({value})"
     if error.expected == "string" and isinstance(error.value, bool):
-        text += ": put the word into quotes"  # YAML reads y, no, on and off as true or false
+        text += ": put the value in quotes"  # YAML reads y, no, on and off as true or false
     elif error.expected == "string" and isinstance(error.value, float):
-        text += ": put the number into quotes"  # it may have been 1.10
+        text += ": put the number in quotes"  # it may have been 1.10
     elif error.expected == "string" and isinstance(error.value, int):
         text += f': write "{value}"'
     elif text.startswith("expected int") and re.fullmatch(r"-?\d+", str(error.value)):

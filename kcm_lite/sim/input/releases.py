@@ -1,4 +1,4 @@
-"""What of a simulated API server follows a release."""
+"""Configure the simulated API server for a Kubernetes version."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from kcm_lite.trace import Trace
 
 
 def api_note(release: str) -> tuple[str, ...]:
-    """Return what to say about a run under a release whose fields are not known here."""
+    """Return a note if the API server cannot emulate the requested Kubernetes version."""
     if parse_release(release) >= FIRST:
         return ()
-    return (f"only the controllers follow release {release}; the API is that of {text_of(LAST)}",)
+    return (f"only the controllers emulate {release}; the API server emulates {text_of(LAST)}",)
 
 
 def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
-    """Return the admission plugins of an API server with some gates."""
+    """Return the admission plugins for the given feature gates."""
     gates = FeatureGates() if api is None else api
     if gates.release < FIRST:
         return ADMISSION
@@ -33,6 +33,6 @@ def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
 
 
 def new_server(clock: Clock, trace: Trace, seed: int, api: FeatureGates | None) -> APIServer:
-    """Return an API server with some gates; its uids and generated names come from the seed."""
+    """Create an API server with the given feature gates and seeded UIDs and generated names."""
     rng = random.Random(f"{seed}/server")
     return APIServer(clock, trace=trace, rng=rng, admission=admission_of(api))

@@ -1,4 +1,4 @@
-"""Whole managers in a simulated cluster: candidates for the lease, several at once, in real time.
+"""Run full controller managers in a simulated cluster, with leader election or in real time.
 
-The command and the chapters on startup and leader election use it.
+``kcm-lite controller-manager`` and the chapters on startup and leader election use this package.
 """

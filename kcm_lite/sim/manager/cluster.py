@@ -1,4 +1,4 @@
-"""A cluster whose controllers run in a manager, as a candidate for the lease."""
+"""A simulated cluster whose controllers run in a controller manager with leader election."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ HOST = "kcm-lite"
 
 
 class ManagerExit(Exception):
-    """The manager has ended by itself.
+    """The controller manager exited on its own.
 
     Attributes:
         code: Its exit code.
@@ -34,22 +34,22 @@ class ManagerExit(Exception):
 
 
 def leave(code: int, why: str) -> None:
-    """End the run that the manager's end happens in."""
+    """Abort the simulation when the manager exits."""
     raise ManagerExit(code, why)
 
 
 class ManagedCluster(Cluster):
-    """A cluster as a scenario describes it, under a manager.
+    """A cluster that is built from a scenario and run by a full controller manager.
 
-    A manager that a fault has killed starts again as another candidate, and must wait for the lease
-    of the one before.
+    If a fault kills the manager, it restarts with a new identity and must wait for the previous
+    lease to expire.
 
     Args:
         completed: The manager's config.
-        scenario: The cluster, and what goes wrong in it; its client limits do not count.
-        on_exit: Told the exit code and why when the latest manager ends by itself.
-        on_built: Told the name of each controller that was built.
-        metrics: Where the manager counts.
+        scenario: The cluster and its faults. The scenario's client rate limits are ignored.
+        on_exit: Called with the exit code and reason when the newest manager exits on its own.
+        on_built: Called with the name of each controller after it is built.
+        metrics: The registry for the manager's metrics.
 
     Raises:
         InvalidOptions: A controller cannot be built.
@@ -101,7 +101,7 @@ class ManagedCluster(Cluster):
         start(self.candidate)
 
     def debug_handlers(self) -> dict[str, DebugHandler]:
-        """Return the debug handlers of the controllers that run, by name."""
+        """Return the debug handlers of the running controllers, by name."""
         contexts = (context.controllers for context in self.candidate.contexts)
         return {name: h for c in contexts for name, h in c.debug_handlers.items()}
 
@@ -110,12 +110,12 @@ class ManagedCluster(Cluster):
         return [task for process in self.manager.processes for task in process.tasks]
 
     def close(self) -> None:
-        """End the managers and stop everything."""
+        """Kill the managers and stop the simulation."""
         self.manager.kill()
         super().close()
 
     def _exited(self, process: Process, code: int, why: str) -> None:
-        """A manager ends by itself; an older one that is not alone does so unnoticed."""
+        """Handle a manager's exit. Only the newest manager triggers ``on_exit``."""
         if process.alive:
             latest = process is self.manager.processes[-1]
             self.manager.note(f"exit {code}: {why}")

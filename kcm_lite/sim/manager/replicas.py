@@ -1,4 +1,4 @@
-"""Several managers in one cluster, of which one leads.
+"""Run several controller manager replicas with leader election in one cluster.
 
 >>> replicas = Replicas(Cluster(controllers=()), 3)
 >>> replicas.cluster.run_for(30)
@@ -36,13 +36,13 @@ def manager_config(
     renew_deadline: float = 10.0,
     retry_period: float = 2.0,
 ) -> CompletedConfig:
-    """Return a manager's config with these times, in seconds, and without an HTTPS server.
+    """Return a config with these leader election durations (in seconds) and no HTTPS server.
 
     Args:
-        flags: More of the command line.
+        flags: Additional command-line flags.
 
     Raises:
-        ValueError: The times do not fit together.
+        ValueError: The durations are inconsistent.
     """
     check_durations(lease_duration, renew_deadline, retry_period)
     said = answer(
@@ -62,11 +62,11 @@ def manager_config(
 
 @dataclass
 class Span:
-    """A time in which a manager acted under a lease; a frozen one does not act.
+    """A period in which a manager acted as the leader. Time spent frozen is excluded.
 
     Attributes:
-        end: None: it still does.
-        why: How it ended.
+        end: The end time, or None if the manager is still leading.
+        why: The reason that the period ended.
     """
 
     replica: str
@@ -78,7 +78,7 @@ class Span:
 
 @dataclass(frozen=True)
 class Change:
-    """A write of the lease: who holds it from ``t`` on, and by whose clock it was renewed."""
+    """A lease update, with its time, holder and number of leader transitions."""
 
     t: float
     holder: str
@@ -86,20 +86,20 @@ class Change:
 
 
 class Replicas:
-    """Managers in a cluster.
+    """A group of controller manager replicas that compete for a lease.
 
     Args:
-        cluster: Its own controllers should be off: ``controllers=()``.
-        count: How many; they are called kcm-1, kcm-2, ...
-        config: Of all of them.
-        ahead: By name: seconds by which a wall clock is ahead.
-        rate: By name: seconds that a clock counts in a true second.
-        seed: Decides identities and jitter.
+        cluster: The cluster. Disable its own controllers with ``controllers=()``.
+        count: The number of replicas, which are named kcm-1, kcm-2 and so on.
+        config: The config shared by all replicas.
+        ahead: Wall clock offsets in seconds, by replica name.
+        rate: Clock speeds relative to true time, by replica name.
+        seed: The random seed for identities and jitter.
 
     Attributes:
-        spans: Who worked under which lease, in order of the start.
-        ended: By name: when the manager ended.
-        processes, managers: By name; those that run or ran last.
+        spans: The leadership periods, ordered by start time.
+        ended: Exit times, by replica name.
+        processes, managers: The most recent process and manager, by replica name.
     """
 
     def __init__(
@@ -119,7 +119,7 @@ class Replicas:
         self.ended: dict[str, float] = {}
         self.processes: dict[str, Process] = {}
         self.managers: dict[str, Manager] = {}
-        self._frozen: dict[str, list[str]] = {}  # by name: the leases that it acted under
+        self._frozen: dict[str, list[str]] = {}  # the leases that each replica held when frozen
         self._runs = 0
         cluster.ensure_namespace(
             self.config.config.component.generic.leader_election.resource_namespace
@@ -127,13 +127,13 @@ class Replicas:
         for number in range(1, count + 1):
             self.start(f"kcm-{number}")
 
-    # ---- what is done to them
+    # ---- actions
 
     def start(self, name: str) -> None:
-        """Start a manager, again if there was one of that name: it is a new candidate."""
+        """Start or restart a manager, with a new leader election identity."""
         old = self.processes.get(name)
         if old is not None and old.alive:
-            raise ValueError(f"{name} runs already")
+            raise ValueError(f"{name} is already running")
         self._runs += 1
         self.ended.pop(name, None)
         cluster = self.cluster
@@ -160,27 +160,27 @@ class Replicas:
         start(manager)
 
     def kill(self, name: str) -> None:
-        """End a manager at once (SIGKILL, a crash, a dead machine)."""
+        """Kill a manager immediately, as SIGKILL, a crash or a node failure would."""
         self._end(self._alive(name), "killed")
 
     def terminate(self, name: str) -> None:
-        """Ask a manager to end (SIGTERM)."""
+        """Shut down a manager gracefully, as SIGTERM would."""
         self._alive(name)
         self._note(name, "asked to end")
         terminate(self.managers[name])
 
     def freeze(self, name: str) -> None:
-        """Stop a manager where it is, until `thaw`."""
+        """Suspend a manager until `thaw` is called."""
         process = self._alive(name)
         if process.frozen:
-            raise ValueError(f"{name} is frozen already")
+            raise ValueError(f"{name} is already frozen")
         process.freeze()
         self._frozen[name] = [s.lease for s in self.spans if s.replica == name and s.end is None]
         self._close(name, "frozen")
         self._note(name, "frozen")
 
     def thaw(self, name: str) -> None:
-        """Let a frozen manager go on."""
+        """Resume a frozen manager."""
         process = self._alive(name)
         if not process.frozen:
             raise ValueError(f"{name} is not frozen")
@@ -195,17 +195,19 @@ class Replicas:
         self._note(name, "cut off from the API server")
 
     def heal(self, name: str) -> None:
-        """Connect a manager again; what was on its way arrives."""
+        """Reconnect a manager and deliver the messages that were in flight."""
         self._note(name, "connected again")
         self._alive(name).cut_off_network(False)
 
     def _alive(self, name: str) -> Process:
         process = self.processes.get(name)
         if process is None or not process.alive:
-            raise ValueError(f"no manager {name} runs; there are {', '.join(self.running())}")
+            raise ValueError(
+                f"manager {name} is not running; running managers: {', '.join(self.running())}"
+            )
         return process
 
-    # ---- what they do
+    # ---- callbacks
 
     def _leads(self, name: str, lease: str) -> None:
         self.spans.append(Span(name, lease, self.cluster.now))
@@ -229,18 +231,18 @@ class Replicas:
     def _note(self, name: str, text: str) -> None:
         self.cluster.trace.write(Note(self.cluster.now, SOURCE, f"{name}: {text}"))
 
-    # ---- what can be seen
+    # ---- queries
 
     def running(self) -> list[str]:
-        """Return the names of those that have not ended."""
+        """Return the names of the running managers."""
         return [name for name, process in self.processes.items() if process.alive]
 
     def leaders(self, lease: str = MAIN_LEASE) -> list[str]:
-        """Return who works under a lease now: more than one is what must not be."""
+        """Return the managers that are acting as leader. More than one indicates split brain."""
         return [s.replica for s in self.spans if s.lease == lease and s.end is None]
 
     def changes(self, lease: str = MAIN_LEASE) -> list[Change]:
-        """Return every write of a lease."""
+        """Return every update to a lease."""
         found = []
         for write in self.cluster.trace.of(ApiWrite, resource="leases", name=lease):
             if write.code < 300 and isinstance(write.new, Lease):
@@ -254,7 +256,7 @@ class Replicas:
         return sorted((s.start, now if s.end is None else s.end) for s in spans)
 
     def overlaps(self, lease: str = MAIN_LEASE) -> list[tuple[float, float]]:
-        """Return the times, from and to, in which two managers worked under one lease."""
+        """Return the (start, end) intervals in which two managers both acted as leader."""
         out, last = [], float("-inf")
         for begin, end in self._times(lease):
             if begin < min(last, end):
@@ -263,7 +265,7 @@ class Replicas:
         return out
 
     def gaps(self, lease: str = MAIN_LEASE) -> list[tuple[float, float]]:
-        """Return the times, from and to, in which nobody worked, after somebody had."""
+        """Return the (start, end) intervals with no active leader after the first election."""
         now, spans = self.cluster.now, self._times(lease)
         out, last = [], float("inf")
         for begin, end in spans:

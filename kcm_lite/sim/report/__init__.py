@@ -1,4 +1,4 @@
-"""What happened, read from a trace: timeline, tables, explanations, what became of each workload.
+"""Build timelines, tables, explanations and workload outcomes from a trace.
 
-It only reads. Everything above it in ``sim``, and ``viz``, may use it.
+This package never modifies the cluster. The higher layers of ``sim`` and ``viz`` may import it.
 """

@@ -1,6 +1,6 @@
-"""A small plot in text: how many pods of a Deployment were available, and how many it promised.
+"""A text plot of a Deployment's available pods against its required minimum.
 
-A column shows the worst moment of its slice of time, so that a short dip cannot hide.
+Each column shows the lowest availability in its interval, so that brief dips remain visible.
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.deployments import Course, Point
 
 HEIGHT = 6  # rows at most
-MARGIN = 0.06  # of the time that there is something to see, before and after it
-LEAST = 0.2  # seconds of it
+MARGIN = 0.06  # padding on each side, as a fraction of the plotted interval
+LEAST = 0.2  # minimum padding in seconds
 NARROWEST = 20
 INDENT = "  "
 
 BLOCKS = " ▁▂▃▄▅▆▇█"
-NOTHING = "none promised"
+NOTHING = "no minimum required"
 PLAIN = " ..::||##"
-"""By how many eighths of its height a cell is filled."""
+"""ASCII fallback characters, indexed by how many eighths of a cell are filled."""
 
 
 def encodable(encoding: str) -> bool:
-    """Report whether an output can show the blocks."""
+    """Return whether an encoding supports the plot's Unicode characters."""
     try:
         (BLOCKS + "╌×").encode(encoding)
     except (LookupError, UnicodeEncodeError):
@@ -34,13 +34,13 @@ def encodable(encoding: str) -> bool:
 
 
 def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True) -> list[str]:
-    """Return the lines of the plot, or none if the number of available pods says nothing.
+    """Return the lines of the plot, or an empty list if availability did not change.
 
     Args:
-        course: What became of the Deployment.
-        end: The last second of the run.
-        columns: How wide a line may be.
-        blocks: Whether the output can show them; plain ASCII otherwise.
+        course: The Deployment's history.
+        end: The end time of the run, in seconds.
+        columns: The maximum line width.
+        blocks: Whether to use Unicode block characters instead of ASCII.
     """
     span = _worth_seeing(course, end)
     if span is None:
@@ -58,7 +58,7 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
         )
         for i in range(width)
     ]
-    slices[-1] = _between(course.points, stop, stop)[-1]  # what is reached is seen, however late
+    slices[-1] = _between(course.points, stop, stop)[-1]  # always show the final state
     return [*_drawn(slices, each, label, blocks), _times(start, stop, label, width)]
 
 
@@ -68,9 +68,9 @@ def _round_numbers() -> Iterator[int]:
 
 
 def _worth_seeing(course: Course, end: float) -> tuple[float, float] | None:
-    """Return from when until when pods came and went that had been promised to somebody."""
+    """Return the interval in which availability changed, excluding the initial rollout."""
     since = course.changed
-    if course.is_first:  # before its end nobody relied on it
+    if course.is_first:  # no minimum applies until the initial rollout finishes
         if course.finished is None:
             return None
         since = course.finished
@@ -84,7 +84,7 @@ def _worth_seeing(course: Course, end: float) -> tuple[float, float] | None:
 
 
 def _between(points: Sequence[Point], start: float, stop: float) -> list[Point]:
-    """Return what held at some moment of a span."""
+    """Return the points that are in effect during an interval."""
     before = [p for p in points if p.t <= start][-1:] or list(points[:1])
     return before + [p for p in points if start < p.t < stop]
 
@@ -94,9 +94,9 @@ def _drawn(slices: Sequence[Point], each: int, label: int, blocks: bool) -> list
     signs, dash, cross = (BLOCKS, "╌", "×") if blocks else (PLAIN, "-", "x")
     top = math.ceil(max(max(p.wanted, p.available) for p in slices) / each) * each
     floors = [floor for floor, _ in groupby(p.floor for p in slices)]
-    promised = f"{dash} {', then '.join(map(str, floors))} promised" if any(floors) else NOTHING
+    promised = f"{dash} {', then '.join(map(str, floors))} required" if any(floors) else NOTHING
     short = [p.available < p.floor for p in slices]
-    less = f", {cross} fewer than that" if any(short) else ""
+    less = f", {cross} below the minimum" if any(short) else ""
     out = [f"{INDENT}available pods, {promised}{less}"]
     for high in range(top, 0, -each):
         low = high - each
@@ -114,13 +114,13 @@ def _drawn(slices: Sequence[Point], each: int, label: int, blocks: bool) -> list
 
 
 def _eighths(share: float) -> int:
-    """Return how much of a cell is filled; full and empty only if it is exactly that."""
+    """Round a fraction to eighths, without rounding a partial cell to full or empty."""
     if share <= 0 or share >= 1:
         return 8 * (share > 0)
     return min(max(round(share * 8), 1), 7)
 
 
 def _times(start: float, stop: float, label: int, width: int) -> str:
-    """Return the line under the plot: its first and its last moment."""
+    """Return the time axis, labeled with the start and end times."""
     first, last = stamp(start), stamp(stop)
     return f"{INDENT}{'':>{label}} {first}{last:>{width - len(first)}}"

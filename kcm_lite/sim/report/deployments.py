@@ -1,6 +1,6 @@
-"""What became of a Deployment, read from the trace: its pods over time, against what it promised.
+"""Reconstruct a Deployment's pod counts and rolling update limits from the trace.
 
-A pod is available when it has been ready for ``minReadySeconds`` and is not on its way out.
+A pod is available when it has been ready for ``minReadySeconds`` and is not terminating.
 
 >>> rollout = measure(cluster.trace, "default/web", start=10)        # doctest: +SKIP
 >>> rollout.peak, rollout.lowest, rollout.finished
@@ -31,19 +31,19 @@ from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Trace
 
-FRACTION = START.microsecond / 1e6  # of a second of wall time that is over at t=0
+FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0
 
 
 class Point(NamedTuple):
-    """How things stand from ``t`` on.
+    """A Deployment's pod counts and limits from time ``t`` until the next point.
 
     Attributes:
         wanted: ``spec.replicas``.
-        floor: How many pods a rolling update promises to keep available; 0 for Recreate.
-        ceiling: How many pods it may have: wanted and the surge.
-        pods: How many there are, those on their way out aside.
-        terminating: How many are on their way out, or have ended.
-        available: How many are available.
+        floor: The minimum number of available pods in a rolling update; 0 for Recreate.
+        ceiling: The maximum number of pods, which is ``replicas`` plus ``maxSurge``.
+        pods: The number of active pods.
+        terminating: The number of terminating or finished pods.
+        available: The number of available pods.
     """
 
     t: float
@@ -56,18 +56,17 @@ class Point(NamedTuple):
 
 
 class Course(msgspec.Struct):
-    """What became of a Deployment.
+    """The history of a Deployment.
 
     Attributes:
-        last: Its last version.
+        last: The most recent version of the object.
         created: When it was created.
-        changed: When its last rollout began: with its last template, or its last size if it was
-            at rest then.
-        finished: When its status first said, after the last change, that it is complete; None: it
-            did not.
-        gone: When and by whom it was deleted, None if it is still there.
-        points: Its pods over time.
-        sizes: (second, name of the replica set, ``spec.replicas``), each time that one changes.
+        changed: When the latest rollout started. A template change always starts a rollout; scaling
+            starts one only if none is in progress.
+        finished: When the status first reported that rollout as complete, or None.
+        gone: The deletion time and the user agent that deleted it, or None if it still exists.
+        points: The pod counts over time.
+        sizes: A (time, ReplicaSet name, ``spec.replicas``) tuple for each scaling event.
     """
 
     last: Deployment
@@ -80,34 +79,34 @@ class Course(msgspec.Struct):
 
     @property
     def is_first(self) -> bool:
-        """Whether there was no other before: this is the first rollout."""
+        """Whether the latest rollout is the initial one."""
         return self.changed == self.created
 
     def window(self, end: float) -> list[Point]:
-        """Return the points that held from its beginning on until it was done, or ``end``."""
+        """Return the points from the start of the latest rollout to its completion or ``end``."""
         stop = end if self.finished is None else self.finished
         before = [p for p in self.points if p.t <= self.changed]
         return [*before[-1:], *(p for p in self.points if self.changed < p.t <= stop)]
 
 
 Change = tuple[float, int, int, int]
-"""When, and by how many pods, of those on their way out, and of the available ones."""
+"""A time, and the changes in the active, terminating and available pod counts."""
 
 
 class _Life(msgspec.Struct):
-    """A pod while the trace is read."""
+    """The state tracked for a pod while reading the trace."""
 
-    owner: str  # uid of the replica set
+    owner: str  # UID of the ReplicaSet
     terminating: bool = False
     ready_since: float | None = None
 
 
 class _Set(msgspec.Struct):
-    """A replica set while the trace is read.
+    """The state tracked for a ReplicaSet while reading the trace.
 
     Attributes:
-        spans: (uid of the Deployment that owns it, from when, until when), one after the other.
-        changes: What became of its pods.
+        spans: Ownership periods in order, as (Deployment UID, start, end).
+        changes: The changes in its pod counts.
     """
 
     min_ready: int
@@ -117,7 +116,7 @@ class _Set(msgspec.Struct):
 
 
 class _Reader(msgspec.Struct):
-    """What is known while the trace is read, by uid."""
+    """The state accumulated while reading the trace, indexed by UID."""
 
     courses: dict[str, Course] = {}
     sets: dict[str, _Set] = {}
@@ -126,7 +125,7 @@ class _Reader(msgspec.Struct):
 
 
 def courses(trace: Trace, end: float) -> list[Course]:
-    """Return the course of every Deployment that there was, up to a second of the run."""
+    """Return the history of every Deployment in the trace, up to time ``end``."""
     reader = _Reader()
     for w in trace.of(ApiWrite):
         obj = w.new if w.new is not None else w.old
@@ -165,7 +164,7 @@ def _deployment(reader: _Reader, w: ApiWrite, d: Deployment) -> None:
 
 
 def _change(course: Course, d: Deployment, t: float) -> None:
-    """Begin anew: with a new template always, with another size only after the end."""
+    """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
     new_template = d.spec.template != old.template
     if new_template or course.finished is not None:
@@ -221,7 +220,7 @@ def _pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
 
 
 def _unready(reader: _Reader, life: _Life, t: float, *, at_end: bool = False) -> None:
-    """Count the time that a pod was available, now that it is over, or at the end of the run."""
+    """Record a pod's period of availability when that period or the run ends."""
     if life.ready_since is None:
         return
     wait = reader.sets[life.owner].min_ready
@@ -253,7 +252,7 @@ def _owner(obj: Object) -> str:
 
 
 def _changes_for(rs: _Set, uid: str) -> Iterator[Change]:
-    """Yield what became of a set's pods while a Deployment owned it."""
+    """Yield a ReplicaSet's pod count changes while a Deployment owned it."""
     for owner, start, end in rs.spans:
         if owner == uid:
             until = [c for c in rs.changes if c[0] < end]
@@ -271,7 +270,7 @@ def _sum(t: float, changes: list[Change], sign: int = 1) -> Change:
 
 
 def _points(limits: list[tuple[float, int, int, int]], changes: list[Change]) -> list[Point]:
-    """Return what holds from each moment on at which a limit or a count changes."""
+    """Return a point for each time at which a limit or count changes."""
     moments = sorted({t for t, *_ in limits} | {t for t, *_ in changes})
     steps, left = iter(sorted(changes)), limits[:]
     step = next(steps, None)
@@ -288,18 +287,18 @@ def _points(limits: list[tuple[float, int, int, int]], changes: list[Change]) ->
 
 
 Sizes = dict[str, int]
-"""How many pods each replica set wants, by name, the oldest set first."""
+"""The desired replicas of each ReplicaSet, by name, oldest first."""
 
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """A Deployment from a moment on, to the end of the run.
+    """Measurements of a Deployment from a start time to the end of the run.
 
     Attributes:
-        points: Pods and limits, each time that one changes; the first is the start.
-        sizes: When the sets' sizes changed, and what they are then; the first is the start.
-        finished: Seconds from the start until it was complete; None if it is not.
-        problem: Why it is not, in one line; empty if it is, or if nobody complains.
+        points: The pod counts and limits at the start and after each change.
+        sizes: The ReplicaSets' replica counts at the start and after each change.
+        finished: Seconds from the start to completion, or None if the rollout is incomplete.
+        problem: The failure reported by the Progressing condition, or an empty string.
     """
 
     points: tuple[Point, ...]
@@ -309,27 +308,27 @@ class Measured:
 
     @property
     def peak(self) -> int:
-        """The most pods at a time, those on their way out aside."""
+        """The peak number of pods, excluding terminating pods."""
         return max(p.pods for p in self.points)
 
     @property
     def crowd(self) -> int:
-        """The most pods at a time, all of them."""
+        """The peak number of pods, including terminating pods."""
         return max(p.pods + p.terminating for p in self.points)
 
     @property
     def lowest(self) -> int:
-        """The fewest available pods."""
+        """The lowest number of available pods."""
         return min(p.available for p in self.points)
 
 
 def measure(trace: Trace, key: str, *, start: float = 0.0) -> Measured:
-    """Measure what happened to a Deployment from ``start`` on.
+    """Measure a Deployment's pod counts and rollout duration from time ``start``.
 
     Args:
-        trace: What happened.
+        trace: The trace of the run.
         key: The Deployment's namespace and name.
-        start: The second at which, for example, its image was changed.
+        start: When to start measuring, in seconds, such as the time of an image update.
 
     Raises:
         LookupError: There was no such Deployment.
@@ -354,7 +353,7 @@ def measure(trace: Trace, key: str, *, start: float = 0.0) -> Measured:
 def _snapshots(
     changes: Sequence[tuple[float, str, int]], start: float
 ) -> tuple[tuple[float, Sizes], ...]:
-    """Return the sizes of all sets at the start and after every change of one."""
+    """Return the replica counts of all ReplicaSets at the start and after each change."""
     now: Sizes = {}
     out: list[tuple[float, Sizes]] = [(start, now)]
     for t, name, size in changes:

@@ -1,4 +1,4 @@
-"""The timeline of a long run in few lines: what was done to the cluster, and what came of it."""
+"""Condense a long timeline to the external actions and their effects."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ from itertools import groupby
 
 from kcm_lite.sim.report.timeline import Line
 
-LEFT_OUT = "... {} lines left out; --all prints them"
+LEFT_OUT = "... {} lines omitted; use --all to show them"
 FEW = 4
-"""So many objects to which the same happens share a line."""
+"""Minimum number of objects with the same event that are merged into one line."""
 
 FAR = 200
-"""Lines after an action among which its first effect is looked for."""
+"""Number of lines after an action to search for its first effect."""
 
 
 def digest(lines: Sequence[Line], most: int) -> list[str]:
-    """Return a timeline as text, with at most so many of its lines.
+    """Format a timeline, truncated to about ``most`` lines.
 
-    The beginning, the end, and what follows each action stay, as far as there is room. An action
-    and its first effect always do, however many there are.
+    Lines near the start, near the end and just after an action take priority. Every action and its
+    first effect are kept, even if that exceeds the limit.
     """
     if len(lines) <= most:
         return [str(line) for line in lines]
@@ -29,7 +29,7 @@ def digest(lines: Sequence[Line], most: int) -> list[str]:
     kept = {i for n, i in enumerate(order) if n < most or distance[i] == 0}
     out, hidden = list[str](), 0
     for i, line in enumerate(lines):
-        alone = i not in kept and {i - 1, i + 1} <= kept  # its place costs as much as its absence
+        alone = i not in kept and {i - 1, i + 1} <= kept  # a marker would take up a line too
         if i not in kept and not alone:
             hidden += 1
             continue
@@ -41,7 +41,7 @@ def digest(lines: Sequence[Line], most: int) -> list[str]:
 
 
 def _crowds(lines: Sequence[Line]) -> list[Line]:
-    """Let neighbours share a line if the same happens to several objects of a kind."""
+    """Merge adjacent lines that report the same event for objects of the same kind."""
     out = []
     for (kind, what, outside), group in groupby(lines, _alike):
         some = list(group)
@@ -61,7 +61,7 @@ def _alike(line: Line) -> tuple[str, str, bool]:
 
 
 def _distances(lines: Sequence[Line]) -> list[int]:
-    """Return how far each line is from what matters: an action, the beginning, the end."""
+    """Return each line's distance from the previous action, the start or the end."""
     last = len(lines) - 1
     out, since = [], 1
     for i, line in enumerate(lines):
@@ -74,7 +74,7 @@ def _distances(lines: Sequence[Line]) -> list[int]:
 
 
 def _effect(lines: Sequence[Line], action: int) -> int | None:
-    """Return the first thing that follows an action: to the object itself, or else at all."""
+    """Return the index of an action's first effect, preferring lines about the same object."""
     about = lines[action].subject
     after = [i for i in range(action + 1, min(action + FAR, len(lines))) if not lines[i].outside]
     for i in after:
@@ -85,5 +85,5 @@ def _effect(lines: Sequence[Line], action: int) -> int | None:
 
 
 def _stem(subject: str) -> str:
-    """Return how the names begin of what belongs to an object."""
+    """Return the name prefix of an object's dependents."""
     return subject.partition("/")[2] + "-"

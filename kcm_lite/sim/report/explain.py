@@ -1,69 +1,69 @@
-"""Why things happened to an object: why chosen, why retried, what held it up.
+"""Explain the controllers' decisions about an object, including retries and delays.
 
-Everything is read from the trace: the controllers' decisions, the steps of their queues, what the
-server refused, who took a lease. An explanation has one line a decision: when, what, about whom
-(unless it is the object itself), and why. These are the decisions, and who takes them:
+Explanations are built from the trace, which records controller decisions, work queue operations,
+rejected requests and lease updates. Each line gives the time, the decision, the affected object (if
+different) and the reason. The controllers record these decisions:
 
 ============ =========================== =========================================================
-what         by                          why, with its numbers
+decision     controller                  details
 ============ =========================== =========================================================
-victim       ReplicaSet                  which criterion put this pod before the one that stays
-all go       ReplicaSet                  how many: nobody asks in which order
-batch        ReplicaSet, Job             how many creations at once, how many failed: slow start
-burst        ReplicaSet                  how many are to go, how many at a time
-wait         ReplicaSet, Job, GC         expectations not yet met; pods to go first; dependents
+victim       ReplicaSet                  the criterion that selected this pod for deletion
+all go       ReplicaSet                  the pod count, when all are deleted without ranking
+batch        ReplicaSet, Job             the slow-start batch size and the number of failures
+burst        ReplicaSet                  the number of pods to delete and the limit per sync
+wait         ReplicaSet, Job, GC         unmet expectations, terminating pods or dependents
 wait         CronJob                     which Job is still running
-requeue      ReplicaSet, Deployment      when to look again, and for what
-adopt        ReplicaSet, Deployment, Job by which selector
-release      ReplicaSet, Deployment, Job by which selector
-create       Deployment                  why a new set, and how many of its pods fit
-create       CronJob                     which Job, and for which run
-scale        Deployment                  from, to, and which limit or share says so
-scale        autoscaler                  from, to, and which metric says so
-hold         Deployment, Job             which limit lets nothing change, or what is waited for
-hold         autoscaler                  how many pods the metrics ask for, and why they do not come
-paused       Deployment                  what is still done
-rollback     Deployment                  to which revision, or why not
-collision    Deployment                  which try comes next
-clean up     Deployment                  how many old sets there are, how many are kept
-deadline     Deployment, Job             how long without progress; how much time is left
-give up      Deployment, Endpoints       after how many failures
-index        Job                         which indexes get a pod
-back-off     Job                         after how many failures, and how long
-policy       Job                         which rule a failed pod matches, and what that means
-remove       Job                         how many pods go uncounted, and why
-finalizer    Job, GC                     why it is taken off: nothing is left to count or wait for
-suspended    Job, CronJob                what the spec says
-resumed      Job                         what the spec says
-end          Job                         its reason, with the rule of the policy if there is one
-skip         Job                         who manages it instead
-ttl          TTL                         how long it may stay, or has stayed too long
-absent owner GC                          which owner is gone
-collect      GC                          no owner, or one that waits; with which propagation
-keep         GC                          how many owners live, how many references are dropped
-orphan       GC                          how many dependents stay
-unblock      GC                          how many owners need not wait for a circle
-unknown      node lifecycle              for how long the node gave no sign of life
-disruption   node lifecycle              how many nodes are down, and how fast they are emptied
-eviction     taint eviction              how long the pod may stay; why it goes, or stays after all
-collected    pod GC                      why no kubelet will end the pod
-budget       disruption                  how many pods are healthy, and how many must be
-delete       StatefulSet, DaemonSet      why a pod is not needed, or is replaced
-update       StatefulSet, DaemonSet      from which revision; how many may be away
-claim        StatefulSet                 with whom a claim goes
-place        DaemonSet                   which nodes get no pod, and why
-slice        EndpointSlice               how many endpoints a slice has now, how many of them ready
-addresses    Endpoints                   how many are ready, how many are not
-count        ResourceQuota               what the namespace uses
-pending      scheduler                   what keeps the pod from each node
+requeue      ReplicaSet, Deployment      the delay and its reason
+adopt        ReplicaSet, Deployment, Job the selector that matches
+release      ReplicaSet, Deployment, Job the selector that no longer matches
+create       Deployment                  why a ReplicaSet is needed, and its initial replicas
+create       CronJob                     the Job and its scheduled time
+scale        Deployment                  old and new replicas, and the limit or proportion used
+scale        autoscaler                  old and new replicas, and the deciding metric
+hold         Deployment, Job             the limit or condition that blocks progress
+hold         autoscaler                  the recommended replicas, and why they are not applied
+paused       Deployment                  the work that continues while paused
+rollback     Deployment                  the target revision, or why the rollback was skipped
+collision    Deployment                  the next attempt after a hash collision
+clean up     Deployment                  how many old ReplicaSets exist and how many are kept
+deadline     Deployment, Job             the time without progress, or the time remaining
+give up      Deployment, Endpoints       the number of failed attempts
+index        Job                         the indexes that get a pod
+back-off     Job                         the number of failures and the delay
+policy       Job                         the matching pod failure policy rule and its action
+remove       Job                         how many pods are deleted without being counted, and why
+finalizer    Job, GC                     why the finalizer can be removed
+suspended    Job, CronJob                the setting in the spec
+resumed      Job                         the setting in the spec
+end          Job                         why the Job finished, and the policy rule if any
+skip         Job                         the controller that manages the Job instead
+ttl          TTL                         the time until or since the TTL expires
+absent owner GC                          the owner that no longer exists
+collect      GC                          why the object is deleted, and the propagation policy
+keep         GC                          the number of live owners and of removed references
+orphan       GC                          the number of orphaned dependents
+unblock      GC                          the number of owners unblocked to break a cycle
+unknown      node lifecycle              the time since the node's last heartbeat
+disruption   node lifecycle              the number of unhealthy nodes and the eviction rate
+eviction     taint eviction              the toleration period; why eviction runs or is canceled
+collected    pod GC                      why no kubelet will terminate the pod
+budget       disruption                  the current and required numbers of healthy pods
+delete       StatefulSet, DaemonSet      why a pod is removed or replaced
+update       StatefulSet, DaemonSet      the old revision, and how many pods may be unavailable
+claim        StatefulSet                 the owner whose deletion also deletes the PVC
+place        DaemonSet                   the nodes that get no pod, and why
+slice        EndpointSlice               the numbers of total and ready endpoints
+addresses    Endpoints                   the numbers of ready and unready addresses
+count        ResourceQuota               the namespace's resource usage
+pending      scheduler                   why the pod does not fit on each node
 ============ =========================== =========================================================
 
-Without a decision of their own, from other records:
+Explanations also include these details from other trace records:
 
-- a sync: which worker, and what woke it; a sync that failed, with its error, and when the key comes
-  again; one that was held back because a cache had not yet seen the controller's own writes;
-- a refusal, such as a quota's: the event that the controller wrote about it;
-- a lease: who took it from whom after how much silence, who gave it back, who came too late.
+- Syncs: the worker, the trigger, any error and the requeue delay. This includes syncs that were
+  deferred because the cache had not yet observed the controller's own writes.
+- Rejected requests, such as those that exceed a quota: the Event that the controller emitted.
+- Leases: acquisitions, takeovers after missed renewals, releases and failed updates.
 """
 
 from __future__ import annotations
@@ -91,13 +91,13 @@ Reasons = Iterator[tuple[float, str]]
 
 @dataclass(frozen=True)
 class Explanation:
-    """What is known about an object.
+    """The recorded decisions and events for an object.
 
     Attributes:
         subject: ``Kind/name``.
-        reasons: (second, sentence), oldest first.
-        hint: What was perhaps meant, if nothing is known.
-        home: The one other namespace that has such an object, if nothing is known.
+        reasons: (time in seconds, message) pairs, oldest first.
+        hint: A suggested name, if the object was not found.
+        home: If the object was not found, the only other namespace that contains that name.
     """
 
     subject: str
@@ -107,7 +107,7 @@ class Explanation:
 
     def __str__(self) -> str:
         if not self.reasons:
-            return f"{self.subject}: the trace says nothing about it{self.hint}"
+            return f"{self.subject}: not found in the trace{self.hint}"
         return "\n".join([self.subject, *(f"  {stamp(t)}  {text}" for t, text in self.reasons)])
 
     def __repr__(self) -> str:
@@ -115,17 +115,17 @@ class Explanation:
 
 
 ROUTINE = (
-    ("sync by ", "comes again ", "requeue: ", "sync failed: Operation cannot be fulfilled"),
+    ("sync by ", "requeued ", "requeue: ", "sync failed: Operation cannot be fulfilled"),
     ("status: ",),
     ("hold", "wait"),
 )
-"""How the reasons begin that a long explanation can do without, the least important first."""
+"""Prefixes of the lines to drop from a long explanation, least important first."""
 
-REPEATED = re.compile(r"(.*) \((\d+) times, the last at (\S+)\)", re.DOTALL)
+REPEATED = re.compile(r"(.*) \((\d+) times, last at (\S+)\)", re.DOTALL)
 
 
 def in_short(explanation: Explanation, most: int) -> list[str]:
-    """Return the lines of an explanation, at most about so many: decisions before routine."""
+    """Truncate an explanation to about ``most`` lines, dropping routine messages first."""
     reasons = [*explanation.reasons]
     if len(reasons) <= most:
         return str(explanation).splitlines()
@@ -137,12 +137,12 @@ def in_short(explanation: Explanation, most: int) -> list[str]:
         half = most // 2
         lines = [*lines[:half], "  ...", *lines[-half:]]
     left_out = len(explanation.reasons) - len(lines)
-    end = f"  ... {left_out} lines left out; --all prints them"
+    end = f"  ... {left_out} lines omitted; use --all to show them"
     return [explanation.subject, *lines, end]
 
 
 def _joined(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
-    """Join neighbours that say the same, now that what stood between them is gone."""
+    """Merge identical messages that became adjacent after filtering."""
     out: list[tuple[float, str, int, str]] = []
     for t, text in reasons:
         found = REPEATED.fullmatch(text)
@@ -155,11 +155,11 @@ def _joined(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
 
 
 def _times(text: str, n: int, last: str) -> str:
-    return f"{text} ({n} times, the last at {last})"
+    return f"{text} ({n} times, last at {last})"
 
 
 def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Explanation:
-    """Say all that the trace knows about the reasons of what happened to an object."""
+    """Collect all decisions and events for an object from the trace."""
     key = f"{namespace}/{name}" if namespace else name
     if resource.type is Pod:
         reasons = _pod(trace, key, namespace, name)
@@ -177,7 +177,7 @@ def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Expl
 
 
 def _hint(trace: Trace, resource: Resource, namespace: str, name: str) -> str:
-    """Return which object of the kind was perhaps meant, if there was none of the name."""
+    """Suggest a similarly named object of the same kind if the name is unknown."""
     writes = trace.of(ApiWrite, resource=resource.name)
     there = {(w.namespace, w.name): None for w in writes if w.code < 300 and w.name}
     if (namespace, name) in there:
@@ -190,7 +190,7 @@ def _hint(trace: Trace, resource: Resource, namespace: str, name: str) -> str:
 
 
 def _merge(reasons: list[tuple[float, str]]) -> Reasons:
-    """Join neighbours that say the same."""
+    """Merge adjacent identical messages."""
     i = 0
     while i < len(reasons):
         t, text = reasons[i]
@@ -213,7 +213,7 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
         if w.old is None:
             yield w.t, f"created by {w.agent}{_batch(trace, obj, w.t)}"
         elif w.subresource == "binding" and isinstance(w.new, Pod):
-            yield w.t, f"put on {w.new.spec.node_name} by the scheduler"
+            yield w.t, f"assigned to {w.new.spec.node_name} by the scheduler"
         else:
             for thing in happenings(w):
                 text = thing.what.replace("{pods} ", "")
@@ -224,7 +224,7 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
 
 
 def _batch(trace: Trace, pod: Pod, t: float) -> str:
-    """Tell which batch of its owner's controller a pod was in."""
+    """Describe the slow-start batch in which a pod was created."""
     ref = controller_of(pod)
     if ref is None:
         return ""
@@ -237,18 +237,18 @@ def _batch(trace: Trace, pod: Pod, t: float) -> str:
 
 
 def _suffered(decision: Decision) -> str:
-    """Say what somebody who works for another object decided about this one."""
+    """Describe a decision about this object that was made while syncing another one."""
     about = decision.key.partition("/")[2] or decision.key
     if decision.what == "victim":
-        return f"chosen as a victim for {about}: {decision.reason}"
+        return f"selected for deletion by {about}: {decision.reason}"
     return f"{decision.what} ({decision.controller}): {decision.reason}"
 
 
-# ---- what has a controller
+# ---- workloads
 
 
 def _workers(resource: Resource | None) -> tuple[str, tuple[str, ...]]:
-    """Return the work queue of a kind that has a controller, and who decides about it."""
+    """Return the work queue name and the controllers' user agents for a kind."""
     if resource is None:
         return "", ()
     found = [c for c in REGISTERED.values() if c.kind is resource.type]
@@ -297,7 +297,7 @@ def _key(w: ApiWrite) -> str:
 
 
 def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reasons:
-    """Tell why a key came to its workers, and what came of it."""
+    """Yield the trigger of each sync of a key, along with failures and requeues."""
     causes: dict[str, None] = {}
     planned: dict[str, float] = {}  # when each is due
     arrived: list[Delivery] = []
@@ -311,15 +311,15 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
             if record.op == "add" or (record.op == "add_after" and not record.delay):
                 causes[_cause(arrived, record.t, key)] = None
             elif record.op == "add_after":
-                planned[f"a check planned {record.delay:g} s before"] = record.t + record.delay
+                planned[f"a requeue scheduled {record.delay:g} s earlier"] = record.t + record.delay
             elif record.op == "add_rate_limited":
-                why = ", because it failed" if failed else ""
-                yield record.t, f"comes again in {record.delay:g} s{why}"
-                planned["the retry"] = record.t + record.delay
+                why = " because the sync failed" if failed else ""
+                yield record.t, f"requeued with a delay of {record.delay:g} s{why}"
+                planned["a retry"] = record.t + record.delay
         elif isinstance(record, SyncStart) and _mine(record, agents, key):
             due = [text for text, t in planned.items() if t <= record.t + 1e-9]
             why = ", ".join(c for c in [*causes, *due] if c) or "a timer"
-            yield record.t, f"sync by worker {record.worker}, woken by {why}"
+            yield record.t, f"sync by worker {record.worker}, triggered by {why}"
             causes.clear()
             for text in due:
                 del planned[text]
@@ -336,14 +336,18 @@ def _mine(record: SyncStart | SyncEnd, agents: tuple[str, ...], key: str) -> boo
 def _failure(error: str) -> str:
     if (behind := BEHIND.fullmatch(error)) is not None:
         read, wrote, resource = behind.groups()
-        return f"held back: {resource} are read up to version {read}, and it wrote version {wrote}"
+        return (
+            f"sync deferred: the {resource} cache is at resourceVersion {read}, but the "
+            f"controller wrote {wrote}"
+        )
     return f"sync failed: {error}"
 
 
 def _cause(arrived: list[Delivery], t: float, key: str) -> str:
-    """Say what news of an instant put a key into a queue.
+    """Describe the watch events that enqueued a key at time ``t``.
 
-    Many things arrive at once, above all after a start. What belongs to an object has its name.
+    Many events can arrive together, especially at startup, so prefer those whose key starts with
+    the object's name.
     """
     now = [d for d in arrived if d.t == t and d.type != "BOOKMARK"]
     mine = [d for d in now if d.key == key or d.key.startswith(f"{key}-")]
@@ -358,11 +362,11 @@ def _cause(arrived: list[Delivery], t: float, key: str) -> str:
 
 
 def _lease(trace: Trace, namespace: str, name: str) -> Reasons:
-    """Tell how a lease went from hand to hand."""
+    """Yield a lease's renewals and changes of holder."""
     renewed = 0.0
     for w in trace.of(ApiWrite, resource="leases", namespace=namespace, name=name):
         if w.code >= 300:
-            yield w.t, f"{w.agent} comes too late: {w.message}"
+            yield w.t, f"{w.agent} fails to update the lease: {w.message}"
             continue
         if not isinstance(w.new, Lease):
             yield w.t, f"deleted by {w.agent}"
@@ -370,14 +374,14 @@ def _lease(trace: Trace, namespace: str, name: str) -> Reasons:
         before = w.old.spec.holder_identity if isinstance(w.old, Lease) else None
         spec = w.new.spec
         if not spec.holder_identity:
-            yield w.t, f"{before} gives it back"
+            yield w.t, f"{before} releases the lease"
         elif spec.holder_identity == before:
-            yield w.t, f"{before} renews it"
+            yield w.t, f"{before} renews the lease"
         elif not before:
-            yield w.t, f"{spec.holder_identity} takes it: nobody has it"
+            yield w.t, f"{spec.holder_identity} acquires the lease, which had no holder"
         else:
             assert isinstance(w.old, Lease)
-            text = f"{w.t - renewed:.1f} s without renewal, it lasts"
+            text = f"not renewed for {w.t - renewed:.1f} s, lease duration"
             seconds = w.old.spec.lease_duration_seconds
-            yield w.t, f"{spec.holder_identity} takes it from {before}: {text} {seconds} s"
+            yield w.t, f"{spec.holder_identity} takes over from {before}: {text} {seconds} s"
         renewed = w.t

@@ -1,4 +1,4 @@
-"""The course of a Job, read from the trace: how it ended, its pods, its waits."""
+"""Reconstruct a Job's outcome, pod counts and backoff time from the trace."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import ApiWrite, Decision, Trace
 
 BACKOFF = "back-off"
-"""The controller's decision to create no pod for now."""
+"""The decision that the Job controller records when it delays pod creation."""
 
 
 class JobCourse(msgspec.Struct):
-    """What became of a Job.
+    """The history of a Job.
 
     Attributes:
-        last: Its last version.
+        last: The most recent version of the object.
         started: When it was created, or last resumed.
-        ended: When its status said that it is Complete or Failed; None: it did not.
-        verdict: The condition that said so.
+        ended: When the Job became Complete or Failed, or None if it has not finished.
+        verdict: The Complete or Failed condition.
         pods: How many pods were created for it.
-        stopped: How many of them the controller deleted before they had ended by themselves.
-        backoff: Seconds in which it made no pod because others had failed before.
-        gone: When and by whom it was deleted; None if it is still there.
-        waits: Why it makes no pod at the end; empty: nothing keeps it from that.
+        stopped: How many pods the controller deleted before they finished.
+        backoff: Total seconds spent in backoff after pod failures.
+        gone: The deletion time and the user agent that deleted it, or None if it still exists.
+        waits: Why the Job is in backoff at the end of the run, or an empty string.
     """
 
     last: Job
@@ -42,14 +42,14 @@ class JobCourse(msgspec.Struct):
     waits: str = ""
 
     def wake(self, t: float) -> None:
-        """End a wait, if it is one."""
+        """End the current backoff period, if any."""
         if self.waits_since is not None:
             self.backoff += t - self.waits_since
             self.waits_since, self.waits = None, ""
 
 
 def job_courses(trace: Trace, end: float) -> list[JobCourse]:
-    """Return the course of every Job without a controller above it, up to a second of the run."""
+    """Return the history of every standalone Job, up to time ``end``."""
     by_uid: dict[str, JobCourse] = {}
     by_key: dict[str, JobCourse] = {}
     for record in trace.records:
@@ -74,7 +74,7 @@ def job_courses(trace: Trace, end: float) -> list[JobCourse]:
 
 
 def _pod(w: ApiWrite, course: JobCourse) -> None:
-    """Count a pod that comes, or that the controller stops."""
+    """Count a pod that was created, or that the controller terminated early."""
     if w.old is None:
         course.pods += 1
         course.wake(w.t)
@@ -83,7 +83,7 @@ def _pod(w: ApiWrite, course: JobCourse) -> None:
 
 
 def _job(w: ApiWrite, job: Job, by_uid: dict[str, JobCourse], by_key: dict[str, JobCourse]) -> None:
-    """Follow a write of a Job."""
+    """Update a Job's history from a write."""
     course = by_uid.get(job.metadata.uid)
     if course is None:
         course = by_uid[job.metadata.uid] = by_key[object_key(job)] = JobCourse(job, w.t)

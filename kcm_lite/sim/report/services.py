@@ -1,4 +1,4 @@
-"""Services and their endpoints, in tables and in a timeline."""
+"""Format Services and their endpoints for tables and timelines."""
 
 from __future__ import annotations
 
@@ -47,12 +47,12 @@ def _some(texts: list[str], nothing: str) -> str:
 
 
 def is_furniture(obj: Object) -> bool:
-    """Whether an object says nothing that others do not: Endpoints repeat slices."""
+    """Return whether timelines omit an object as noise; Endpoints duplicate EndpointSlices."""
     return isinstance(obj, Endpoints | ServiceAccount)
 
 
 def endpoints_told(found: Any) -> str:
-    """Return what a slice says in a few words."""
+    """Summarize the endpoint counts of an EndpointSlice."""
     endpoints: Iterable[Any] = found.endpoints
     conditions = [e.conditions for e in endpoints]
     text = f"endpoints: {len(conditions)}, ready {sum(bool(c.ready) for c in conditions)}"

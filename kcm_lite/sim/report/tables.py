@@ -20,11 +20,11 @@ Row = tuple[str, ...]
 
 @dataclass(frozen=True)
 class Table:
-    """Rows under headings; prints in columns.
+    """A table that prints with aligned columns.
 
     Attributes:
         columns: The headings, in capitals.
-        rows: One text per column.
+        rows: The rows, each with one string per column.
     """
 
     columns: Row
@@ -53,13 +53,13 @@ class Table:
 def table(
     resource: Resource, objects: Iterable[Object], now: datetime, *, wide: bool = False
 ) -> Table:
-    """Return the table of some objects of one kind.
+    """Build a table for objects of one kind.
 
     Args:
-        resource: Their kind.
-        objects: Shown in this order.
-        now: For ages.
-        wide: With the columns of ``-o wide``.
+        resource: The kind of the objects.
+        objects: The objects, in display order.
+        now: The current time, used to compute ages.
+        wide: Whether to include the ``-o wide`` columns.
     """
     kind = resource.kind if BY_NAME[resource.kind.lower()] is resource else resource.name
     columns, cells = VIEWS.get(kind) or _registered(resource.columns)
@@ -72,7 +72,7 @@ Cells = Callable[[Any, datetime], Row]
 
 
 def age(time: datetime | None, now: datetime) -> str:
-    """Return how long ago something was."""
+    """Format the time elapsed since a timestamp."""
     return age_text((now - time).total_seconds()) if time is not None else "<unknown>"
 
 
@@ -113,7 +113,7 @@ def _is_true(pod: Any, condition: str) -> bool:
 
 
 def pod_status(pod: Any) -> str:
-    """Return the STATUS that kubectl prints of a pod."""
+    """Return the value of kubectl's STATUS column for a pod."""
     status = pod.status
     reason = status.reason or status.phase or "Unknown"
     if any(c.reason == "SchedulingGated" for c in status.conditions if c.type == "PodScheduled"):
@@ -131,7 +131,7 @@ def pod_status(pod: Any) -> str:
 
 
 def _held_up(pod: Any) -> str:
-    """Return how far the init containers are, or nothing if they are through."""
+    """Return the progress of the init containers, or an empty string if they have finished."""
     sidecars = _sidecars(pod)
     for i, status in enumerate(pod.status.init_container_statuses):
         ended, waiting = status.state.terminated, status.state.waiting or {}
@@ -148,7 +148,7 @@ def _held_up(pod: Any) -> str:
 
 
 def _of_containers(pod: Any, reason: str) -> str:
-    """Return what the containers say of a pod, or ``reason`` if they have nothing to say."""
+    """Derive a pod's status from its container states, falling back to ``reason``."""
     failed, running = "", False
     for status in reversed(pod.status.container_statuses):
         waiting, ended = status.state.waiting or {}, status.state.terminated
@@ -167,7 +167,7 @@ def _of_containers(pod: Any, reason: str) -> str:
 
 
 def _how(ended: Any) -> str:
-    """Return how a container ended."""
+    """Return a container's termination reason."""
     code = f"Signal:{ended.signal}" if ended.signal else f"ExitCode:{ended.exit_code}"
     return ended.reason or code
 
@@ -231,7 +231,7 @@ def _job(job: Any, now: datetime) -> tuple[object, ...]:
 
 
 def job_status(job: Any) -> str:
-    """Return the STATUS that kubectl prints of a Job."""
+    """Return the value of kubectl's STATUS column for a Job."""
     held = {c.type for c in job.status.conditions if c.status == "True"}
     for kind in ("Complete", "Failed"):
         if kind in held:
@@ -281,7 +281,7 @@ def _autoscaler(obj: Any, now: datetime) -> tuple[object, ...]:
 
 
 def metrics_text(hpa: Any) -> str:
-    """Return the TARGETS of an autoscaler as kubectl prints them: current and wanted values."""
+    """Return kubectl's TARGETS column for an HPA, with current and target values."""
     out, most = [], 2
     for i, metric in enumerate(hpa.spec.metrics):
         known = hpa.status.current_metrics[i : i + 1]

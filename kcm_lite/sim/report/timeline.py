@@ -1,6 +1,6 @@
-"""What happened, in lines for people: ``00:02.0  ReplicaSet/web: 3 pods ready``.
+"""A human-readable timeline, with lines such as ``00:02.0  ReplicaSet/web: 3 pods ready``.
 
-Alike things that follow each other closely share a line. Only the trace is read.
+The timeline is built only from the trace. Similar events in quick succession share one line.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from kcm_lite.sim.report.services import endpoints_told, is_furniture
 from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Note, Record, Refusal, Trace
 
-CLOSE = 0.5  # seconds: alike things so close together are one burst
+CLOSE = 0.5  # similar events within this many seconds are merged
 SILENT_AGENTS = frozenset({"cluster", "kube-apiserver"})
 SILENT_SOURCES = frozenset({"cluster", "reflector"})
-TOLD_ANYWAY = frozenset({"FailedCreate", "FailedDelete"})  # events that repeat a refusal
+TOLD_ANYWAY = frozenset({"FailedCreate", "FailedDelete"})  # these duplicate a rejected request
 MADE_UP = re.compile(rf'("[^"]*)-[{ALPHABET}]{{5}}(?=")')  # a generated name in a message
 COUNTS = {
     "active": "active",
@@ -37,7 +37,7 @@ COUNTS = {
     "ready_replicas": "ready",
     "available_replicas": "available",
     "terminating_replicas": "terminating",
-    "desired_number_scheduled": "wanted",
+    "desired_number_scheduled": "desired",
     "updated_number_scheduled": "updated",
     "number_ready": "ready",
     "number_available": "available",
@@ -45,15 +45,15 @@ COUNTS = {
 
 
 class Line(msgspec.Struct):
-    """One line.
+    """A line of the timeline.
 
     Attributes:
-        t: Second of the first thing that it tells.
-        end: Second of the last.
-        subject: About whom, such as ``ReplicaSet/web``.
-        what: What happened; ``{n}`` stands for how often.
-        count: How often.
-        outside: Whether somebody did it to the running cluster: a user's action, a fault.
+        t: The time of the first event, in seconds.
+        end: The time of the last event, in seconds.
+        subject: The affected object, such as ``ReplicaSet/web``.
+        what: The message, in which ``{pods}`` is replaced with the pod count.
+        count: The number of merged events.
+        outside: Whether the event is a user action or an injected fault.
     """
 
     t: float
@@ -79,7 +79,7 @@ class Line(msgspec.Struct):
 
 
 class Happening(msgspec.Struct, frozen=True):
-    """One thing that happened; ``replaces`` says that only the last of a burst counts."""
+    """A timeline event. If ``replaces`` is set, only the last event of a burst is shown."""
 
     subject: str
     what: str
@@ -87,7 +87,7 @@ class Happening(msgspec.Struct, frozen=True):
 
 
 class Timeline(tuple[Line, ...]):
-    """Lines, oldest first; prints as one line each."""
+    """Timeline entries in chronological order, printed one per line."""
 
     __slots__ = ()
 
@@ -103,12 +103,12 @@ def timeline(trace: Trace, *, start: float = 0.0) -> Timeline:
     lines: list[Line] = []
     open_lines: dict[tuple[str, str], Line] = {}
     refused = {(refusal.t, refusal.message) for refusal in trace.of(Refusal)}
-    faults: set[int] = set()  # that have begun
+    faults: set[int] = set()  # the faults that have started
     for record in trace.records:
         outside = _from_outside(record, faults)
         if record.t < start or (
             isinstance(record, ApiWrite) and (record.t, record.message) in refused
-        ):  # what a user is told comes once, in kubectl's words
+        ):  # report a user's rejected request only once, with kubectl's message
             continue
         for thing in happenings(record):
             key = (thing.subject, thing.replaces or thing.what)
@@ -127,7 +127,7 @@ def timeline(trace: Trace, *, start: float = 0.0) -> Timeline:
 
 
 def _from_outside(record: Record, faults: set[int]) -> bool:
-    """Report whether it is an action or the beginning of a fault; the rest is what follows."""
+    """Return whether a record is a user action or the start of a fault."""
     if isinstance(record, Refusal):
         return True
     if isinstance(record, ApiWrite):
@@ -147,7 +147,7 @@ def name_of(obj: Object) -> str:
 
 
 def happenings(record: Record) -> Iterator[Happening]:
-    """Yield what a record means to people."""
+    """Yield the timeline events for a trace record."""
     if isinstance(record, Note):
         if record.source not in SILENT_SOURCES:
             yield Happening("", f"{record.source}: {record.text}")
@@ -155,15 +155,15 @@ def happenings(record: Record) -> Iterator[Happening]:
         yield Happening("", f"{record.action}: {record.text}")
     elif isinstance(record, ApiWrite) and record.agent not in SILENT_AGENTS:
         if record.code >= 300:
-            if record.code != 409:  # a conflict is everyday life: read again, write again
-                what = f"{record.verb} {record.resource} refused, {record.code}"
+            if record.code != 409:  # conflicts are routine and are retried
+                what = f"{record.verb} {record.resource} rejected with {record.code}"
                 yield Happening(record.agent, f"{what}: {bare(record.message)}")
         else:
             yield from _write(record)
 
 
 def bare(message: str) -> str:
-    """Return a message without names that were made up: alike messages are alike then."""
+    """Mask generated name suffixes so that equivalent messages compare equal."""
     return MADE_UP.sub(r"\1-...", message)
 
 
@@ -181,7 +181,7 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
             about = new.involved_object
             yield Happening(f"{about.kind}/{about.name}", f"{new.reason}: {new.message}")
     elif new is None:
-        how = f"deleted by {w.agent}" if w.verb == "delete" else f"gone ({w.agent})"
+        how = f"deleted by {w.agent}" if w.verb == "delete" else f"removed ({w.agent})"
         yield Happening(name_of(obj), how)
     elif old is None:
         yield Happening(name_of(obj), f"created by {w.agent}{_wanted(new)}")
@@ -194,8 +194,10 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
         yield from _status(old, new)
     elif isinstance(old, Lease) and isinstance(new, Lease):
         before, after = old.spec.holder_identity, new.spec.holder_identity
-        if before != after:  # renewals are no news
-            yield Happening(name_of(obj), f"held by {after or 'nobody'}, no longer by {before}")
+        if before != after:  # omit renewals
+            yield Happening(
+                name_of(obj), f"holder changed from {before or '<none>'} to {after or '<none>'}"
+            )
     elif isinstance(new, EndpointSlice) and w.agent != "user":
         yield Happening(name_of(obj), endpoints_told(new), replaces="endpoints")
     else:
@@ -207,29 +209,29 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
 
 
 def _taints(agent: str, old: Node, new: Node) -> Iterator[Happening]:
-    """Tell which taints came and went."""
+    """Yield an event for each taint that was added or removed."""
     before, after = (
         {f"{t.key}{f'={t.value}' if t.value else ''}:{t.effect}": None for t in node.spec.taints}
         for node in (old, new)
     )
     for taint in (t for t in after if t not in before):
-        yield Happening(name_of(new), f"{agent} taints it with {taint}")
+        yield Happening(name_of(new), f"{agent} adds the taint {taint}")
     for taint in (t for t in before if t not in after):
-        yield Happening(name_of(new), f"{agent} takes off the taint {taint}")
+        yield Happening(name_of(new), f"{agent} removes the taint {taint}")
 
 
 def is_heartbeat(obj: Object) -> bool:
-    """Whether it is the lease by which a node gives signs of life."""
+    """Return whether an object is a node's heartbeat Lease."""
     return isinstance(obj, Lease) and obj.metadata.namespace == NODE_LEASES
 
 
 def _wanted(obj: Any) -> str:
     replicas = getattr(getattr(obj, "spec", None), "replicas", None)
-    return "" if replicas is None else f", wants {replicas}"
+    return "" if replicas is None else f", replicas {replicas}"
 
 
 def _waits(obj: Object) -> str:
-    return f", waits for {', '.join(f)}" if (f := obj.metadata.finalizers) else ""
+    return f", waiting for {', '.join(f)}" if (f := obj.metadata.finalizers) else ""
 
 
 def _pod(w: ApiWrite, old: Object | None, new: Object | None) -> Iterator[Happening]:
@@ -240,7 +242,7 @@ def _pod(w: ApiWrite, old: Object | None, new: Object | None) -> Iterator[Happen
         yield _of_pod(new, f"{{pods}} created by {w.agent}")
         return
     if new is None:
-        yield _of_pod(old, "{pods} gone")
+        yield _of_pod(old, "{pods} removed")
         return
     before, after = controller_of(old), controller_of(new)
     if before != after:
@@ -291,14 +293,14 @@ def _status(old: Any, new: Any) -> Iterator[Happening]:
     left = {c.type for c in after}
     for kind in before:
         if kind not in left:
-            yield Happening(name_of(new), f"condition {kind} is gone")
+            yield Happening(name_of(new), f"condition {kind} removed")
     if hasattr(new.status, "used") and new.status.used != old.status.used:
         used = ", ".join(f"{k} {v} of {new.status.hard.get(k)}" for k, v in new.status.used.items())
         yield Happening(name_of(new), f"used: {used}", replaces="used")
 
 
 def _count(value: Any) -> int:
-    """Return a number; a CronJob lists what is active."""
+    """Return a status count. A CronJob's ``active`` field is a list rather than a number."""
     return len(value) if isinstance(value, tuple) else value or 0
 
 
@@ -306,7 +308,7 @@ NOISE = ("metadata.resourceVersion", "metadata.generation", "status.")
 
 
 def _changes(old: Object, new: Object) -> str:
-    """Return what differs, in the words of the manifest: ``spec.replicas 3 -> 5``; spec first."""
+    """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
     found = (d for d in _differences(_shown(old), _shown(new)) if not d[0].startswith(NOISE))
     parts = [
         f"{path} {_short(a)} -> {_short(b)}"
@@ -316,7 +318,7 @@ def _changes(old: Object, new: Object) -> str:
 
 
 def _shown(obj: Object) -> dict[str, Any]:
-    """Return the wire form without the annotation that repeats the manifest."""
+    """Encode an object without its last-applied-configuration annotation."""
     wire = encode(obj)
     annotations: dict[str, str] = wire["metadata"].get("annotations", {})
     if annotations.pop(LAST_APPLIED, None) is not None and not annotations:
@@ -325,7 +327,7 @@ def _shown(obj: Object) -> dict[str, Any]:
 
 
 def _short(value: Any) -> str:
-    text = "nothing" if value is None else str(value)
+    text = "<none>" if value is None else str(value)
     return text if len(text) <= 40 else text[:37] + "..."
 
 
@@ -342,7 +344,7 @@ def _differences(a: Any, b: Any, path: str = "") -> Iterator[tuple[str, Any, Any
 
 
 def around(lines: Iterable[Line], t: float, *, before: int = 6, after: int = 2) -> list[Line]:
-    """Return the lines next to a moment."""
+    """Return the lines just before and after time ``t``."""
     every = list(lines)
     split = sum(line.t <= t for line in every)
     return every[max(0, split - before) : split + after]

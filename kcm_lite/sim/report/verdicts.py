@@ -1,4 +1,4 @@
-"""Whether a workload got where its spec wants it: complete, progressing or failing."""
+"""Classify a workload as complete, progressing or failing by comparing its status and spec."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def is_ready(obj: Any) -> bool:
 
 
 def verdict_of(obj: Object | None) -> str | None:
-    """Return the verdict on an object, or None if there is none on its kind (or no object)."""
+    """Return an object's verdict, or None if it is missing or its kind has no verdict."""
     if isinstance(obj, ReplicaSet | ReplicationController):
         return _replicas(obj)
     if isinstance(obj, Deployment):
@@ -47,7 +47,7 @@ def _replicas(obj: ReplicaSet | ReplicationController) -> str:
 
 
 def _stateful_set(sts: StatefulSet) -> str:
-    """All pods are available, and those from the partition on are of the newest template."""
+    """Check that all pods are available, and that those at or above the partition are updated."""
     status, wanted = sts.status, sts.spec.replicas or 0
     strategy = sts.spec.update_strategy
     partition = (strategy.rolling_update.partition or 0) if strategy.rolling_update else 0
@@ -59,7 +59,7 @@ def _stateful_set(sts: StatefulSet) -> str:
 
 
 def _daemon_set(ds: DaemonSet) -> str:
-    """Every node that should run a pod has one that is available and of the newest template."""
+    """Check that every eligible node runs an available, up-to-date pod."""
     status, due = ds.status, ds.spec.update_strategy.type == "RollingUpdate"
     wanted = status.desired_number_scheduled
     current = status.observed_generation >= ds.metadata.generation
