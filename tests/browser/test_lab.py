@@ -240,7 +240,8 @@ def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
     page.get_by_role("link", name="A Markdown page").click()
     page.locator(".jp-MarkdownViewer h1").wait_for()
     page.evaluate(
-        "[...jupyterapp.shell.widgets('main')].find((w) => w.title.label === 'summary.md').dispose()"
+        "[...jupyterapp.shell.widgets('main')]"
+        ".find((widget) => widget.title.label === 'summary.md').dispose()"
     )
 
 
