@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
+import plotly.graph_objects as go
 import psutil
 import pytest
 from jupyter_cache import get_cache
@@ -367,8 +368,9 @@ def shown(outputs: list[dict[str, Any]]) -> list[Any]:
         if output["output_type"] == "stream":
             streams[output["name"]] = streams.get(output["name"], "") + "".join(output["text"])
         elif PLOT in data:
-            layout = {"height": HEIGHT, **data[PLOT]["layout"], "template": None}  # styles differ
-            rest.append([data[PLOT]["data"], layout])
+            layout = {"height": HEIGHT, **data[PLOT]["layout"], "template": {}}  # styles differ
+            # Jupyter shows a copy of the figure, and plotly drops empty settings when it copies.
+            rest.append(go.Figure(data[PLOT]["data"], layout).to_dict())
         elif set(data) <= {"text/plain", "text/html"}:
             plain, html = ("".join(data.get(f"text/{kind}", "")) for kind in ("plain", "html"))
             rest.append([plain, html.replace('.ipynb"', '.html"')])  # links to pages or notebooks
