@@ -39,7 +39,9 @@ def say(
     path.write_text(WEB.replace("SPEC", spec) + (f"---\n{nodes}" if nodes else ""))
     assert main(["simulate", str(path), *options]) == 0
     lines = capsys.readouterr().out.splitlines()
-    first = next((i for i, line in enumerate(lines) if line.startswith("no node for")), len(lines))
+    first = next(
+        (i for i, line in enumerate(lines) if line.startswith("cannot schedule")), len(lines)
+    )
     return lines[first:]
 
 
@@ -52,7 +54,7 @@ def test_a_label_that_no_node_has_is_named(
         "0/3 nodes are available: 3 node(s) didn't match Pod's node affinity/selector."
     )
     assert hint == (
-        "  no node has the label disktype=ssd: --node-label disktype=ssd gives it to all of them"
+        "  no node has the label disktype=ssd; add it to all nodes with --node-label disktype=ssd"
     )
     assert say(capsys, tmp_path, spec, "--node-label", "disktype=ssd") == []
 
@@ -62,10 +64,10 @@ def test_sizes_are_told_when_they_decide(
 ) -> None:
     assert say(capsys, tmp_path, "") == [], "a plain node has enough"
     head, hint = say(capsys, tmp_path, "", "--node-cpu", "4", "--nodes", "1")
-    assert head.startswith("no node for 1 pod") and head.endswith("1 Insufficient cpu.")
+    assert head.startswith("cannot schedule 1 pod") and head.endswith("1 Insufficient cpu.")
     assert hint == (
-        "  each pod asks for cpu 3, each node has cpu 4 "
-        "(--node-cpu or a manifest of Nodes says otherwise)"
+        "  each pod requests cpu 3, each node has cpu 4 "
+        "(change this with --node-cpu or Node manifests)"
     )
 
 
@@ -80,8 +82,8 @@ APART = (
     [
         (
             "topology.kubernetes.io/zone",
-            "all nodes have the same topology.kubernetes.io/zone: --node-label "
-            "topology.kubernetes.io/zone=a,b,c gives them different ones in turn",
+            "all nodes have the same topology.kubernetes.io/zone; vary it with --node-label "
+            "topology.kubernetes.io/zone=a,b,c",
         ),
         ("kubernetes.io/hostname", ""),
     ],
@@ -100,7 +102,7 @@ def test_a_node_that_only_the_manifest_knows(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     (line,) = say(capsys, tmp_path, "nodeName: worker-7")
-    assert line.endswith("there is no node worker-7, which spec.nodeName demands")
+    assert line.endswith("spec.nodeName refers to node worker-7, which does not exist")
 
 
 NODES = """
@@ -126,8 +128,8 @@ def test_manifests_of_nodes_are_the_cluster(
     assert pods == ["big", "big"] and run["unplaced"] == []
     spec = "nodeSelector: {kubernetes.io/hostname: gpu}"
     head, hint = say(capsys, tmp_path, spec, nodes=NODES)
-    assert head.startswith("no node for 2 pods") and "0/2 nodes are available" in head
-    assert hint == "  no toleration for the taint gpu=yes:NoSchedule of gpu"
+    assert head.startswith("cannot schedule 2 pods") and "0/2 nodes are available" in head
+    assert hint == "  no toleration for the taint gpu=yes:NoSchedule on gpu"
 
 
 def test_nodes_beside_those_of_the_manifests(
@@ -142,16 +144,16 @@ def test_a_full_node_is_told(capsys: pytest.CaptureFixture[str], tmp_path: Path)
     text = WEB.replace("SPEC", "").replace("replicas: 2", "replicas: 112").replace('cpu: "3"', "")
     path.write_text(text.replace("{, ", "{").replace("1Gi", "1Mi"))
     assert main(["simulate", str(path), "--nodes", "1"]) == 0
-    assert "node-1 runs 112 pods; most kubelets take 110" in capsys.readouterr().out
+    assert "node-1 runs 112 pods; the kubelet's default limit is 110" in capsys.readouterr().out
     assert main(["simulate", str(path), "--nodes", "1", "--node-pods", "110"]) == 0
-    assert "no node for 2 pods" in capsys.readouterr().out
+    assert "cannot schedule 2 pods" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     ("option", "value", "want"),
     [
-        ("--node-cpu", "many", 'got "many", want an amount such as 4, 500m or 8Gi'),
-        ("--node-memory", "-1Gi", 'got "-1Gi", want an amount'),
+        ("--node-cpu", "many", 'got "many", want a quantity such as 4, 500m or 8Gi'),
+        ("--node-memory", "-1Gi", 'got "-1Gi", want a quantity'),
         ("--node-label", "disktype", 'got "disktype", want KEY=VALUE or KEY=VALUE,VALUE,...'),
         ("--node-label", "a b=c", 'got "a b=c", want KEY=VALUE'),
     ],
@@ -187,7 +189,7 @@ def test_a_scenario_says_what_nodes_have() -> None:
     ("shape", "want"),
     [
         ("{allocatable: {cpu: lots}}", "node.allocatable.cpu: got"),
-        ("{labels: {zone: 1}}", "node.labels.zone: got 1, want a text"),
+        ("{labels: {zone: 1}}", "node.labels.zone: got 1, want a string"),
         ("{labels: {zone: [a b]}}", "node.labels.zone: got"),
         ("{size: 3}", "node.size"),
         ("{taints: [{key: k}]}", "node.taints[0].effect: is missing"),

@@ -202,12 +202,12 @@ def test_what_the_server_refuses() -> None:
     ("load", "message"),
     [
         ({"metric": "cpu", "total": 1}, '"cpu" needs a target'),
-        (cpu("much"), 'total: got "much", want an amount'),
+        (cpu("much"), 'total: got "much", want a quantity'),
         (cpu({"soon": 1}), 'total.soon: got "soon", want'),
-        (cpu({}), "total: got nothing"),
+        (cpu({}), "total: is empty"),
         (cpu(1, target="web"), 'got "web", want KIND/NAME'),
-        (cpu(1, target="job/web"), "a Job has no replicas"),
-        (cpu(1, object="a/b"), "want one of the two"),
+        (cpu(1, target="job/web"), "Job is not a scalable workload"),
+        (cpu(1, object="a/b"), "cannot be combined with object"),
         (cpu(1, pods=3), "pods"),
     ],
 )

@@ -181,7 +181,7 @@ def test_a_job_waits_for_a_proxy_and_the_answer_says_so(
     )
     assert main(["simulate", str(path)]) == 0
     out = capsys.readouterr().out
-    assert "job/j: envoy is taken for a container that never ends" in out
+    assert "job/j: envoy is assumed to run forever" in out
     assert "1 active" in out
 
 
@@ -189,5 +189,5 @@ def test_exits_are_checked() -> None:
     with pytest.raises(BadInput) as caught:
         parse_profile({"exits": {"a": {"after": "5s..9s"}, "b": {"code": 1}, "c": 3}})
     text = str(caught.value)
-    assert "exits.a.after: want one time" in text
+    assert "exits.a.after: must be a duration" in text
     assert "exits.b" in text and "exits.c" in text

@@ -208,13 +208,16 @@ def test_refused_writes_and_failed_syncs_count() -> None:
     ("entry", "message"),
     [
         (3, "expect[0]: got 3, want a mapping"),
-        ({}, "expect[0]: wants exactly one of object, pods, event, writes, syncs"),
+        ({}, "expect[0]: must have exactly one of object, pods, event, writes, syncs"),
         (
             {"pods": {}, "event": {}, "count": 1},
-            "expect[0]: wants exactly one of object, pods, event",
+            "expect[0]: must have exactly one of object, pods, event",
         ),
-        ({"pods": {}, "count": 1, "at": 1, "within": 2}, "expect[0]: wants only one of at, within"),
-        ({"pods": {}}, "expect[0]: says nothing to compare with; one of count, equals"),
+        (
+            {"pods": {}, "count": 1, "at": 1, "within": 2},
+            "expect[0]: can have only one of at, within",
+        ),
+        ({"pods": {}}, "expect[0]: has no comparison; add one of count, equals"),
         ({"pods": {}, "count": -1}, "expect[0].count: got -1, want a whole number >= 0"),
         (
             {"pods": {"fase": "x"}, "count": 1},
@@ -225,12 +228,15 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ({"pods": {}, "count": 1, "within": [5, 2]}, "want from <= to"),
         ({"pods": {}, "count": 1, "within": True}, "expect[0].within: got true, want seconds"),
         ({"pods": {}, "count": 1, "always": False}, "expect[0].always: got false, want seconds"),
-        ({"pods": {}, "path": "x", "count": 1}, "expect[0].path: is only for object"),
+        ({"pods": {}, "path": "x", "count": 1}, "expect[0].path: can only be used with object"),
         ({"object": "web", "exists": True}, 'expect[0].object: got "web", want Kind/name'),
         ({"object": "Depl/web", "exists": True}, 'expect[0].object: kind "Depl" is not simulated'),
-        ({"object": "rs/web"}, "expect[0]: wants path, verdict or exists beside object"),
+        ({"object": "rs/web"}, "expect[0]: object requires path, verdict or exists"),
         ({"object": "rs/web", "path": "a..b", "equals": 1}, 'expect[0].path: got "a..b"'),
-        ({"object": "rs/web", "path": "a", "count": 1}, "expect[0].count: is for what is counted"),
+        (
+            {"object": "rs/web", "path": "a", "count": 1},
+            "expect[0].count: cannot be combined with path",
+        ),
         (
             {"object": "rs/web", "path": "status.readyReplica", "equals": 0},
             'expect[0].path: got "status.readyReplica": ReplicaSet has no such field (did you mean',
@@ -244,7 +250,7 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ({**PATH, "notEquals": True}, "expect[0].notEquals: got true, want a number"),
         (
             {"object": "node/a", "path": "status.conditions[type=Ready].status", "equals": True},
-            "expect[0].equals: got true, want a text",
+            "expect[0].equals: got true, want a string",
         ),
         ({"object": "rs/web", "path": "a", "matches": "("}, "expect[0].matches: is not a regular"),
         (
@@ -257,24 +263,30 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ),
         (
             {"object": "rs/web", "verdict": "complete", "equals": 1},
-            "equals: does not go with verdict",
+            "equals: cannot be combined with verdict",
         ),
-        ({"writes": {}}, "expect[0]: says nothing to compare with; one of count, equals"),
+        ({"writes": {}}, "expect[0]: has no comparison; add one of count, equals"),
         (
             {"writes": {"agent": "replicaset"}, "count": 0},
             '(did you mean "replicaset-controller"?)',
         ),
         ({"writes": {"verb": "get"}, "count": 0}, 'got "get", want one of create, update, patch'),
         ({"writes": {"resource": "pod s"}, "count": 0}, "expect[0].writes.resource: kind"),
-        ({"writes": {"resource": 3}, "count": 0}, "expect[0].writes.resource: got 3, want a text"),
+        (
+            {"writes": {"resource": 3}, "count": 0},
+            "expect[0].writes.resource: got 3, want a string",
+        ),
         ({"writes": {"code": 9}, "count": 0}, "expect[0].writes.code: got 9, want a whole"),
         ({"writes": {"since": -1}, "count": 0}, "expect[0].writes.since: got -1, want seconds"),
         ({"syncs": {}, "count": 0}, "expect[0].syncs.controller: is missing"),
         (
             {"syncs": {"controller": "garbage-collector-controller"}, "count": 0},
-            "expect[0].syncs.controller: got",
+            "expect[0].syncs.controller: unknown value",
         ),
-        ({"syncs": {"controller": "job-controller"}, "path": "x"}, "path: is only for object"),
+        (
+            {"syncs": {"controller": "job-controller"}, "path": "x"},
+            "path: can only be used with object",
+        ),
         ({"event": {"object": "x"}}, 'expect[0].event.object: got "x", want Kind/name'),
     ],
 )
@@ -294,7 +306,7 @@ def test_a_wrong_expectation_is_told_before_the_run(entry: Any, message: str) ->
 )
 def test_a_field_needs_an_object(entry: dict[str, Any]) -> None:
     result = outcome({"object": "ReplicaSet/wep", **entry})
-    assert (result.ok, result.found) == (False, "no ReplicaSet/wep in test in all the run")
+    assert (result.ok, result.found) == (False, "ReplicaSet/wep never existed in test")
 
 
 def test_labels_may_have_any_name() -> None:

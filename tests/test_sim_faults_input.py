@@ -49,15 +49,18 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
         ({"fault": "crashManager", "restart_after": 1}, 'unknown key "restart_after" .*restartAft'),
         ({"fault": "crashManager", "for": 1}, 'fault.for: unknown key "for"'),
         ({"fault": "crashManager", "at": -1}, "fault.at: got -1"),
-        ({"fault": "crashManager", "at": 1, "afterWrite": 1}, "fault.afterWrite: does not go with"),
+        (
+            {"fault": "crashManager", "at": 1, "afterWrite": 1},
+            "fault.afterWrite: cannot be combined with",
+        ),
         (
             {"fault": "crashManager", "afterWrite": 0},
             "fault.afterWrite: got 0, want a whole number",
         ),
         ({"fault": "crashManager", "afterWrite": 1.5}, "fault.afterWrite: got 1.5"),
         ({"fault": "crashManager", "restartAfter": "soon"}, 'fault.restartAfter: got "soon"'),
-        ({"fault": "stallWatch"}, "fault.for: is missing: it must end"),
-        ({"fault": "stallWatch", "for": 1, "until": 2}, "fault.for: does not go with until"),
+        ({"fault": "stallWatch"}, "fault.for: is missing: this fault requires"),
+        ({"fault": "stallWatch", "for": 1, "until": 2}, "fault.for: cannot be combined with until"),
         (
             {"fault": "stallWatch", "at": 5, "until": 2},
             r"fault.until: got 2, want at \(5\) or later",
@@ -66,7 +69,7 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
             {"fault": "stallWatch", "for": 1, "resource": "pots"},
             'fault.resource: kind "pots" is not',
         ),
-        ({"fault": "stallWatch", "for": 1, "resource": 7}, "fault.resource: got 7, want a text"),
+        ({"fault": "stallWatch", "for": 1, "resource": 7}, "fault.resource: got 7, want a string"),
         (
             {"fault": "callError", "error": "conflct"},
             'error: got "conflct".*did you mean "conflict"',
@@ -75,11 +78,14 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
             {"fault": "callError", "error": "timeout", "verb": "post"},
             'fault.verb: got "post", want',
         ),
-        ({"fault": "callError", "error": "timeout", "rate": 2}, "fault.rate: got 2, want a share"),
+        (
+            {"fault": "callError", "error": "timeout", "rate": 2},
+            "fault.rate: got 2, want a percentage",
+        ),
         ({"fault": "callError", "error": "timeout", "times": 0}, "fault.times: got 0"),
         ({"fault": "callError", "error": "throttled", "retryAfter": 0}, "fault.retryAfter: got 0"),
-        ({"fault": "latency", "watch": 1, "verb": "get"}, "fault.verb: is of calls, and call is"),
-        ({"fault": "latency", "call": [2, 1]}, r"fault.call: got \[2, 1\], want the smaller one"),
+        ({"fault": "latency", "watch": 1, "verb": "get"}, "fault.verb: can only be used with call"),
+        ({"fault": "latency", "call": [2, 1]}, r"fault.call: got \[2, 1\], want the lower bound"),
         ({"fault": "latency", "call": [1, "x"]}, r'fault.call\[1\]: got "x"'),
         ({"fault": "latency", "call": {"median": 1}}, "fault.call.p99: is missing"),
         ({"fault": "latency", "call": {"median": 2, "p99": 1}}, "0 < median <= p99"),
@@ -87,7 +93,7 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
         ({"fault": "latency", "call": "fast"}, 'fault.call: got "fast", want'),
         (
             {"fault": "nodeDeath", "node": 1.5},
-            "fault.node: got 1.5, want the number of a node, from 1",
+            "fault.node: got 1.5, want a node name or a node number",
         ),
         (
             {"fault": "nodeDeath", "node": 1, "evictedAfter": 10},
@@ -126,7 +132,7 @@ def test_a_scenario_names_every_problem_of_its_faults_and_of_actions_that_are_fa
         'actions[0].afterWrite: unknown key "afterWrite"',
         "actions[1].at: is missing",
         'actions[2].fault: unknown key "fault"',
-        'actions[3].do: got "crashManger"',
+        'actions[3].do: unknown value "crashManger"',
         'did you mean "crashManager"?',
     ):
         assert words in text, words
@@ -164,5 +170,5 @@ def test_python_gets_the_same_answers() -> None:
 def test_what_would_be_over_already_cannot_be_injected() -> None:
     cluster = Cluster(controllers=())
     cluster.run_for(10)
-    with pytest.raises(BadInput, match="until: got 5, and it is t=10 already"):
+    with pytest.raises(BadInput, match="until: got 5, but the current time is already 10"):
         cluster.inject(StallWatch(until=5))

@@ -39,7 +39,7 @@ def test_other_flags_of_the_manager_are_read_and_named() -> None:
         managerFlags=["--node-monitor-period=1s", "--kube-api-burst=7", "--profiling=false"]
     )
     assert (s.qps, s.burst) == (1000, 7)
-    assert s.notes == ("flags that change nothing here: --profiling",)
+    assert s.notes == ("flags with no effect on the simulation: --profiling",)
     assert s.settings == {"node-monitor-period": 1.0}
 
 
@@ -122,14 +122,14 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
     [
         ({"until": -3}, "until: got -3, want seconds or a duration such as 90, 90s, 5m"),
         ({"until": "soon"}, 'until: got "soon", want seconds or a duration'),
-        ({"id": "My_Test"}, 'id: got "My_Test", want at most 63 of a-z'),
+        ({"id": "My_Test"}, 'id: got "My_Test", want a namespace name: at most 63'),
         ({"unitl": 3}, 'unitl: unknown key "unitl" (did you mean "until"?)'),
         ({"release": 1.30}, 'release: got the number 1.3, want "1.20" to "1.36" in quotes'),
         ({"release": "1.19"}, 'release: got "1.19", want one of 1.20, 1.21'),
         ({"release": "1.37"}, "1.35, 1.36"),
         ({"release": True}, "release: got true, want one of 1.20"),
-        ({"reference": 3}, "reference: got 3, want a text"),
-        ({"lesson": ""}, 'lesson: got "", want a text'),
+        ({"reference": 3}, "reference: got 3, want a string"),
+        ({"lesson": ""}, 'lesson: got "", want a string'),
         ({"nodes": -1}, "nodes: got -1, want a whole number >= 0"),
         ({"startAtSecond": 60}, "startAtSecond: got 60"),
         ({"batch": "slow"}, 'batch: got "slow", want one of default, burst, qps'),
@@ -137,7 +137,7 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
         ({"kubelet": 3}, "kubelet: got 3, want a mapping"),
         ({"objects": {}}, "objects: got {}, want a list"),
         ({"objects": [3]}, "objects[0]: got 3, want a mapping"),
-        ({"objects": [{"kind": "Pod"}]}, "objects[0].apiVersion: got null, want a text"),
+        ({"objects": [{"kind": "Pod"}]}, "objects[0].apiVersion: got null, want a string"),
         (
             {"objects": [{**pod(), "spec": {"containers": 3}}]},
             "objects[0].spec.containers: expected list, got int (3)",
@@ -187,7 +187,7 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
         ),
         (
             {"actions": [{"at": 1, "do": "relabelPod", "pick": "all", "labels": {"a": 1}}]},
-            "actions[0].labels.a: got 1, want a text (quote it)",
+            "actions[0].labels.a: got 1, want a string (quote it)",
         ),
         (
             {
@@ -324,7 +324,7 @@ def test_actions_happen_at_their_time_in_order_and_not_after_the_end() -> None:
         for w in result.cluster.trace.of(ApiWrite, agent="user", verb="patch")
     ]
     assert scaled == [(3.5, 1), (9, 5), (9, 2)]
-    assert "1 action comes too late: scale at 21" in report(result)
+    assert "1 action is scheduled after the end of the run: scale at 21" in report(result)
     assert "too late" not in " ".join(report(run(objects=[replica_set(3)], actions=actions[:2])))
 
 

@@ -1,7 +1,7 @@
-"""What can go wrong: ``types`` lists the faults, ``injection`` lets them happen.
+"""Fault injection: ``types`` defines the faults, and ``injection`` applies them.
 
-``nodedeath`` is what a dead machine means, ``process`` what a crash of the manager means.
-Use it through ``Cluster(faults=...)`` or a scenario file.
+``nodedeath`` simulates node failures, and ``process`` simulates controller manager crashes. To
+inject faults, use ``Cluster(faults=...)`` or a scenario file.
 """
 
 from kcm_lite._moved import names_of

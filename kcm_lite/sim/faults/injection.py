@@ -1,4 +1,4 @@
-"""Faults at work: each begins when its time has come, does its harm, and is noted in the trace."""
+"""Schedule faults, apply their effects and record them in the trace."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ HTTP = {"create": "post", "update": "put", "deletecollection": "delete"}
 HTTP_TIMEOUT = "Timeout: request did not complete within the allotted timeout"
 Undo = Callable[[], None]
 End = float | None
-"""The second at which a fault ends; None: never."""
+"""The time at which a fault ends, or None if it never does."""
 
 
 class Harm:
-    """One fault of a cluster: what it does, and what is still to come of it.
+    """The runtime state of an injected fault.
 
     Attributes:
-        cluster: Whose.
-        fault: What is wrong.
-        number: Which of the cluster's faults it is.
-        plans: Its timers and tasks.
+        cluster: The affected cluster.
+        fault: The fault's definition.
+        number: The fault's position among the cluster's faults, starting at 1.
+        plans: The fault's pending timers and tasks.
     """
 
     def __init__(self, cluster: Parts, fault: faults.Fault, number: int) -> None:
@@ -49,7 +49,7 @@ class Harm:
         self.plans: list[asyncio.TimerHandle | asyncio.Task[Any]] = []
 
     def later(self, delay: float, act: Callable[..., None], *args: Any) -> asyncio.TimerHandle:
-        """Act some seconds from now, unless the plan is cancelled."""
+        """Schedule a callback, and track its timer in `plans`."""
 
         def do() -> None:
             self.plans.remove(plan)
@@ -60,17 +60,17 @@ class Harm:
         return plan
 
     def note(self, text: str, **data: Any) -> None:
-        """Record what happens; ``over`` says of what follows whether the harm ends with it."""
+        """Add a note to the trace. Pass ``over=True`` if it marks the end of the fault."""
         data = {"fault": self.fault.fault, "number": self.number, **data}
         self.cluster.trace.write(Note(self.cluster.now, SOURCE, text, data))
 
 
 class Injection:
-    """The faults of a cluster.
+    """The faults injected into a cluster.
 
     Attributes:
-        waiting: How many have not begun.
-        begun: The others.
+        waiting: The number of faults that have not started.
+        begun: The faults that have started.
     """
 
     def __init__(self, cluster: Parts, seed: int) -> None:
@@ -80,20 +80,20 @@ class Injection:
 
     @property
     def busy(self) -> bool:
-        """Whether something is still to come of them."""
+        """Whether any fault has yet to start, or has a pending timer or task."""
         plans = [plan for harm in self.begun for plan in harm.plans]
         return self.waiting > 0 or any(not plan.cancelled() for plan in plans)
 
     def add(self, fault: faults.Fault) -> None:
-        """Let a fault happen when it says; at once, if that is past.
+        """Schedule a fault. It starts immediately if its start time has passed.
 
         Raises:
-            BadInput: It would be over already.
+            BadInput: The fault's end time has already passed.
         """
         cluster = self.cluster
         over = fault.until if isinstance(fault, faults.Window) else None
         if over is not None and over < cluster.now:
-            text = f"got {over:g}, and it is t={cluster.now:g} already"
+            text = f"got {over:g}, but the current time is already {cluster.now:g}"
             raise BadInput([Problem("until", text)])
         self.count += 1
         harm = Harm(cluster, fault, self.count)
@@ -122,28 +122,28 @@ def _end(harm: Harm, undo: Undo) -> None:
 
 
 def chance(rate: float, rng: Random) -> bool:
-    """Whether it happens this time."""
+    """Return True with probability ``rate``."""
     return rate == 1 or rng.random() < rate
 
 
 def standing(rules: list[T], rule: T) -> Undo:
-    """Put up a rule; return what takes it down."""
+    """Add a rule, and return a function that removes it."""
     rules.append(rule)
     return lambda: rules.remove(rule)
 
 
 def watches_of(resource: str | None) -> WatchRule:
-    """Return whether a watch is of a resource; None: of any."""
+    """Return a predicate that matches the watches of a resource, or all watches for None."""
     return lambda kind: not resource or BY_TYPE[kind].name == resource
 
 
 def until(end: End) -> str:
-    """Say until when."""
+    """Format a fault's end time for the trace."""
     return "" if end is None else f" until {stamp(end)}"
 
 
 def what(resource: str | None) -> str:
-    """Say which watches."""
+    """Format the affected resource for the trace."""
     return f"of {resource}" if resource else "of everything"
 
 
@@ -151,7 +151,7 @@ def what(resource: str | None) -> str:
 
 
 def concerns(fault: faults.CallError | faults.Latency, request: Request) -> bool:
-    """Whether a fault is about a call."""
+    """Return whether a fault applies to a request."""
     return (
         (not fault.resource or BY_TYPE[request.type].name == fault.resource)
         and (not fault.verb or request.verb == fault.verb)
@@ -160,7 +160,7 @@ def concerns(fault: faults.CallError | faults.Latency, request: Request) -> bool
 
 
 def fate_of(fault: faults.CallError, request: Request) -> Fate:
-    """Return what a failing call comes to."""
+    """Return the injected outcome of a failing request."""
     resource = BY_TYPE[request.type]
     ask = f"({HTTP.get(request.verb, request.verb)} {resource.group_resource})"
     match fault.error:
@@ -183,7 +183,7 @@ def fate_of(fault: faults.CallError, request: Request) -> Fate:
 
 
 def call_error(harm: Harm, fault: faults.CallError, rng: Random, end: End) -> Undo:
-    """Let calls fail."""
+    """Make matching requests fail."""
     left = fault.times
 
     def judge(request: Request) -> Fate | None:
@@ -204,7 +204,7 @@ def call_error(harm: Harm, fault: faults.CallError, rng: Random, end: End) -> Un
 
 
 def latency(harm: Harm, fault: faults.Latency, rng: Random, end: End) -> Undo:
-    """Let calls and watch events take another time."""
+    """Change the latency of requests and watch events."""
     wire, undo = harm.cluster.transport, list[Undo]()
     if (call := fault.call) is not None:
 
@@ -232,7 +232,7 @@ def latency(harm: Harm, fault: faults.Latency, rng: Random, end: End) -> Undo:
 
 
 def watch_lag(harm: Harm, fault: faults.WatchLag, rng: Random, end: End) -> Undo:
-    """Let watch events come later."""
+    """Delay watch events."""
     mine = watches_of(fault.resource)
 
     def late(kind: type[Object]) -> float:
@@ -243,7 +243,7 @@ def watch_lag(harm: Harm, fault: faults.WatchLag, rng: Random, end: End) -> Undo
 
 
 def stall_watch(harm: Harm, fault: faults.StallWatch, rng: Random, end: End) -> Undo:
-    """Hold watch events back until the end."""
+    """Hold back watch events until the fault ends."""
     mine, clock = watches_of(fault.resource), harm.cluster.clock
     assert end is not None
 
@@ -255,7 +255,7 @@ def stall_watch(harm: Harm, fault: faults.StallWatch, rng: Random, end: End) -> 
 
 
 def drop_watch(harm: Harm, fault: faults.DropWatch, rng: Random, end: End) -> Undo | None:
-    """Break watches."""
+    """Close open watch connections."""
     wire, mine = harm.cluster.transport, watches_of(fault.resource)
     broken = wire.break_watches(mine, expired=fault.expired)
     many = "1 watch breaks" if broken == 1 else f"{broken} watches break"
@@ -266,7 +266,7 @@ def drop_watch(harm: Harm, fault: faults.DropWatch, rng: Random, end: End) -> Un
 
 
 def duplicate_events(harm: Harm, fault: faults.DuplicateEvents, rng: Random, end: End) -> Undo:
-    """Let watch events come twice."""
+    """Deliver watch events twice."""
     mine = watches_of(fault.resource)
     harm.note(f"watch events {what(fault.resource)} come twice{until(end)}")
     rules = harm.cluster.transport.doubling
@@ -277,7 +277,7 @@ def duplicate_events(harm: Harm, fault: faults.DuplicateEvents, rng: Random, end
 
 
 def stale_cache(harm: Harm, fault: faults.StaleCache, rng: Random, end: End) -> Undo:
-    """Let a manager that starts read an older replica."""
+    """Make newly started managers read from a lagging API server replica."""
     cluster, store = harm.cluster, harm.cluster.server.store
     version = version_at(store, cluster.trace.records, cluster.now - fault.behind) - fault.versions
     version = max(version, 1)
@@ -288,7 +288,7 @@ def stale_cache(harm: Harm, fault: faults.StaleCache, rng: Random, end: End) -> 
 
 
 def crash_manager(harm: Harm, fault: faults.CrashManager, rng: Random, end: End) -> None:
-    """Kill the manager, and start it again."""
+    """Kill the manager, and schedule its restart if there is one."""
     manager = harm.cluster.manager
     if not manager.alive:
         harm.note("no manager runs that could crash")
@@ -302,14 +302,14 @@ def crash_manager(harm: Harm, fault: faults.CrashManager, rng: Random, end: End)
 
 
 def restart(harm: Harm) -> None:
-    """Start the manager, unless somebody else did."""
+    """Start the manager unless it is already running."""
     if not harm.cluster.manager.alive:
         harm.note("the manager starts", over=True)
         harm.cluster.manager.start()
 
 
 def lose_lease(harm: Harm, fault: faults.LoseLease, rng: Random, end: End) -> None:
-    """Let another manager take over."""
+    """Fail over to a new manager."""
     manager = harm.cluster.manager
     if not manager.alive:
         harm.note("no manager runs that could lose its lease")
@@ -334,7 +334,7 @@ def lose_lease(harm: Harm, fault: faults.LoseLease, rng: Random, end: End) -> No
 
 
 def clock_skew(harm: Harm, fault: faults.ClockSkew, rng: Random, end: End) -> Undo:
-    """Set the manager's wall clock wrong."""
+    """Shift the manager's wall clock."""
     manager = harm.cluster.manager
     manager.set_ahead(manager.ahead + fault.ahead)
     side = "ahead" if fault.ahead >= 0 else "behind"
@@ -346,14 +346,14 @@ def clock_skew(harm: Harm, fault: faults.ClockSkew, rng: Random, end: End) -> Un
 
 
 def node_death(harm: Harm, fault: faults.NodeDeath, rng: Random, end: End) -> None:
-    """Let a machine fall silent."""
+    """Simulate a node failure."""
     name = harm.cluster.machines.named(fault.node)
     node = fault.node if name == f"node-{fault.node}" else name
     die(harm.cluster, fault, partial(harm.note, node=node), harm.later)
 
 
 def pod_chaos(harm: Harm, fault: faults.PodChaos, rng: Random, end: End) -> Undo:
-    """Hit pods at random."""
+    """Disrupt randomly chosen pods."""
 
     async def strike() -> None:
         while True:
@@ -389,4 +389,4 @@ BEGIN: dict[type[faults.Fault], Callable[..., Undo | None]] = {
     faults.ClockSkew: clock_skew,
     faults.PodChaos: pod_chaos,
 }
-"""What each kind does when it begins; what it returns ends it."""
+"""The function that starts each type of fault. It may return a function that ends the fault."""

@@ -1,9 +1,9 @@
-"""A machine dies, and perhaps comes back.
+"""Simulate a node failure and an optional recovery.
 
-Its kubelet reports nothing, starts nothing and ends nothing; what was due is done when it is back.
-What follows is up to the controllers: the node lifecycle controller notices the silence and taints
-the node, the taint eviction controller deletes its pods when their tolerations have run out. They
-stay, terminating, until the machine is back or its Node is deleted.
+The kubelet stops reporting status and defers all pod transitions until it recovers. The controllers
+do the rest: the node lifecycle controller detects the missing heartbeats and taints the node, and
+the taint eviction controller deletes its pods when their tolerations expire. Those pods remain
+Terminating until the node recovers or is deleted.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.faults.target import Parts
 from kcm_lite.sim.faults.types import NodeDeath
 
-LIFECYCLE = EVICTION = AGENT  # programs look for their writes under these names
+LIFECYCLE = EVICTION = AGENT  # aliases kept for compatibility
 USUAL = Settings()
 KEYS = frozenset({NOT_READY.key, UNREACHABLE.key})
 
@@ -27,7 +27,7 @@ KEYS = frozenset({NOT_READY.key, UNREACHABLE.key})
 def die(
     cluster: Parts, fault: NodeDeath, note: Callable[..., None], later: Callable[..., TimerHandle]
 ) -> None:
-    """Let a machine fall silent now, and perhaps come back."""
+    """Stop a node's kubelet, and schedule its recovery if the fault has one."""
     name = cluster.machines.named(fault.node)
     machine = cluster.machines.by_name.get(name)
     if machine is None or machine.frozen:
@@ -37,7 +37,7 @@ def die(
     kubelets, grace = cluster.kubelets, USUAL.monitor_grace_period
     if fault.detected_after == grace:
         kubelets.fall_silent(name)
-    else:  # the silence began sooner than the machine's death, or begins later
+    else:  # shift the last heartbeat so that the failure is detected at the requested time
         last = cluster.now + fault.detected_after - grace - USUAL.monitor_period
         kubelets.fall_silent(name, last)
     if (stay := fault.evicted_after - fault.detected_after) != NOT_READY.toleration_seconds:
@@ -53,7 +53,7 @@ def die(
 
 
 def _tolerate(cluster: Parts, name: str, seconds: int) -> None:
-    """Let the pods of a node put up with its silence for another time than they say."""
+    """Override how long a node's pods tolerate the not-ready and unreachable taints."""
     for seen in list(cluster.kubelets.pods.values()):
         spec = seen.pod.spec
         if spec.node_name == name and is_pod_active(seen.pod):

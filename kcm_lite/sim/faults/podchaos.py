@@ -1,4 +1,4 @@
-"""Pods that something is done to: which match, and what happens to one that is hit at random."""
+"""Select and disrupt pods, for pod actions and the ``podChaos`` fault."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from kcm_lite.sim.faults.target import Parts
 from kcm_lite.sim.nodes.podstatus import Seen
 
 CHAOS = "chaos"
-"""The agent that deletes and evicts them."""
+"""The user agent with which ``podChaos`` deletes and evicts pods."""
 
 
 def matching(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -> Iterator[Seen]:
-    """Yield the pods of a namespace that match, in the order of their creation.
+    """Yield the pods that match a selector, in creation order.
 
     Args:
-        cluster: Whose.
-        selector: Labels that they must have.
-        namespace: Where; by default the cluster's own.
+        cluster: The cluster to search.
+        selector: Labels that the pods must have.
+        namespace: The namespace to search. Defaults to the cluster's namespace.
     """
     where = namespace or cluster.namespace
     for seen in cluster.kubelets.pods.values():
@@ -32,7 +32,7 @@ def matching(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -
 
 
 def hittable(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -> Iterator[Seen]:
-    """Yield those of them that run."""
+    """Yield the matching pods that are running and not terminating."""
     for seen in matching(cluster, selector, namespace):
         if seen.started is not None and not seen.done and not seen.deleting:
             yield seen
@@ -44,7 +44,7 @@ def evict(
     """Evict a pod.
 
     Raises:
-        StatusError: A budget forbids it, for example.
+        StatusError: The eviction is rejected, for example because of a PodDisruptionBudget.
     """
     meta = seen.pod.metadata
     cluster.server.handle(
@@ -61,7 +61,7 @@ def evict(
 
 
 def hit(cluster: Parts, seen: Seen, effect: str) -> None:
-    """Do something bad to a pod."""
+    """Apply a ``podChaos`` effect to a pod."""
     meta = seen.pod.metadata
     match effect:
         case "fail":

@@ -1,6 +1,7 @@
-"""Processes on machines of their own: each has a clock, a network and a life.
+"""Simulated processes, each with its own clock, network connection and lifetime.
 
-The process of a cluster's controllers can crash, and starts again knowing nothing.
+The controller manager runs in such a process, so it can crash and restart without its in-memory
+state.
 """
 
 from __future__ import annotations
@@ -22,14 +23,14 @@ T = TypeVar("T")
 
 
 class Process:
-    """A process; `clock` and `transport` are what its code gets.
+    """A simulated process. Code that runs in it must use its `clock` and `transport`.
 
     Args:
-        clock: The time that all processes share.
-        transport: The way to the API server.
-        name: Comes before the names of its tasks.
-        ahead: Seconds by which its wall clock is ahead of the others.
-        rate: Its seconds per true second; 2 is a clock that runs twice too fast.
+        clock: The clock that all processes share.
+        transport: The connection to the API server.
+        name: The prefix for the names of its tasks.
+        ahead: The offset of its wall clock, in seconds.
+        rate: The speed of its clock relative to the shared clock. At 2, it runs twice as fast.
     """
 
     def __init__(
@@ -39,25 +40,25 @@ class Process:
         self.alive = True
         self.frozen = False
         self.cut_off = False
-        self.hindered = False  # frozen, cut off or dead: it can neither send nor receive
+        self.hindered = False  # suspended, partitioned or killed, so it cannot use the network
         self.clock = ProcessClock(self, clock, ahead, rate)
         self.transport = ProcessTransport(self, transport)
         self.tasks: dict[asyncio.Task[Any], None] = {}
         self._changed = asyncio.Event()
-        self._held: list[Callable[[], None]] = []  # callbacks that came due while it was frozen
+        self._held: list[Callable[[], None]] = []  # callbacks deferred while suspended
 
     def freeze(self, frozen: bool = True) -> None:
-        """Stop it where it is (SIGSTOP, a paused machine), or let it go on."""
+        """Suspend the process, as SIGSTOP or a paused VM would, or resume it."""
         self.frozen = frozen
         self._notify()
 
     def cut_off_network(self, cut_off: bool = True) -> None:
-        """Hold back whatever it sends and receives, or let all of that through."""
+        """Start or end a network partition. Traffic is held until the partition ends."""
         self.cut_off = cut_off
         self._notify()
 
     def kill(self) -> None:
-        """End it at once: nothing more is sent, no code of its own cleans up."""
+        """Kill the process immediately, without a graceful shutdown or any further requests."""
         self.alive = False
         self.hindered = True
         for watch in self.transport.watches:
@@ -76,15 +77,15 @@ class Process:
                 callback()
 
     async def wait_while_frozen(self) -> None:
-        """Wait until it may go on."""
+        """Wait until the process is resumed or killed."""
         while self.frozen and self.alive:
             await self._changed.wait()
 
     async def reach_network(self) -> None:
-        """Wait until something can be sent or received.
+        """Wait until the process can use the network.
 
         Raises:
-            ConnectionAbortedError: The process is dead.
+            ConnectionAbortedError: The process has been killed.
         """
         while self.alive and (self.frozen or self.cut_off):
             await self._changed.wait()
@@ -92,7 +93,7 @@ class Process:
             raise ConnectionAbortedError(f"{self.name} is dead")
 
     def due(self, callback: Callable[[], None]) -> None:
-        """Run a callback whose time has come; later, if the process is frozen."""
+        """Run a scheduled callback, or defer it while the process is suspended."""
         if self.frozen:
             self._held.append(callback)
         elif self.alive:
@@ -100,10 +101,10 @@ class Process:
 
 
 class ProcessClock:
-    """The time of one process (``Clock``).
+    """The ``Clock`` of one process.
 
     Attributes:
-        time: Seconds, as this process counts them.
+        time: Returns the process's monotonic time, in seconds.
     """
 
     def __init__(self, process: Process, clock: Clock, ahead: float, rate: float) -> None:
@@ -113,26 +114,26 @@ class ProcessClock:
         self.set_ahead(ahead)
 
     def set_ahead(self, seconds: float) -> None:
-        """Set by how much its wall clock is ahead of the others; less than 0: behind."""
+        """Set the wall clock's offset in seconds. A negative value sets the clock back."""
         self.ahead = timedelta(seconds=seconds)
 
     def _time(self) -> float:
         return round(self.base.time() * self.rate, 9)
 
     def now(self) -> datetime:
-        """The date and time that this process believes in."""
+        """Return the date and time on this process's wall clock."""
         if self.rate == 1:
             return self.base.now() + self.ahead
         return self._start + timedelta(seconds=self.time()) + self.ahead
 
     def timestamp(self) -> datetime:
-        """``now()`` cut to whole seconds."""
+        """Return ``now()`` truncated to whole seconds."""
         if self.rate == 1 and not self.ahead:
             return self.base.timestamp()
         return self.now().replace(microsecond=0)
 
     def sleep(self, seconds: float, *, background: bool = False) -> Awaitable[None]:
-        """Wait; a frozen process wakes up when it may go on."""
+        """Sleep. A suspended process does not wake up until it is resumed."""
         return self._sleep(seconds, background)
 
     async def _sleep(self, seconds: float, background: bool) -> None:
@@ -141,14 +142,14 @@ class ProcessClock:
             await self.process.wait_while_frozen()
 
     def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
-        """Start a task that ends with the process."""
+        """Start a task that is cancelled when the process is killed."""
         task = self.base.spawn(coro, name=f"{self.process.name}: {name}")
         self.process.tasks[task] = None
         task.add_done_callback(self.process.tasks.pop)
         return task
 
     def call_soon(self, callback: Callable[..., object], *args: Any) -> Any:
-        """Call back in this instant."""
+        """Schedule a callback to run without delay."""
 
         def fire() -> None:
             if not handle.cancelled():
@@ -158,11 +159,11 @@ class ProcessClock:
         return handle
 
     def call_at(self, when: float, callback: Callable[..., object], *args: Any) -> Any:
-        """Call back when ``time()`` is ``when``."""
+        """Schedule a callback for when ``time()`` reaches ``when``."""
         return self.call_later(when - self.time(), callback, *args)
 
     def call_later(self, delay: float, callback: Callable[..., object], *args: Any) -> Any:
-        """Call back ``delay`` of this process's seconds from now."""
+        """Schedule a callback after ``delay`` seconds on this process's clock."""
 
         def fire() -> None:
             if not handle.cancelled():
@@ -173,11 +174,11 @@ class ProcessClock:
 
 
 class ProcessTransport:
-    """The way to the API server for one process (``Transport``).
+    """The ``Transport`` that connects one process to the API server.
 
     Attributes:
-        pending: The requests that are not answered yet, by identity.
-        watches: Those that were begun; some may have ended.
+        pending: The in-flight requests, keyed by ``id()``.
+        watches: The process's watches, some of which may have stopped.
     """
 
     def __init__(self, process: Process, transport: Transport) -> None:
@@ -186,7 +187,7 @@ class ProcessTransport:
         self.watches: list[ProcessWatch] = []
 
     async def call(self, request: Request) -> Any:
-        """Send a request when the network lets it through, and wait likewise for the answer."""
+        """Send a request and return the response, blocking while the network is unavailable."""
         process = self.process
         if process.hindered:
             await process.reach_network()
@@ -205,7 +206,7 @@ class ProcessTransport:
         return answer
 
     def watch(self, type: type[Object], **how: Any) -> Watch:
-        """Begin a watch whose events wait for the network."""
+        """Start a watch that delivers events only while the network is available."""
         watch = ProcessWatch(self.process, self.base.watch(type, **how))
         self.watches = [w for w in self.watches if not w.stopped]
         self.watches.append(watch)
@@ -213,20 +214,20 @@ class ProcessTransport:
 
 
 class ProcessWatch:
-    """A watch of one process."""
+    """A watch that belongs to one process."""
 
     def __init__(self, process: Process, watch: Watch) -> None:
         self.process, self.base = process, watch
         self.stopped = False
 
     async def next(self) -> list[WatchEvent]:
-        """Wait for events, and until they can be received."""
+        """Return the next batch of events once the network is available."""
         events = await self.base.next()
         await self.process.reach_network()
         return events
 
     def stop(self) -> None:
-        """Let go of it."""
+        """Stop the watch."""
         self.stopped = True
         self.base.stop()
 
@@ -234,11 +235,11 @@ class ProcessWatch:
 NAME = "kube-controller-manager"
 
 Build = Callable[[Process, Trace, int], None]
-"""Builds and starts the controllers in a process; the number says how many there were before."""
+"""Builds and starts the controllers in a process. The integer counts earlier processes."""
 
 
 class ProcessTrace(Trace):
-    """The log of one process: it goes into the cluster's, until the process is dead."""
+    """A trace that forwards records to the cluster's trace until its process is killed."""
 
     __slots__ = ()
 
@@ -247,7 +248,7 @@ class ProcessTrace(Trace):
         self.records, self.write = trace.records, trace.write
 
     def fall_silent(self) -> None:
-        """Write nothing any more."""
+        """Discard all further records."""
         self.write = _forget
 
 
@@ -256,18 +257,17 @@ def _forget(record: Record) -> None:
 
 
 class ManagerProcess:
-    """The manager of a cluster, over all its lives.
+    """A cluster's controller manager, across restarts.
 
     Args:
-        wire: The way to the API server.
-        trace: The cluster's log.
-        build: Starts its controllers.
+        wire: The connection to the API server.
+        trace: The cluster's trace.
+        build: Starts the controllers.
 
     Attributes:
-        ways: Give the way to the API server that a new life takes; the latest counts, and without
-            one it is the wire.
-        ahead: Seconds by which its wall clock is ahead.
-        lives: How many there were.
+        ways: Transport factories. A new process uses the last one, or ``wire`` if there is none.
+        ahead: The offset of the manager's wall clock, in seconds.
+        lives: The number of processes started so far.
     """
 
     def __init__(self, wire: FaultyWire, trace: Trace, build: Build) -> None:
@@ -279,16 +279,16 @@ class ManagerProcess:
 
     @property
     def processes(self) -> list[Process]:
-        """The processes that live; more than one while an old leader does not know it yet."""
+        """The running processes. There are several while old and new leaders overlap."""
         return list(self._traces)
 
     @property
     def alive(self) -> bool:
-        """Whether it runs."""
+        """Whether any manager process is running."""
         return bool(self._traces)
 
     def start(self) -> None:
-        """Start a process: with empty caches, queues and expectations."""
+        """Start a process with empty caches, work queues and expectations."""
         way = self.ways[-1]() if self.ways else self.wire
         process = Process(self.wire.clock, way, NAME, ahead=self.ahead)
         trace = self._traces[process] = ProcessTrace(self.trace)
@@ -296,9 +296,10 @@ class ManagerProcess:
         self.build(process, trace, self.lives - 1)
 
     def kill(self, which: Collection[Process] | None = None) -> None:
-        """End some processes, or all: what they had sent and is not there is lost.
+        """Kill the given processes, or all of them.
 
-        Nothing is left of a process: no task, no timer, no watch, and it records nothing more.
+        Requests that have not reached the API server are lost. The processes' tasks, timers and
+        watches stop, and they write no further trace records.
         """
         for process in list(self._traces) if which is None else which:
             if process in self._traces:
@@ -307,11 +308,11 @@ class ManagerProcess:
                 process.kill()
 
     def set_ahead(self, seconds: float) -> None:
-        """Set the wall clock, of this life and of those to come."""
+        """Set the wall clock offset of current and future processes."""
         self.ahead = seconds
         for process in self.processes:
             process.clock.set_ahead(seconds)
 
     def note(self, text: str) -> None:
-        """Record what becomes of it."""
+        """Add a note about the manager to the trace."""
         self.trace.write(Note(self.wire.clock.time(), "manager", text))

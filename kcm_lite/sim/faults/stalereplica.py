@@ -1,9 +1,9 @@
-"""A replica of the API server that stands still: what a manager reads that starts too early.
+"""A lagging API server replica, for the ``staleCache`` fault.
 
-Lists come from the state at a version of the past, and a watch from there says nothing until the
-replica goes on. Everything else goes to the real server, so that writes made from what was read
-are refused as in a cluster. The replica does not serve streamed lists: those of today wait until
-the replica has caught up, and would show nothing old.
+Lists return the state at an earlier ``resourceVersion``, and watches deliver no events until the
+replica catches up. All other requests go to the up-to-date server, so writes based on stale reads
+are rejected as in a real cluster. The replica rejects streaming lists, because they wait for it to
+catch up and would never return stale data.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ STREAMED = (
 
 
 def objects_at(table: Table, version: int) -> dict[str, Object]:
-    """Return the objects of a kind, by key, as they were at a version; as far back as is known."""
+    """Return a table's objects at a ``resourceVersion``, as far back as its history allows."""
     objects = dict(table.objects)
     for event, old in reversed(table.history):
         if int(event.resource_version) <= version:
@@ -41,7 +41,7 @@ def objects_at(table: Table, version: int) -> dict[str, Object]:
 
 
 def version_at(store: Store, records: Iterable[Record], when: float) -> int:
-    """Return the version that a store had at a second, from the writes that a trace has since."""
+    """Return the store's ``resourceVersion`` at an earlier time, using the writes in the trace."""
     version = store.revision
     for record in reversed(list(records)):
         if record.t <= when:
@@ -52,7 +52,7 @@ def version_at(store: Store, records: Iterable[Record], when: float) -> int:
 
 
 def _version(store: Store, write: ApiWrite) -> int:
-    """Return the version that a write made."""
+    """Return the ``resourceVersion`` that a write produced."""
     if write.new is not None:
         return int(write.new.metadata.resource_version)
     assert write.old is not None
@@ -64,12 +64,12 @@ def _version(store: Store, write: ApiWrite) -> int:
 
 
 class OlderReplica:
-    """The way of one manager to the API server while it reads an older replica (``Transport``).
+    """A ``Transport`` that serves one manager's lists and watches from a lagging replica.
 
     Args:
-        wire: The way to the real one.
-        version: Where the replica stands.
-        until: When it goes on.
+        wire: The connection to the up-to-date API server.
+        version: The ``resourceVersion`` at which the replica is frozen.
+        until: When the replica catches up.
     """
 
     def __init__(self, wire: FaultyWire, version: int, until: float) -> None:
@@ -90,7 +90,7 @@ class OlderReplica:
         return ObjectList(chosen, str(self.version))
 
     def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
-        """Begin a watch at the replica: it says nothing before the replica goes on."""
+        """Start a watch that delivers no events until the replica catches up."""
         if self.wire.clock.time() >= self.until:
             return self.wire.watch(type, client=client, **more)
         if more.get("send_initial_events"):

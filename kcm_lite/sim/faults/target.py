@@ -1,4 +1,4 @@
-"""A cluster as those see it that do something to it: its parts, without what is built on them."""
+"""The interface through which faults access a cluster."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from kcm_lite.trace import Trace
 
 
 class Parts(Protocol):
-    """What `kcm_lite.sim.cluster.Cluster` consists of; see there."""
+    """The components of a `kcm_lite.sim.cluster.Cluster` that faults use."""
 
     namespace: str
     clock: VirtualClock

@@ -1,4 +1,4 @@
-"""What can go wrong, on a dial: the faults of a cluster, of `run_scenario` and of scenario files.
+"""The faults that you can inject through `Cluster`, `run_scenario` or a scenario file.
 
 >>> CrashManager(after_write=3, restart_after=1.0)
 CrashManager(at=0.0, after_write=3, restart_after=1.0)
@@ -11,38 +11,8 @@ In a scenario file::
     - {fault: callError, error: conflict, resource: jobs, verb: update, rate: 20%, until: 60}
     - {fault: crashManager, afterWrite: 7, restartAfter: 1}
 
-Every fault begins ``at`` a second of the run (0, if it does not say), or with ``afterWrite: k``
-right after the k-th write that the manager has committed; Events and Leases do not count. What
-lasts, lasts ``until`` a second, or ``for`` some seconds, or to the end of the run. As an action,
-``{at: 5, do: crashManager}``, a fault has the same keys.
-
-=================== ================================================================================
-``callError``       calls fail with ``error``, see `ERRORS`; a ``rate`` of them, ``times`` at most;
-                    a timeout is told ``after`` seconds, ``throttled`` asks for ``retryAfter``
-``latency``         a ``call`` or the way of a ``watch`` event takes so long
-``watchLag``        watch events come ``seconds`` later
-``stallWatch``      no watch event comes until the end, then all do; the connection stays open
-``dropWatch``       open watches break, and cannot begin again before the end; ``expired``: the
-                    server has forgotten where they were
-``duplicateEvents`` a ``rate`` of the batches of watch events brings every event twice
-``staleCache``      a manager that starts meanwhile lists and watches a replica of the API server
-                    that is ``behind`` by so many seconds or ``versions`` and stands still until
-                    the end
-``crashManager``    the manager is gone in mid-step; a new one starts ``restartAfter`` seconds
-                    later, not at all if null
-``loseLease``       another manager takes over ``takenOverAfter`` seconds later; for ``overlap``
-                    seconds the old one works on beside it
-``nodeDeath``       the kubelet of a ``node``, given by number or name, is silent, until
-                    ``returnAfter`` if given; the controllers notice about ``detectedAfter`` and
-                    delete its pods ``evictedAfter`` seconds
-``clockSkew``       the manager's wall clock is ``ahead`` (or behind: less than 0) by seconds
-``podChaos``        ``every`` so often the ``effect`` hits a pod that matches ``selector``, in
-                    ``namespace`` or else that of the scenario
-=================== ================================================================================
-
-Which calls or watches: ``resource`` (a kind or its plural), ``verb``, ``agent`` (the controller's
-name). Times that vary: ``5..20``, ``[5, 20]``, ``{mean: 2}`` (exponential), ``{median: 0.05, p99:
-2}`` (log-normal).
+See *Scenario file reference* for the keys of each fault. In Python, the keys are written in
+snake_case, and ``for`` is called ``lasts``.
 """
 
 # ruff: noqa: RUF009 - `key` returns a `field`
@@ -75,47 +45,47 @@ from kcm_lite.sim.input.kinds import check_kind
 
 VERBS = ("create", "get", "list", "update", "patch", "delete", "deletecollection")
 ERRORS: Mapping[str, str] = {
-    "conflict": "409: somebody else was faster; of updates, patches and deletes",
-    "throttled": "429, with Retry-After",
-    "internal": "500",
-    "timeout": "504, and nothing was done",
-    "timeoutAfterWrite": "504, though the request was done",
+    "conflict": "409 Conflict; applies only to updates, patches and deletes",
+    "throttled": "429 Too Many Requests, with a Retry-After header",
+    "internal": "500 Internal Server Error",
+    "timeout": "504 Gateway Timeout; the request has no effect",
+    "timeoutAfterWrite": "504 Gateway Timeout, although the request takes effect",
     "unreachable": "the connection is refused",
-    "reset": "the connection breaks after the request was done",
+    "reset": "the connection is reset after the request takes effect",
 }
-"""What a call can fail with."""
+"""The errors that `CallError` can inject, with their descriptions."""
 
 NAMES = {"lasts": "for"}
 
 
 def camel(name: str) -> str:
-    """Return the name of a field in a file."""
+    """Return the scenario key for a Python field name."""
     first, *rest = name.split("_")
     return NAMES.get(name) or first + "".join(map(str.capitalize, rest))
 
 
 def resource(value: Any, path: str, problems: list[Problem]) -> str:
-    """Check for a kind; return its plural."""
+    """Validate a kind and return its plural resource name."""
     name = string(value, path, problems)
     found = check_kind(name, path, problems) if name else None
     return found.name if found is not None else ""
 
 
 def key(check: Check, default: Any = MISSING) -> Any:
-    """Return a field whose value is checked, and perhaps converted, when a fault is made."""
+    """Return a dataclass field that is validated and converted when the fault is created."""
     return field(default=default, metadata={"check": check})
 
 
 @dataclass(frozen=True, kw_only=True)
 class Fault:
-    """Something that goes wrong at a moment.
+    """The base class of all faults.
 
     Attributes:
-        at: When, in seconds of the run; what is past means: at once.
-        after_write: Right after the manager's k-th committed write, instead.
+        at: The start time, in seconds. If it has passed, the fault starts immediately.
+        after_write: Start right after the manager's nth committed write instead.
 
     Raises:
-        BadInput: A value makes no sense.
+        BadInput: A value is invalid.
     """
 
     fault: ClassVar[str] = ""
@@ -134,18 +104,18 @@ class Fault:
             raise BadInput(problems)
 
     def contradictions(self) -> Iterator[Problem]:
-        """Yield what does not fit together."""
+        """Yield a problem for each invalid combination of values."""
         if self.after_write is not None and self.at:
-            yield Problem("afterWrite", "does not go with at: a fault begins once")
+            yield Problem("afterWrite", "cannot be combined with at; remove one of them")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Window(Fault):
-    """Something that is wrong for a while.
+    """A fault that lasts for a period of time, by default until the end of the run.
 
     Attributes:
-        until: The second at which it ends; None, with `lasts`: never.
-        lasts: For how many seconds; ``for`` in a file.
+        until: The end time, in seconds.
+        lasts: The duration, in seconds. Scenario files call this key ``for``.
     """
 
     until: float | None = key(optional(duration), None)
@@ -153,23 +123,23 @@ class Window(Fault):
     must_end: ClassVar[bool] = False
 
     def contradictions(self) -> Iterator[Problem]:
-        """Yield what does not fit together."""
+        """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.until is not None and self.lasts is not None:
-            yield Problem("for", "does not go with until: one of them says when it ends")
+            yield Problem("for", "cannot be combined with until; remove one of them")
         if self.until is not None and self.until < self.at:
             yield Problem("until", f"got {self.until:g}, want at ({self.at:g}) or later")
         if self.must_end and self.until is None and self.lasts is None:
-            yield Problem("for", "is missing: it must end; until would do too")
+            yield Problem("for", 'is missing: this fault requires "for" or "until"')
 
     def end(self, now: float) -> float | None:
-        """Return when it ends if it begins now; None: never."""
+        """Return the end time if the fault starts at ``now``, or None if it never ends."""
         return self.until if self.lasts is None else now + self.lasts
 
 
 @dataclass(frozen=True, kw_only=True)
 class CallError(Window):
-    """Calls fail, see `ERRORS`."""
+    """Makes API requests fail with one of the `ERRORS`."""
 
     fault = "callError"
     error: str = key(choice(*ERRORS))
@@ -184,7 +154,7 @@ class CallError(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class Latency(Window):
-    """Calls, or the way of watch events, take another time than usual."""
+    """Changes the latency of API requests or watch events."""
 
     fault = "latency"
     call: Times | None = key(optional(times), None)
@@ -194,17 +164,17 @@ class Latency(Window):
     agent: str | None = key(optional(string), None)
 
     def contradictions(self) -> Iterator[Problem]:
-        """Yield what does not fit together."""
+        """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.call is None and self.watch is None:
-            yield Problem("call", "is missing: say how long a call or a watch event takes")
+            yield Problem("call", 'is missing: set "call", "watch" or both')
         if self.call is None and (self.verb or self.agent):
-            yield Problem("verb" if self.verb else "agent", "is of calls, and call is missing")
+            yield Problem("verb" if self.verb else "agent", "can only be used with call")
 
 
 @dataclass(frozen=True, kw_only=True)
 class WatchLag(Window):
-    """Watch events come so much later."""
+    """Delays watch events."""
 
     fault = "watchLag"
     seconds: Times = key(times)
@@ -213,7 +183,7 @@ class WatchLag(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class StallWatch(Window):
-    """No watch event arrives until the end, then all do."""
+    """Holds back watch events until the fault ends, and then delivers them all."""
 
     fault, must_end = "stallWatch", True
     resource: str | None = key(optional(resource), None)
@@ -221,7 +191,7 @@ class StallWatch(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class DropWatch(Window):
-    """Open watches break; new ones are refused until the end, if it has one."""
+    """Closes open watches. If the fault has an end time, new watches fail until then."""
 
     fault = "dropWatch"
     expired: bool = key(boolean, False)
@@ -230,7 +200,7 @@ class DropWatch(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class DuplicateEvents(Window):
-    """Watch events come twice."""
+    """Delivers watch events twice."""
 
     fault = "duplicateEvents"
     rate: float = key(rate, 1.0)
@@ -239,11 +209,11 @@ class DuplicateEvents(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class StaleCache(Window):
-    """A manager that starts meanwhile reads a replica of the API server that stands still.
+    """Makes a manager that starts during the fault read from a frozen API server replica.
 
     Attributes:
-        behind: The replica stands where the server was so many seconds before it begins.
-        versions: And so many changes before that.
+        behind: How many seconds the replica lags behind when the fault starts.
+        versions: Additional lag, as a number of ``resourceVersion`` increments.
     """
 
     fault, must_end = "staleCache", True
@@ -253,7 +223,7 @@ class StaleCache(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class CrashManager(Fault):
-    """The manager is killed; what it had sent and the server had not seen is lost."""
+    """Kills the manager. Requests that have not reached the API server are lost."""
 
     fault = "crashManager"
     restart_after: float | None = key(optional(duration), 1.0)
@@ -261,7 +231,7 @@ class CrashManager(Fault):
 
 @dataclass(frozen=True, kw_only=True)
 class LoseLease(Fault):
-    """Another manager begins to lead; the one before ends, by and by."""
+    """Fails over to a new manager, optionally while the old one is still running."""
 
     fault = "loseLease"
     taken_over_after: float = key(duration, 2.0)
@@ -270,7 +240,7 @@ class LoseLease(Fault):
 
 @dataclass(frozen=True, kw_only=True)
 class NodeDeath(Fault):
-    """A machine is gone: its kubelet reports nothing and ends no pod."""
+    """Fails a node, so that its kubelet stops reporting status and terminating pods."""
 
     fault = "nodeDeath"
     node: int | str = key(which_node)
@@ -279,7 +249,7 @@ class NodeDeath(Fault):
     evicted_after: float = key(duration, 350.0)
 
     def contradictions(self) -> Iterator[Problem]:
-        """Yield what does not fit together."""
+        """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.evicted_after < self.detected_after:
             want = f"detectedAfter ({self.detected_after:g}) or more"
@@ -288,7 +258,7 @@ class NodeDeath(Fault):
 
 @dataclass(frozen=True, kw_only=True)
 class ClockSkew(Window):
-    """The manager's wall clock is wrong."""
+    """Shifts the manager's wall clock."""
 
     fault = "clockSkew"
     ahead: float = key(offset)
@@ -296,7 +266,7 @@ class ClockSkew(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class PodChaos(Window):
-    """Pods fail, are deleted, or are no longer ready, one at a time, at random."""
+    """Repeatedly picks a random pod and fails it, deletes it, evicts it or makes it unready."""
 
     fault = "podChaos"
     every: Times = key(times)
@@ -305,7 +275,7 @@ class PodChaos(Window):
     namespace: str = key(string, "")
 
     def contradictions(self) -> Iterator[Problem]:
-        """Yield what does not fit together."""
+        """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.every in (0, Range(0, 0), Exponential(0)):
             yield Problem("every", "got 0, want more than 0 seconds")
@@ -328,24 +298,24 @@ KINDS: Mapping[str, type[Fault]] = {
         PodChaos,
     )
 }
-"""The faults by the names that files give them."""
+"""The fault classes, by their names in scenario files."""
 
 
 def keys_of(kind: type[Fault]) -> tuple[str, ...]:
-    """Return the keys that a fault of a kind has in a file."""
+    """Return the keys that a fault accepts in a scenario file."""
     return tuple(camel(f.name) for f in fields(kind))
 
 
 def required_of(kind: type[Fault]) -> tuple[str, ...]:
-    """Return the keys that it cannot do without."""
+    """Return a fault's required keys."""
     return tuple(camel(f.name) for f in fields(kind) if f.default is MISSING)
 
 
 def make(kind: type[Fault], raw: Mapping[str, Any]) -> Fault:
-    """Return a fault from the values that a file gives it.
+    """Create a fault from the keys and values in a scenario file.
 
     Raises:
-        BadInput: A value makes no sense.
+        BadInput: A value is invalid.
     """
     python = {camel(f.name): f.name for f in fields(kind)}
     return kind(**{python[k]: v for k, v in raw.items()})
@@ -354,10 +324,10 @@ def make(kind: type[Fault], raw: Mapping[str, Any]) -> Fault:
 def check_fault(
     value: Any, path: str, problems: list[Problem], *, action: bool = False
 ) -> Fault | None:
-    """Check one entry of ``faults``, or an action that is a fault.
+    """Parse a fault that is listed under ``faults`` or ``actions``.
 
     Returns:
-        The fault; None if something is wrong with it.
+        The fault, or None if it is invalid.
     """
     before, word = len(problems), "do" if action else "fault"
     raw = mapping(value, path, problems)
@@ -366,7 +336,7 @@ def check_fault(
     if kind is None:
         choice(*sorted(KINDS))(name, f"{path}.{word}", problems)
         return None
-    known = dict.fromkeys((word, *keys_of(kind)), anything)  # `make` looks at the values
+    known = dict.fromkeys((word, *keys_of(kind)), anything)  # `make` validates the values
     required = required_of(kind)
     if action:
         del known["afterWrite"]
@@ -382,10 +352,10 @@ def check_fault(
 
 
 def read_fault(raw: Mapping[str, Any]) -> Fault:
-    """Return the fault that an entry of ``faults`` means.
+    """Parse one entry of ``faults``.
 
     Raises:
-        BadInput: Something is wrong; every problem is named with its key.
+        BadInput: The entry is invalid. The error lists each problem and its key.
     """
     problems: list[Problem] = []
     fault = check_fault(raw, "fault", problems)

@@ -1,6 +1,7 @@
-"""The wire of a cluster, with places where faults can take hold. Without faults it is only a wire.
+"""An in-memory transport with hooks for fault injection.
 
-A rule stands here while its fault lasts; `kcm_lite.sim.faults.injection` adds and removes it.
+`kcm_lite.sim.faults.injection` adds a rule when a fault starts and removes it when the fault ends.
+Without rules, the transport behaves normally.
 """
 
 from __future__ import annotations
@@ -31,17 +32,17 @@ from kcm_lite.eventloop import Loop
 
 READS = frozenset({"get", "list"})
 UNCOUNTED: frozenset[type[Object]] = frozenset({Event, Lease, ServiceAccount})
-"""What a manager writes beside its work, in every cluster."""
+"""Kinds that the manager writes routinely in every cluster, and that ``afterWrite`` ignores."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fate:
-    """What becomes of a call instead of an answer.
+    """The injected outcome of a request.
 
     Attributes:
-        error: What the caller gets.
-        done: Whether the server does what is asked.
-        after: Seconds until the caller hears; None: as usual.
+        error: The error that the caller receives.
+        done: Whether the API server still processes the request.
+        after: Seconds until the caller receives the error, or None for the normal latency.
     """
 
     error: Exception
@@ -52,26 +53,27 @@ class Fate:
 CallRule = Callable[[Request], Fate | None]
 CallTime = Callable[[Request], float | None]
 WatchTime = Callable[[type[Object]], float]
-"""Seconds by which what arrives is held back; of several rules the slowest counts."""
+"""Returns the extra delay of watch events, in seconds. The longest delay of all rules applies."""
 
 WatchRule = Callable[[type[Object]], bool]
 Answer = Callable[[Request], Any]
 
 
 class FaultyWire(InMemoryTransport):
-    """The way to the API server.
+    """A connection to the API server that can inject errors and delays.
 
     Attributes:
-        failing: Decide about calls; the first that has an opinion wins.
-        call_times: Say how long a call takes; the first that has an opinion wins.
-        watch_times: Hold watch events back.
-        doubling: Say whether a batch of watch events brings all of them twice.
-        refusing: Say whether a watch cannot begin.
-        lost: Requests that will not reach the server, by identity.
-        writes: How many writes were committed; Events, Leases and ServiceAccounts do not count.
-        triggers: What to call right after so many writes.
-        beside: The ways of other clients, on which the same rules hold.
-        bookmarks: Whether the server sends them to all watches at once; else its clients see to it.
+        failing: Rules that fail requests. The first match applies.
+        call_times: Rules that set request latency. The first match applies.
+        watch_times: Rules that delay watch events.
+        doubling: Rules that duplicate the events in a batch.
+        refusing: Rules that reject new watches.
+        lost: Requests to drop before they reach the server, keyed by ``id()``.
+        writes: The number of committed writes, excluding Events, Leases and ServiceAccounts.
+        triggers: Callbacks to run when ``writes`` reaches a given count.
+        beside: The transports of other clients, which share these rules.
+        bookmarks: Whether the server sends bookmarks to all watches together. Otherwise, the
+            transport's users must send them.
     """
 
     def __init__(self, *args: Any, **more: Any) -> None:
@@ -86,14 +88,14 @@ class FaultyWire(InMemoryTransport):
         self.triggers: list[tuple[int, Callable[[], None]]] = []
         self.beside: list[FaultyWire] = []
         self.bookmarks = True
-        self._crowded = 100  # so many watches are worth a search for those that have ended
+        self._crowded = 100  # prune closed watches when there are this many
         self._open: dict[Watch, type[Object]] = {}
-        self._held: dict[Watch, float] = {}  # when the last batch that is held back will be let go
+        self._held: dict[Watch, float] = {}  # delivery time of each watch's last delayed batch
         self._forgotten: dict[tuple[str, type[Object]], int] = {}
-        """Up to which version the server has forgotten what a client watched."""
+        """The latest expired ``resourceVersion`` for each client and kind."""
 
     def another(self, latency: Latency) -> FaultyWire:
-        """Return the way of a client that is not the manager: the same goes wrong on it."""
+        """Return a transport for another client that is subject to the same faults."""
         wire = FaultyWire(self.server, self.clock, latency=latency)
         for name in ("failing", "call_times", "watch_times", "doubling", "refusing"):
             setattr(wire, name, getattr(self, name))
@@ -103,12 +105,12 @@ class FaultyWire(InMemoryTransport):
     # ---- calls
 
     async def call(self, request: Request, answer: Answer | None = None) -> Any:
-        """Send a request, and wait for the answer, as slow as the rules say.
+        """Send a request and wait for the response, applying any latency rules.
 
         Args:
-            answer: Who answers instead of the server.
+            answer: A handler to use instead of the API server.
         """
-        clock = self.clock  # to ask asyncio which loop runs costs a system call before Python 3.12
+        clock = self.clock  # get_running_loop() costs a system call before Python 3.12
         loop = clock if isinstance(clock, Loop) and clock.is_running() else get_running_loop()
         reply: Future[Any] = Future(loop=loop)
         half = self.latency.call / 2
@@ -122,7 +124,7 @@ class FaultyWire(InMemoryTransport):
     def _serve(
         self, request: Request, reply: Future[Any], back: float, instead: Answer | None
     ) -> None:
-        """Let the server act, unless a rule decides otherwise, and send what it says back."""
+        """Process a request unless a rule prevents it, and schedule the response."""
         if self.lost and self.lost.pop(id(request), None) is not None:
             return
         answer: Any = None
@@ -147,7 +149,7 @@ class FaultyWire(InMemoryTransport):
             self._count()
 
     def _record(self, request: Request, error: Exception) -> None:
-        """Write down a write that the server refuses for no reason of its own."""
+        """Record a write that an injected error rejected."""
         trace = self.server.registry.trace
         if trace is None or request.verb in READS:
             return
@@ -163,14 +165,14 @@ class FaultyWire(InMemoryTransport):
                 act()
 
     def lose(self, requests: Iterable[Request]) -> None:
-        """Let these requests, if they are still on their way to the server, never reach it."""
+        """Drop these requests if they have not reached the server yet."""
         self.lost.update((id(request), request) for request in requests)
 
     # ---- watches
 
     def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
-        """Begin a watch, if it may."""
-        if len(self._open) >= self._crowded:  # now and then: there may be thousands
+        """Start a watch, unless a fault rejects it."""
+        if len(self._open) >= self._crowded:  # prune rarely, because there may be thousands
             self._open = {w: kind for w, kind in self._open.items() if w.ended is None}
             self._held = {w: due for w, due in self._held.items() if w.ended is None}
             self._crowded = 2 * len(self._open) + 100
@@ -194,13 +196,13 @@ class FaultyWire(InMemoryTransport):
         return watch
 
     def refused(self, client: str, error: Exception) -> Watch:
-        """Return a watch that cannot begin."""
+        """Return a watch that fails with the given error."""
         watch = Watch(self, client)
         self.clock.call_later(self.latency.call, end, watch, error)
         return watch
 
     def break_watches(self, which: WatchRule, *, expired: bool) -> int:
-        """Break the connections of open watches; return of how many."""
+        """Close the matching watches and return how many there were."""
         broken = [(w, kind) for w, kind in self._open.items() if w.ended is None and which(kind)]
         for watch, kind in broken:
             if expired:
@@ -210,11 +212,11 @@ class FaultyWire(InMemoryTransport):
         return len(broken) + others
 
     def hold(self, watch: Watch, until: float) -> None:
-        """Hand over nothing of one watch until a second of the run."""
+        """Hold back a watch's events until the given time."""
         self._held[watch] = until
 
     def deliver(self, watch: Watch, batch: list[WatchEvent]) -> None:
-        """Hand over what has arrived, when the rules let it; order does not change."""
+        """Deliver a batch of events in order, after any injected delay."""
         if not (self.watch_times or self.doubling or self._held):
             hand_over(watch, batch)
             return

@@ -1,6 +1,6 @@
-"""The machines: where pods go (``scheduler``), what becomes of them there (``kubelet``).
+"""Simulated nodes: ``scheduler`` places pods, and ``kubelet`` runs their lifecycle.
 
-``profile`` says how long pods take and how they end. The cluster is built on it.
+``profile`` configures how long pods take to start and how they exit.
 """
 
 from kcm_lite._moved import names_of

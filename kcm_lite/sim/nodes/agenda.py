@@ -1,4 +1,4 @@
-"""What kubelets have to do, by the time at which it is due."""
+"""A queue of pod transitions, ordered by due time."""
 
 from __future__ import annotations
 
@@ -8,19 +8,18 @@ import math
 from kcm_lite.sim.nodes.podstatus import Seen
 
 Due = tuple[int, int, int, int, str, Seen]
-"""One transition of a pod; of those due at one time, the oldest pod's comes first.
+"""A scheduled pod transition. Among simultaneous transitions, the oldest pod's runs first.
 
-Its parts: the pod's number, in the order of their creation; the transition's own, in the order in
-which they are planned; its second on the grid, and its place among its peers there; *bind*, *start*
-or another kind; the pod.
+The fields are the pod's creation index, the transition's sequence number, its second and rank for
+``gap`` ordering, its kind (such as *bind* or *start*) and the pod.
 """
 
 
 class Agenda:
-    """Transitions by time.
+    """Pod transitions, grouped by due time.
 
-    Thousands of pods are due at once, and are planned in the order in which they go. So they are
-    sorted when their time comes, which costs nothing then, and not kept in a heap.
+    Thousands of transitions can be due at the same time, and they are usually added in order.
+    Sorting each group when it is due is therefore cheaper than keeping them all in a heap.
     """
 
     __slots__ = ("_at", "_open", "_times")
@@ -28,15 +27,15 @@ class Agenda:
     def __init__(self) -> None:
         self._times: list[float] = []  # a heap
         self._at: dict[float, list[Due]] = {}
-        self._open: list[Due] = []  # of the first time, once it has begun: the last one goes first
+        self._open: list[Due] = []  # the group being processed, in reverse order
 
     @property
     def first(self) -> float:
-        """When the next transition is due; never, if none is planned."""
+        """The time of the next transition, or infinity if there is none."""
         return self._times[0] if self._times else math.inf
 
     def put(self, time: float, due: Due) -> None:
-        """Plan a transition."""
+        """Schedule a transition."""
         planned = self._at.get(time)
         if planned is None:
             self._at[time] = [due]
@@ -50,7 +49,7 @@ class Agenda:
             planned.insert(place, due)
 
     def take(self) -> Due:
-        """Return the next transition, which then is no longer planned."""
+        """Remove and return the next transition."""
         time = self._times[0]
         planned = self._at[time]
         if planned is not self._open:

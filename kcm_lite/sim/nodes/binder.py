@@ -1,4 +1,4 @@
-"""Pods get a node; those that fit nowhere wait until something changes that may help them."""
+"""Bind pods to nodes, and retry unschedulable pods when the cluster changes."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ from kcm_lite.sim.nodes.podstatus import Seen
 from kcm_lite.sim.nodes.scheduler import Scheduler
 from kcm_lite.sim.nodes.unscheduled import Unscheduled
 
-RETRY = 1.0  # seconds between two looks for a place, if something has changed meanwhile
+RETRY = 1.0  # minimum seconds between scheduling attempts for a pod
 
 
 class Binder:
-    """The scheduler's part of the agenda.
+    """Schedules and performs pod bindings.
 
     Args:
-        server: Where it reads and writes.
-        clock: Its time.
+        server: The API server.
+        clock: The cluster's clock.
         machines: The nodes.
-        plan: Puts the binding of a pod on the agenda, for a time.
-        watch: Seconds until it sees a change.
+        plan: Schedules a binding attempt for a given time.
+        watch: The watch latency, in seconds.
     """
 
     def __init__(
@@ -46,19 +46,19 @@ class Binder:
         self.scheduler = Scheduler(machines, self.occupancy)
         self._plan, self._watch = plan, watch
         self._unscheduled = Unscheduled(server, clock)
-        self._waiting: dict[str, tuple[Seen, float]] = {}  # by uid: and when it was last tried
+        self._waiting: dict[str, tuple[Seen, float]] = {}  # by UID, with the last attempt's time
         machines.on_change = self.look_again
         server.subscribe(Namespace, self.occupancy.on_namespace)
 
     def begin(self, seen: Seen, now: float) -> None:
-        """Let a pod look for a node, unless something holds it back."""
+        """Queue a pod for scheduling, unless a scheduling gate or the profile prevents it."""
         if seen.behaviour.never_schedule:
             self._unscheduled.record(seen.pod, "the profile says neverSchedule")
-        elif not seen.pod.spec.scheduling_gates:  # the server says so in the pod's status
+        elif not seen.pod.spec.scheduling_gates:  # the API server reports gated pods itself
             self._plan(now + seen.behaviour.schedule_after, seen)
 
     def follow(self, seen: Seen, before: Pod, now: float) -> None:
-        """Take in that a pod has changed, or is new: then ``before`` is the pod itself."""
+        """Handle a pod update. For a new pod, ``before`` is the pod itself."""
         pod = seen.pod
         if not pod.spec.node_name:
             if pod.spec is not before.spec and pod.spec != before.spec:
@@ -80,7 +80,7 @@ class Binder:
             self.look_again(neighbours=True)
 
     def forget(self, seen: Seen) -> None:
-        """Let go of a pod that is gone."""
+        """Stop tracking a deleted pod."""
         self._waiting.pop(seen.pod.metadata.uid, None)
         self._unscheduled.forget(seen.pod)
         if seen.place is not None:
@@ -88,10 +88,11 @@ class Binder:
             self.look_again()
 
     def look_again(self, *, neighbours: bool = False) -> None:
-        """Try pods without a node again: something has changed that may help them.
+        """Retry unschedulable pods after a change that may make them schedulable.
 
         Args:
-            neighbours: It can help only those to whom other pods matter.
+            neighbours: Retry only pods with inter-pod affinity, anti-affinity or spread
+                constraints.
         """
         if self._waiting:
             for seen, _ in list(self._waiting.values()):
@@ -99,13 +100,13 @@ class Binder:
                     self._retry(seen)
 
     def _retry(self, seen: Seen) -> None:
-        """Try a pod at the next of the times at which it would be tried every second."""
+        """Schedule the next attempt at a multiple of `RETRY` after the previous one."""
         _, tried = self._waiting.pop(seen.pod.metadata.uid)
         passed = self.clock.time() + self._watch - tried
         self._plan(tried + RETRY * (1 + max(0, math.floor(passed / RETRY))), seen)
 
     def bind(self, seen: Seen, due: float) -> None:
-        """Give a pod a node, or say why there is none."""
+        """Bind a pod to a node, or report why it is unschedulable."""
         pod, meta = seen.pod, seen.pod.metadata
         node = self.scheduler.pick(pod, seen.behaviour.node, seen.demands)
         if node is None:

@@ -1,4 +1,4 @@
-"""The containers of a pod one by one: which ends when, and which never does."""
+"""Determine whether and when each container of a pod exits."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 from typing import NamedTuple
 
 from kcm_lite.api.core import Container, PodSpec
-from kcm_lite.sim.nodes.probes import PERIOD as PERIOD  # programs look for both here
+from kcm_lite.sim.nodes.probes import PERIOD as PERIOD  # both re-exported for compatibility
 from kcm_lite.sim.nodes.probes import ready_delay as ready_delay
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
@@ -14,11 +14,11 @@ HELPER = re.compile(
     r"(?:^|[^a-z])(?:proxy|sidecar|envoy|agent|exporter|collector|tunnel|daprd|fluentd?|filebeat|"
     r"promtail|vector|shipper)(?:[^a-z]|$)"
 )
-"""What containers are called that serve others, and run until somebody stops them."""
+"""Matches the names of typical sidecars, which run until they are terminated."""
 
 
 class Ending(NamedTuple):
-    """Containers that end at the same time; the earliest comes first."""
+    """A group of containers that exit together. Groups sort by exit time."""
 
     due: float
     names: tuple[str, ...]
@@ -26,7 +26,7 @@ class Ending(NamedTuple):
 
 
 def endings(spec: PodSpec, behaviour: Behaviour, start: float) -> list[Ending]:
-    """Return which containers end, and when, if they run since ``start``."""
+    """Return the scheduled exits of a pod's containers, given their start time."""
     together: dict[Exit, list[str]] = {}
     for container in spec.containers:
         end = behaviour.exits.get(container.name, behaviour.exit)
@@ -36,12 +36,12 @@ def endings(spec: PodSpec, behaviour: Behaviour, start: float) -> list[Ending]:
 
 
 def is_sidecar(container: Container) -> bool:
-    """Whether an init container goes on running beside the others, and ends with them."""
+    """Return whether an init container is a native sidecar, which runs alongside the others."""
     return container.restart_policy == "Always"
 
 
 def helpers(spec: PodSpec) -> tuple[str, ...]:
-    """Return the containers that by their names never end, if there are others that may."""
+    """Return the containers whose name or image suggests a sidecar, unless all of them do."""
     found = tuple(c.name for c in spec.containers if _is_helper(c))
     return found if len(found) < len(spec.containers) else ()
 

@@ -1,4 +1,4 @@
-"""What the scheduler has to look at for a pod, worked out once for all pods of a template."""
+"""A pod's scheduling requirements, computed once per pod template."""
 
 from __future__ import annotations
 
@@ -14,16 +14,17 @@ from kcm_lite.api.scheduling.resources import requested_amounts
 
 
 class Demands(msgspec.Struct, frozen=True, eq=False):
-    """What a pod's spec asks of a node.
+    """The scheduling requirements in a pod spec.
 
     Attributes:
-        group: Alike for pods that the same nodes are fit for, as long as no other pod counts.
-        tolerations: The taints that it bears.
-        labels: What the node's labels and name must be; None: any.
-        names: The only nodes that it may go to, if it names some.
-        asked: Resources, in thousandths of CPUs and whole units of the rest.
-        ports: Ports of the host.
-        neighbours: Whether it matters where other pods are.
+        group: A cache key shared by pods with the same tolerations, node selector and node
+            affinity.
+        tolerations: The pod's tolerations.
+        labels: Requirements on the node's labels and name, if any.
+        names: The only eligible nodes, if the pod selects nodes by name.
+        asked: Resource requests, in millicores for CPU and whole units otherwise.
+        ports: The pod's host ports.
+        neighbours: Whether the pod has inter-pod affinity, anti-affinity or spread constraints.
     """
 
     group: bytes
@@ -37,7 +38,7 @@ class Demands(msgspec.Struct, frozen=True, eq=False):
 
 @by_identity
 def demands_of(spec: PodSpec) -> Demands:
-    """Return what a pod with this spec asks of a node."""
+    """Return the scheduling requirements of a pod spec."""
     affinity, spreads = spec.affinity or {}, spec.extra.get("topologySpreadConstraints")
     node = affinity.get("nodeAffinity")
     return Demands(
@@ -52,4 +53,4 @@ def demands_of(spec: PodSpec) -> Demands:
 
 
 NOTHING = demands_of(PodSpec())
-"""What a pod asks that asks for nothing."""
+"""The requirements of an unconstrained pod."""

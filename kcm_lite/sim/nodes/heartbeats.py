@@ -1,8 +1,9 @@
-"""Signs of life: each kubelet renews a lease every 10 s, and the lease is written once.
+"""Simulate node heartbeats without writing every Lease renewal.
 
-Until a kubelet falls silent, its lease says that it is renewed every so often, and the node
-lifecycle controller believes it (`kcm_lite.controllers.nodelifecycle.health`). When the kubelet
-falls silent, the lease gets the time of its last renewal, as it would have on a real server.
+While a kubelet is running, an annotation on its Lease gives the renewal interval (10 seconds by
+default), and the node lifecycle controller treats the Lease as renewed. See
+`kcm_lite.controllers.nodelifecycle.health`. When the kubelet stops, the Lease is updated with the
+time of its last renewal, as it would appear in a real cluster.
 """
 
 from __future__ import annotations
@@ -23,26 +24,26 @@ KUBELET = "kubelet"
 
 
 class Heartbeats:
-    """The hearts of all kubelets.
+    """Maintains the Leases of all nodes.
 
     Args:
-        server: Where the leases are.
-        clock: Their time.
-        interval: Seconds between two renewals.
+        server: The API server.
+        clock: The cluster's clock.
+        interval: Seconds between renewals.
     """
 
     def __init__(self, server: APIServer, clock: Clock, interval: float = INTERVAL) -> None:
         self.server, self.clock, self.interval = server, clock, interval
-        self._since: dict[str, float] = {}  # when the heart of a node began to beat
+        self._since: dict[str, float] = {}  # when each node's heartbeats started
 
     def begin_all(self) -> None:
-        """Let the hearts of all nodes beat, and of all that join."""
+        """Start heartbeats for all current and future nodes."""
         for node in self.server.list(Node).items:
             self.begin(node)
         self.server.subscribe(Node, self.on_node)
 
     def on_node(self, event: WatchEvent) -> None:
-        """A node that joins has a kubelet whose heart beats; the lease of one that leaves stays."""
+        """Start heartbeats for a new node, or stop tracking a deleted one and leave its Lease."""
         node = event.object
         assert isinstance(node, Node)
         if event.type == "ADDED" and node.metadata.name not in self._since:
@@ -51,7 +52,7 @@ class Heartbeats:
             self._since.pop(node.metadata.name, None)
 
     def begin(self, node: Node) -> None:
-        """Let the heart of a node beat for the first time."""
+        """Create a node's Lease and start its heartbeats."""
         meta = node.metadata
         if meta.name in self._since:
             return
@@ -74,11 +75,11 @@ class Heartbeats:
         self._write(lease)
 
     def stop(self, name: str, last: float | None = None) -> None:
-        """Let a heart stop now.
+        """Stop a node's heartbeats.
 
         Args:
-            name: Of the node.
-            last: The second of the last renewal; by default the latest one that there was.
+            name: The node's name.
+            last: The time to record as the last renewal. Defaults to the most recent heartbeat.
         """
         if name in self._since:
             now, since = self.clock.time(), self._since[name]
@@ -87,7 +88,7 @@ class Heartbeats:
             self._set(name, None, last - now)
 
     def resume(self, name: str) -> None:
-        """Let it beat again."""
+        """Resume a node's heartbeats."""
         if name in self._since:
             self._since[name] = self.clock.time()
             self._set(name, f"{self.interval:g}", 0.0)
@@ -114,4 +115,4 @@ class Heartbeats:
         if old is not None:
             version = old.metadata.resource_version
             lease = replace(lease, metadata=replace(meta, resource_version=version))
-        self.server.update(lease, agent=KUBELET)  # which creates it, if need be
+        self.server.update(lease, agent=KUBELET)  # updating a missing Lease creates it

@@ -1,9 +1,9 @@
-"""The kubelets of all nodes: each pod's life as its profile has it, one callback a transition.
+"""Simulate the kubelets of all nodes, which move pods through their lifecycle.
 
-A transition is *bind*, *start*, *ready*, *exit*, *deadline* or *term*. It is due at a time, waits
-on the agenda, and is done when the clock gets there. With ``gap`` in the profile, *ready*, *exit*
-and *term* go on a grid of half seconds, one at a time, so that peers always go in the same order.
-A pod that is being deleted makes no transition but *term*.
+The transitions are *bind*, *start*, *ready*, *exit*, *deadline* and *term*. Each is queued until
+the time that the kubelet profile specifies. If the profile sets ``gap``, then *ready*, *exit* and
+*term* are aligned to half seconds and run one at a time, so that pods always change in the same
+order. A terminating pod skips every transition except *term*.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from kcm_lite.eventloop import SECOND
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.nodes.agenda import Agenda
-from kcm_lite.sim.nodes.binder import RETRY as RETRY  # programs look for it here
+from kcm_lite.sim.nodes.binder import RETRY as RETRY  # re-exported for compatibility
 from kcm_lite.sim.nodes.binder import Binder
 from kcm_lite.sim.nodes.containers import Ending, endings, ready_delay
 from kcm_lite.sim.nodes.demands import demands_of
@@ -49,23 +49,23 @@ from kcm_lite.sim.nodes.podstatus import (
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Profile, behaviour_of
 from kcm_lite.sim.nodes.registration import register_new_nodes, report_node
 
-KILLED = 137  # the exit code of what did not end when it was told to
+KILLED = 137  # the exit code after SIGKILL
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
 GRIDDED = frozenset({"ready", "exit", "term"})
 
 
 class Kubelets:
-    """The scheduler's and the kubelets' common agenda.
+    """Runs the scheduler and all kubelets from one queue of pod transitions.
 
     Args:
-        server: Where they read and write.
-        clock: Their time; second 0 is the origin of the grid.
+        server: The API server.
+        clock: The cluster's clock. Alignment for ``gap`` is relative to time 0.
         machines: The nodes.
-        profile: What pods do.
-        chance: Draws what the profile leaves open.
-        watch: Seconds until they see a change.
-        call: Seconds until a write of theirs is committed.
-        heartbeat: Seconds between two signs of life of a kubelet.
+        profile: Defines how pods behave.
+        chance: The source of random values for the profile's ranges and percentages.
+        watch: The watch latency, in seconds.
+        call: Seconds until a write is committed.
+        heartbeat: The interval between node heartbeats, in seconds.
     """
 
     def __init__(
@@ -87,19 +87,19 @@ class Kubelets:
         self.hearts = Heartbeats(server, clock, heartbeat)
         self.pods: dict[str, Seen] = {}  # by uid, in the order of their creation
         self.count = 0
-        self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # by node, of those that have their own
+        self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses
         self._chance, self._watch, self._call = chance, watch, call
         self._agenda = Agenda()
-        self._queue: list[tuple[int, int, int, float, str, Seen]] = []  # due, wait for the grid
+        self._queue: list[tuple[int, int, int, float, str, Seen]] = []  # due, but delayed by gap
         self._sequence = itertools.count()
         self._timer: TimerHandle | None = None
         self._armed = math.inf
         self._last = -math.inf  # when the last gridded transition was due
-        self._missed: dict[str, list[tuple[str, Seen]]] = {}  # by silent node: what was due
-        self._reporting: Seen | None = None  # whose own report is being stored
+        self._missed: dict[str, list[tuple[str, Seen]]] = {}  # deferred transitions, by node
+        self._reporting: Seen | None = None  # the pod whose status is being written
 
     def on_pod(self, event: WatchEvent) -> None:
-        """Take in a watch event of a Pod and plan what follows from it."""
+        """Handle a pod watch event and schedule the resulting transitions."""
         pod = event.object
         assert isinstance(pod, Pod)
         if (seen := self._reporting) is not None and seen.pod.metadata.uid is pod.metadata.uid:
@@ -141,7 +141,7 @@ class Kubelets:
         self._plan(due, "bind", seen)
 
     def _plan(self, due: float, kind: str, seen: Seen) -> None:
-        """Put a transition on the agenda."""
+        """Schedule a transition."""
         due, second, rank = _to_nanoseconds(due), 0, 0
         if self.profile.gap and kind in GRIDDED:
             second, rank = math.floor(due + 0.15), self._rank(seen)
@@ -163,7 +163,7 @@ class Kubelets:
         return seen.index
 
     def _arm(self, due: float) -> None:
-        """Have one timer, for whatever is due first."""
+        """Keep a single timer set for the earliest transition."""
         if due < self._armed:
             if self._timer is not None:
                 self._timer.cancel()
@@ -180,7 +180,7 @@ class Kubelets:
                 self._arm(round(self._last + self.profile.gap, 9))
 
     def _run_due(self) -> None:
-        """Do everything that is due; of what is on the grid, one thing if its time has come."""
+        """Run all due transitions, keeping the aligned ones at least ``gap`` apart."""
         agenda, queue, gap = self._agenda, self._queue, self.profile.gap
         now = self.clock.time() - self._call + 1e-9
         while (due := agenda.first) <= now:
@@ -197,7 +197,7 @@ class Kubelets:
                 self._do(kind, seen, slot)
 
     def _do(self, kind: str, seen: Seen, due: float) -> None:
-        """Make one transition, if the pod is still there and its node can."""
+        """Run a transition if the pod still exists, or defer it if the kubelet is stopped."""
         if not is_able(seen, kind):
             return
         if node := seen.pod.spec.node_name:
@@ -210,15 +210,15 @@ class Kubelets:
         try:
             TRANSITIONS[kind](self, seen, due)
         except (NotFound, Conflict):
-            return  # somebody was faster; the watch will tell
+            return  # another client changed the pod, and a watch event will follow
 
     def fall_silent(self, node: str, last: float | None = None) -> None:
-        """Let a node's kubelet report and do nothing any more; ``last``: see `Heartbeats.stop`."""
+        """Stop a node's kubelet. For ``last``, see `Heartbeats.stop`."""
         self.machines.set_frozen(node, True)
         self.hearts.stop(node, last)
 
     def resume(self, node: str, *, ready: bool = True) -> None:
-        """Let a kubelet work again: it reports its node and pods, and does what was due."""
+        """Resume a kubelet, which reports its node and pods and runs deferred transitions."""
         now = self.clock.time()
         self.machines.set_frozen(node, False)
         self.hearts.resume(node)
@@ -232,7 +232,7 @@ class Kubelets:
             if not seen.gone:
                 self._plan(now, kind, seen)
 
-    # ---- what they write
+    # ---- transitions
 
     def _bind(self, seen: Seen, due: float) -> None:
         self.binder.bind(seen, due)
@@ -257,7 +257,7 @@ class Kubelets:
         self._set_ready(seen, True)
 
     def _correct(self, seen: Seen, due: float) -> None:
-        """Report a pod once more whose status somebody else has changed, as a kubelet does."""
+        """Restore a pod's status after another client changed it, as a real kubelet does."""
         if not seen.done and is_pod_ready(seen.pod) != seen.ready:
             self._report(seen, running_status(seen))
 
@@ -267,7 +267,7 @@ class Kubelets:
         self._report(seen, running_status(seen))
 
     def _exit(self, seen: Seen, due: float) -> None:
-        """End the containers that are due; the last ones end the pod."""
+        """Exit the containers that are due. The pod finishes when its last container exits."""
         if seen.done:
             return
         behaviour, spec = seen.behaviour, seen.pod.spec
@@ -297,7 +297,7 @@ class Kubelets:
         seen.ended = {**seen.ended, **dict.fromkeys(names, state)}
 
     def _restart(self, seen: Seen, ending: Ending, due: float, *, alone: bool) -> None:
-        """Start containers again that have failed: all of the pod's, or some alone."""
+        """Restart failed containers. ``alone`` means that they are only some of the pod's."""
         again = ending._replace(due=due + ending.exit.after)
         seen.endings = sorted([*seen.endings, again])
         if alone:
@@ -314,13 +314,13 @@ class Kubelets:
         self._plan(again.due, "exit", seen)
 
     def _deadline(self, seen: Seen, due: float) -> None:
-        """End a pod that has been active for as long as its spec allows."""
+        """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
         if not seen.done:
             code = seen.behaviour.termination_exit_code or KILLED
             self.finish(seen, code, reason="DeadlineExceeded", message=TOO_LONG)
 
     def _term(self, seen: Seen, due: float) -> None:
-        """End a deleted pod's containers; it is removed with the next call."""
+        """Terminate a deleted pod's containers. The next request removes the pod."""
         if is_pod_terminal(seen.pod) or seen.done:
             self._remove(seen, due)
         else:
@@ -341,7 +341,7 @@ class Kubelets:
         reason: str = "",
         message: str = "",
     ) -> None:
-        """End a pod's containers with an exit code: its phase becomes Succeeded (0) or Failed."""
+        """Terminate a pod's containers. The phase is Succeeded for exit code 0, else Failed."""
         now = self.clock.timestamp()
         if seen.ready or seen.ready_since is None:
             seen.ready, seen.ready_since = False, now
@@ -350,14 +350,14 @@ class Kubelets:
         self._report(seen, replace(status, reason=reason, message=message) if reason else status)
 
     def set_phase(self, seen: Seen, phase: str, *, reason: str = "") -> None:
-        """Set a pod's phase, whatever its profile says; a final one ends its containers."""
+        """Override a pod's phase. A terminal phase also terminates its containers."""
         if phase in TERMINAL:
             self.finish(seen, 0 if phase == "Succeeded" else 1, reason=reason)
         else:
             self._report(seen, replace(seen.pod.status, phase=phase, reason=reason))
 
     def set_ready(self, seen: Seen, ready: bool) -> None:
-        """Report a running pod ready or not, whatever its profile says."""
+        """Override the readiness of a running pod."""
         if seen.started is not None and not seen.done:
             self._set_ready(seen, ready)
 
@@ -373,20 +373,20 @@ class Kubelets:
             agent="kubelet",
         )
         if status.phase == "Running" and seen.place and not (seen.ended or seen.deleting):
-            self._reporting = seen  # nothing follows from this report, so `on_pod` only keeps it
+            self._reporting = seen  # this update triggers nothing, so `on_pod` can return early
         try:
             self.server.handle(request)
         finally:
             self._reporting = None
 
 
-@lru_cache(maxsize=64)  # hundreds of pods are due at once
+@lru_cache(maxsize=64)  # hundreds of pods share a due time
 def _to_nanoseconds(seconds: float) -> float:
     return round(seconds * SECOND) / SECOND
 
 
 def is_able(seen: Seen, kind: str) -> bool:
-    """Whether a pod is still there to make a transition."""
+    """Return whether a transition still applies to a pod that may have been deleted."""
     return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
 
 

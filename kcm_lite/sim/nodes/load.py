@@ -1,18 +1,16 @@
-"""What the pods have to do over time, and what a metrics server tells of it.
+"""Simulate application load and the metrics APIs that report it.
 
-A scenario gives loads under ``load``, as curves of an amount::
+A scenario defines each metric over time under ``load``::
 
     load:
     - {target: deployment/web, metric: cpu, total: {0: 500m, 5m: 4, 10m: 500m}}
-    - {target: deployment/web, metric: requests, total: 300}   # a metric that the pods have
-    - {object: ingress/shop, metric: hits, total: 900}         # of an object
-    - {metric: queue_length, total: {0: 0, 60: 500}}           # from outside the cluster
+    - {target: deployment/web, metric: requests, total: 300}   # a custom pod metric
+    - {object: ingress/shop, metric: hits, total: 900}         # an object metric
+    - {metric: queue_length, total: {0: 0, 60: 500}}           # an external metric
 
-Between two times an amount changes evenly; before the first and after the last it stays as it is.
-The ready pods of the target share the total, so each has less to do when there are more. No pod
-uses more than its limit. Optional with a target: ``container`` (the one that does the work; by
-default the first), and ``unmeasured`` (of so many pods, the youngest, nothing is known). With a
-``namespace`` a load counts in this one only.
+Values are interpolated linearly, and are constant before the first point and after the last. The
+target's ready pods share the total equally, up to their resource limits, so scaling up reduces the
+load per pod. See `Load` for the optional keys.
 """
 
 from __future__ import annotations
@@ -47,20 +45,20 @@ from kcm_lite.sim.input.kinds import Unknown, resource_named
 
 RESOURCES = ("cpu", "memory")
 SCRAPE = 15.0
-"""Seconds between two looks of the metrics server; a sample is an average over so long."""
+"""The metrics server's scrape interval and sample window, in seconds."""
 
 
 class Load(Struct, frozen=True, kw_only=True):
-    """A curve of what there is to do.
+    """The value of a metric over time.
 
     Attributes:
-        metric: ``cpu``, ``memory``, or a name of your own.
-        total: Second and amount, in thousandths, in order of time.
-        target: Kind and name of the workload whose pods share it; None: nobody does.
-        object: Kind and name of the object that it is a metric of.
-        container: Which container of the pods does the work; empty: the first.
-        unmeasured: Of how many pods the metrics server knows nothing.
-        namespace: In which namespace there is so much to do; empty: in each.
+        metric: ``cpu``, ``memory`` or the name of a custom metric.
+        total: Pairs of a time in seconds and a value in milli-units, sorted by time.
+        target: The kind and name of the workload whose pods share the load, if any.
+        object: The kind and name of the object that the metric describes, if any.
+        container: The container that handles the load. Defaults to the first one.
+        unmeasured: The number of pods, newest first, that report no metrics.
+        namespace: The namespace in which the metric exists. Defaults to all namespaces.
     """
 
     metric: str
@@ -72,7 +70,7 @@ class Load(Struct, frozen=True, kw_only=True):
     namespace: str = ""
 
     def at(self, t: float) -> int:
-        """Return the amount at a second, in thousandths."""
+        """Return the value at time ``t``, in milli-units."""
         i = bisect_right(self.total, t, key=lambda point: point[0])
         if i in (0, len(self.total)):
             return self.total[max(i - 1, 0)][1]
@@ -84,7 +82,7 @@ class Load(Struct, frozen=True, kw_only=True):
 
 
 def curve(value: Any, path: str, problems: list[Problem]) -> tuple[tuple[float, int], ...]:
-    """Check for an amount, or for amounts by time."""
+    """Parse a quantity, or a mapping from times to quantities."""
     given = value if isinstance(value, Mapping) else {"0": value}
     points = []
     for time, amount in given.items():
@@ -94,17 +92,17 @@ def curve(value: Any, path: str, problems: list[Problem]) -> tuple[tuple[float, 
         except ValueError:
             found = None
         if found is None or found.nanos < 0:
-            want = "an amount such as 4, 500m or 8Gi"
+            want = "a quantity such as 4, 500m or 8Gi"
             problems.append(Problem(where, f"got {show(amount)}, want {want}"))
         else:
             points.append((duration(str(time), where, problems), found.milli_value()))
     if not given:
-        problems.append(Problem(path, 'got nothing, want amounts by time: {0: 500m, "5m": 4}'))
+        problems.append(Problem(path, "is empty; map times to quantities, as in {0: 500m, 5m: 4}"))
     return tuple(sorted(points))
 
 
 def reference(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]:
-    """Check for ``kind/name``; a kind that is not simulated is fine for an object."""
+    """Parse ``kind/name``. The kind does not have to be simulated."""
     kind, slash, name = value.partition("/") if isinstance(value, str) else ("", "", "")
     if not slash or not name:
         problems.append(Problem(path, f"got {show(value)}, want KIND/NAME, such as deployment/web"))
@@ -113,7 +111,7 @@ def reference(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]
 
 
 def target(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]:
-    """Check for a workload that can be scaled."""
+    """Parse a reference to a scalable workload."""
     kind, name = reference(value, path, problems)
     if not kind:
         return "", ""
@@ -123,7 +121,7 @@ def target(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]:
         problems.append(Problem(path, str(error)))
         return "", ""
     if not resource.has_scale:
-        problems.append(Problem(path, f"a {resource.kind} has no replicas that share a load"))
+        problems.append(Problem(path, f"{resource.kind} is not a scalable workload"))
     return resource.kind, name
 
 
@@ -142,7 +140,7 @@ ITEM = record(
 
 
 def check_load(value: Any, path: str, problems: list[Problem]) -> tuple[Load, ...]:
-    """Read the loads of a scenario."""
+    """Validate and parse a scenario's ``load`` list."""
     if value is None:
         return ()
     if not isinstance(value, Sequence) or isinstance(value, str):
@@ -153,20 +151,20 @@ def check_load(value: Any, path: str, problems: list[Problem]) -> tuple[Load, ..
         where, before = f"{path}[{i}]", len(problems)
         raw = dict(ITEM(mapping(item, where, problems), where, problems))
         if "target" in raw and "object" in raw:
-            text = "the pods of a target share a load, an object has its own: want one of the two"
+            text = "target cannot be combined with object; remove one of them"
             problems.append(Problem(where, text))
         if raw.get("metric") in RESOURCES and "target" not in raw:
-            problems.append(Problem(where, f'"{raw["metric"]}" needs a target, whose pods use it'))
+            problems.append(Problem(where, f'"{raw["metric"]}" needs a target workload'))
         if len(problems) == before:
             out.append(Load(**raw))
     return tuple(out)
 
 
 def parse_load(value: Iterable[Load | Mapping[str, Any]]) -> tuple[Load, ...]:
-    """Return loads, some of them as a scenario has them.
+    """Convert mappings in the scenario format to `Load` objects, keeping existing ones.
 
     Raises:
-        BadInput: One makes no sense.
+        BadInput: An entry is invalid.
     """
     problems: list[Problem] = []
     out: list[Load] = []
@@ -182,7 +180,7 @@ def parse_load(value: Iterable[Load | Mapping[str, Any]]) -> tuple[Load, ...]:
 
 
 class SimulatedMetrics(MetricsClient):
-    """The metrics APIs of a cluster whose pods have something to do."""
+    """Serves resource, custom and external metrics from the configured load."""
 
     def __init__(self, server: APIServer, clock: Clock, loads: Iterable[Load]) -> None:
         self.server, self.clock, self.loads = server, clock, tuple(loads)
@@ -190,19 +188,19 @@ class SimulatedMetrics(MetricsClient):
     async def resource(
         self, name: str, namespace: str, selector: Selector, container: str = ""
     ) -> Mapping[str, PodMetric]:
-        """Return by pod how much CPU or memory it uses, or one container of it."""
+        """Return the CPU or memory usage of each pod, or of one container in each pod."""
         return self._measured(name, namespace, selector, container, "resource")
 
     async def pods(
         self, name: str, namespace: str, selector: Selector, labels: Selector
     ) -> Mapping[str, PodMetric]:
-        """Return by pod what a metric of its own is."""
+        """Return the value of a custom metric for each pod."""
         return self._measured(name, namespace, selector, "", "custom")
 
     async def object(
         self, name: str, namespace: str, ref: CrossVersionObjectReference, labels: Selector
     ) -> int:
-        """Return what a metric of an object is, in thousandths."""
+        """Return the value of an object metric, in milli-units."""
         for load in self._of(namespace):
             kind, which = load.object or ("", "")
             if (load.metric, kind.lower(), which) == (name, ref.kind.lower(), ref.name):
@@ -210,7 +208,7 @@ class SimulatedMetrics(MetricsClient):
         raise _nothing("custom")
 
     async def external(self, name: str, namespace: str, labels: Selector) -> list[int]:
-        """Return the values of a metric from outside the cluster, in thousandths."""
+        """Return the values of an external metric, in milli-units."""
         outside = (x for x in self._of(namespace) if x.target is None and x.object is None)
         values = [load.at(self.clock.time()) for load in outside if load.metric == name]
         if not values:
@@ -223,7 +221,7 @@ class SimulatedMetrics(MetricsClient):
     def _measured(
         self, metric: str, namespace: str, selector: Selector, container: str, api: str
     ) -> dict[str, PodMetric]:
-        """Return what the server measured of the pods that have run long enough for that."""
+        """Return the metrics of the pods that have run for a full sample window."""
         at = self.clock.now() - timedelta(seconds=self.clock.time() % SCRAPE)
         out: dict[str, PodMetric] = {}
         for load in self._of(namespace):
@@ -242,7 +240,7 @@ class SimulatedMetrics(MetricsClient):
         return out
 
     def shares(self, load: Load, namespace: str) -> Iterator[tuple[Pod, int]]:
-        """Yield the running pods of a load's target with what each has to do, the oldest first."""
+        """Yield each running pod of the target with its share of the load, oldest first."""
         assert load.target is not None
         kind, name = load.target
         try:
@@ -263,7 +261,7 @@ class SimulatedMetrics(MetricsClient):
 
 
 def _is_measured(pod: Pod, at: datetime) -> bool:
-    """Whether a pod has run for a whole window before a look of the metrics server."""
+    """Return whether a pod had run for a full sample window at the time of a scrape."""
     start = pod.status.start_time
     return start is not None and at - start >= timedelta(seconds=SCRAPE)
 

@@ -1,4 +1,4 @@
-"""The simulated machines: node objects, and what the scheduler and the kubelets know of them."""
+"""Node objects, and the node state that the scheduler and kubelets share."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, ObjectMeta, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheduling.resources import amounts, read
-from kcm_lite.sim.nodes.shape import CAPACITY as CAPACITY  # programs look for it here
+from kcm_lite.sim.nodes.shape import CAPACITY as CAPACITY  # re-exported for compatibility
 from kcm_lite.sim.nodes.shape import PLAIN, NodeShape
 from kcm_lite.sim.report.verdicts import is_ready
 
@@ -45,9 +45,9 @@ class Machine(msgspec.Struct):
     ready: bool = True
     unschedulable: bool = False
     taints: tuple[Taint, ...] = ()
-    frozen: bool = False  # its kubelet is silent and does nothing any more
+    frozen: bool = False  # the kubelet is stopped
     labels: Mapping[str, str] = {}
-    allocatable: Mapping[str, int] = {}  # thousandths of CPUs, whole units of the rest
+    allocatable: Mapping[str, int] = {}  # millicores for CPU, whole units otherwise
 
 
 def node_name(number: int) -> str:
@@ -64,15 +64,15 @@ def node_object(
     taints: tuple[Taint, ...] = (),
     shape: NodeShape = PLAIN,
 ) -> Node:
-    """Return a Ready node, with the labels that scenarios may select by.
+    """Return a Ready node with the labels that scenarios can select.
 
     Args:
-        number: 1, 2, ...: part of the name and the value of the label ``ordinal``.
-        scenario: Value of the label ``scenario`` and of zone and region.
-        now: Time of the conditions.
-        labels: More labels.
-        taints: What keeps pods away from the start.
-        shape: What all nodes are like.
+        number: The node's number, starting at 1. Used in its name and its ``ordinal`` label.
+        scenario: The value of the ``scenario``, zone and region labels.
+        now: The timestamp for the node's conditions.
+        labels: Additional labels.
+        taints: Additional taints.
+        shape: The resources, labels and taints common to all nodes.
     """
     name = node_name(number)
     meta = ObjectMeta(
@@ -98,7 +98,7 @@ def node_object(
 
 
 def first_nodes(count: int, scenario: str, now: datetime, shape: NodeShape) -> Iterator[Node]:
-    """Yield the nodes that a cluster begins with; they share one status."""
+    """Yield a cluster's initial nodes, which share one status object."""
     status = None
     for number in range(1, count + 1):
         node = node_object(number, scenario=scenario, now=now, shape=shape)
@@ -118,7 +118,7 @@ def own_labels(name: str) -> dict[str, str]:
 
 
 def node_conditions(*, ready: bool, now: datetime) -> tuple[Condition, ...]:
-    """Return what a kubelet reports of its node."""
+    """Return the node conditions that a kubelet reports."""
     rows = [(kind, "False", reason) for kind, reason in PRESSURES]
     rows.append(
         ("Ready", "True", "KubeletReady") if ready else ("Ready", "False", "KubeletNotReady")
@@ -136,7 +136,7 @@ def node_conditions(*, ready: bool, now: datetime) -> tuple[Condition, ...]:
 
 
 def with_ready(node: Node, ready: bool, now: datetime) -> Node:
-    """Return the node with its kubelet's report changed; equal conditions keep their time."""
+    """Return the node with new conditions. Unchanged conditions keep their transition time."""
     before = {c.type: c for c in node.status.conditions}
     fresh = node_conditions(ready=ready, now=now)
     kept = tuple(
@@ -152,10 +152,10 @@ class Machines:
     """All nodes in creation order, kept up to date by a watch.
 
     Attributes:
-        by_name: The machines; a node that is deleted leaves.
-        last: The highest number that a node had so far.
-        version: Rises with every change that may matter to where pods go.
-        on_change: Called after each of them.
+        by_name: The existing nodes, by name.
+        last: The highest node number used so far.
+        version: Incremented on every change that can affect scheduling.
+        on_change: Called after each such change.
     """
 
     def __init__(self) -> None:
@@ -164,9 +164,9 @@ class Machines:
         self.on_change: Callable[[], None] = lambda: None
 
     def named(self, node: int | str) -> str:
-        """Return the name of the node that somebody means by its number or its name.
+        """Resolve a node's number or name to its name.
 
-        Nodes that manifests describe are counted in their order.
+        Nodes from manifests are numbered in the order in which they appear.
         """
         if isinstance(node, str) or node_name(node) in self.by_name:
             return node if isinstance(node, str) else node_name(node)
@@ -174,11 +174,11 @@ class Machines:
         return next(counted, node_name(node))
 
     def set_frozen(self, name: str, frozen: bool) -> None:
-        """Let a node's kubelet fall silent, or come back."""
+        """Mark a node's kubelet as stopped or running."""
         self._update(self.by_name[name], frozen=frozen)
 
     def on_node(self, event: WatchEvent) -> None:
-        """Take in a watch event of a Node."""
+        """Handle a node watch event."""
         node = event.object
         assert isinstance(node, Node)
         name = node.metadata.name
@@ -202,7 +202,7 @@ class Machines:
         )
 
     def _update(self, machine: Machine, **facts: Any) -> None:
-        """Take in what is known of a machine; most reports of a kubelet bring nothing new."""
+        """Update a node's state, and notify only on a change, since most reports change nothing."""
         changed = {k: v for k, v in facts.items() if getattr(machine, k) != v}
         for name, value in changed.items():
             setattr(machine, name, value)
@@ -216,5 +216,5 @@ class Machines:
 
 @by_identity
 def _amounts(allocatable: Mapping[str, str | int | float]) -> Mapping[str, int]:
-    """Return what pods can have of a node as numbers; plain nodes share it."""
+    """Parse allocatable resources. Nodes with the default resources share the result."""
     return amounts(read(allocatable))

@@ -1,4 +1,4 @@
-"""Whether other pods allow a pod on a node: affinity, anti-affinity in both directions, spread."""
+"""Scheduler filters for inter-pod affinity, anti-affinity and topology spread constraints."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ NO_DOMAIN = f"{UNEVEN} (missing required label)"
 
 
 class Neighbours(NamedTuple):
-    """The tallies that decide about one pod.
+    """The pod counts needed to schedule one pod.
 
     Attributes:
-        spread: Each constraint, its pods, and whether the pod will be one of them.
-        near: For each term of the pod's affinity, the pods that all terms match.
-        alone: Whether there is no such pod yet and the pod itself is one: the first of a group.
-        apart: For each term of its anti-affinity, the pods that it matches.
-        repelling: The pods whose anti-affinity matches this one.
+        spread: Each spread constraint, its pod counts and whether it selects this pod.
+        near: For each affinity term, the counts of the pods that match all terms.
+        alone: Whether this pod is the first to match its own affinity terms.
+        apart: For each anti-affinity term, the counts of the matching pods.
+        repelling: The counts of the existing pods whose anti-affinity matches this pod.
     """
 
     spread: list[tuple[Spread, Tally, bool]]
@@ -38,7 +38,7 @@ class Neighbours(NamedTuple):
 
 
 def neighbours_of(occupancy: Occupancy, pod: Pod, demands: Demands) -> Neighbours | None:
-    """Return what there is to check for a pod, or None if no other pod matters."""
+    """Return the counts to check for a pod, or None if other pods do not constrain it."""
     repelling = occupancy.repelling(pod)
     if not demands.neighbours:
         return Neighbours([], [], False, [], repelling) if repelling else None
@@ -51,7 +51,7 @@ def neighbours_of(occupancy: Occupancy, pod: Pod, demands: Demands) -> Neighbour
 
 
 def _matching(occupancy: Occupancy, terms: tuple[PodTerm, ...], key: str) -> Tally:
-    """Tally the pods that all terms match, by the value of a label of their node."""
+    """Count the pods that match all terms, per topology domain."""
 
     def wants(pod: Pod) -> bool:
         labels = occupancy.namespaces.get(pod.metadata.namespace, {})
@@ -87,7 +87,7 @@ def _spread(occupancy: Occupancy, pod: Pod, demands: Demands) -> list[tuple[Spre
 
 
 def objection(found: Neighbours, node: str, labels: Mapping[str, str]) -> tuple[str, bool] | None:
-    """Return what keeps a pod from a node, and whether it would if the node were empty, too."""
+    """Return why a pod does not fit a node, and whether that also holds if the node is empty."""
     for spread, tally, own in found.spread:
         if spread.topology_key not in labels:
             return NO_DOMAIN, True

@@ -1,7 +1,7 @@
-"""Which pods are on which machine, and how many of a sort are near each other.
+"""Track the pods on each node, and count matching pods per topology domain.
 
-Both are kept up to date pod by pod: a scheduler that counted anew for each pod would take hours
-for a large cluster.
+Both are updated incrementally, because recounting for every pod would take hours in a large
+cluster.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.sim.nodes.podstatus import Place, Seen
 
 MOST_TALLIES = 1000
-"""More are not kept: with pods that all ask about different others, counting anew is cheaper."""
+"""The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
 
 
 class Tally:
-    """How many pods of a sort there are in each domain: nodes with one value of a label.
+    """The number of matching pods in each topology domain.
 
     Attributes:
-        wants: Whether a pod is of the sort.
-        domains: The domain of each node that counts.
-        counts: Pods by domain, the empty domains included.
-        total: Pods in all domains.
+        wants: Returns whether a pod matches.
+        domains: The domain of each eligible node.
+        counts: The number of pods per domain, including empty domains.
+        total: The number of pods in all domains.
     """
 
     __slots__ = ("_levels", "counts", "domains", "total", "wants")
@@ -36,10 +36,10 @@ class Tally:
         self.wants, self.domains = wants, domains
         self.counts: dict[str, int] = dict.fromkeys(domains.values(), 0)
         self.total = 0
-        self._levels = Counter({0: len(self.counts)})  # how many domains have so many pods
+        self._levels = Counter({0: len(self.counts)})  # number of domains with each pod count
 
     def shift(self, node: str, by: int) -> None:
-        """Count one pod more, or less, on a node."""
+        """Add ``by`` to the count of a node's domain."""
         domain = self.domains.get(node)
         if domain is not None:
             before = self.counts[domain]
@@ -52,21 +52,21 @@ class Tally:
 
     @property
     def least(self) -> int:
-        """Pods in the emptiest domain."""
+        """The lowest count of any domain."""
         return min(self._levels, default=0)
 
     def near(self, node: str) -> int | None:
-        """Return how many there are in a node's domain; None if it belongs to none."""
+        """Return the count of a node's domain, or None if the node is in no domain."""
         domain = self.domains.get(node)
         return None if domain is None else self.counts[domain]
 
 
 class Occupancy:
-    """All places, and the tallies that somebody asked for.
+    """The pods on every node, with cached counts per topology domain.
 
     Attributes:
-        state: Rises with every change that may matter to a pod without a node.
-        repelled: For each term of anti-affinity, the pods that have it.
+        state: Incremented on every change that can affect an unscheduled pod.
+        repelled: For each anti-affinity term, the counts of the pods that declare it.
     """
 
     def __init__(self, machines: Machines) -> None:
@@ -80,14 +80,14 @@ class Occupancy:
         self._version = -1
 
     def on_namespace(self, event: WatchEvent) -> None:
-        """Take in a watch event of a Namespace: terms may select by their labels."""
+        """Handle a namespace watch event, because affinity terms can select namespaces by label."""
         namespace = event.object
         assert isinstance(namespace, Namespace)
         self.namespaces[namespace.metadata.name] = namespace.metadata.labels
         self._version = -1
 
     def place(self, node: str) -> Place:
-        """Return what is on a node, which need not exist."""
+        """Return the pods and resource usage of a node, which does not have to exist."""
         found = self.places.get(node)
         if found is None:
             found = self.places[node] = Place()
@@ -112,7 +112,7 @@ class Occupancy:
             self._count(pod, 1)
 
     def remove(self, seen: Seen, pod: Pod) -> None:
-        """Count a pod no longer; ``pod`` is what was counted."""
+        """Remove a pod from the counts. ``pod`` must be the version that was counted."""
         place, demands, uid = seen.place, seen.demands, pod.metadata.uid
         assert place is not None
         seen.place = None
@@ -128,7 +128,7 @@ class Occupancy:
             self._count(pod, -1)
 
     def change(self, old: Pod, new: Pod) -> bool:
-        """Take in that a pod on a node has changed; return whether that may matter to others."""
+        """Handle an update to a bound pod, and return whether it can affect scheduling."""
         was, now = old.metadata, new.metadata
         if (was.labels, was.deletion_timestamp) == (now.labels, now.deletion_timestamp):
             return False
@@ -146,7 +146,7 @@ class Occupancy:
     # ---- tallies
 
     def refresh(self) -> None:
-        """Forget what was counted by labels that have changed since."""
+        """Invalidate the cached counts if nodes or namespaces have changed."""
         if self._version != self.machines.version:
             self._version = self.machines.version
             self._tallies.clear()
@@ -157,12 +157,12 @@ class Occupancy:
     def tally(
         self, key: Hashable, wants: Callable[[Pod], bool], nodes: Callable[[], Mapping[str, str]]
     ) -> Tally:
-        """Return the tally of a key; the first time all pods are counted.
+        """Return the cached counts for a key, computing them on first use.
 
         Args:
-            key: Stands for the sort of pods and the domains.
-            wants: Whether a pod is of the sort.
-            nodes: Returns the domain of each node that counts.
+            key: Identifies the pod selector and the topology.
+            wants: Returns whether a pod matches.
+            nodes: Returns the domain of each eligible node.
         """
         found = self._tallies.get(key)
         if found is None:
@@ -177,13 +177,13 @@ class Occupancy:
         return found
 
     def domains(self, key: str) -> dict[str, str]:
-        """Return the value that a label has on each node, if it is there."""
+        """Return a label's value for each node that has the label."""
         return {m.name: m.labels[key] for m in self.machines.by_name.values() if key in m.labels}
 
     def _repel(self, node: str, terms: Iterable[PodTerm], by: int) -> None:
-        """Count a pod that wants others to stay away."""
+        """Update the counts for a pod's anti-affinity terms."""
         if self._version != self.machines.version:
-            return  # all of them are counted anew before anybody asks
+            return  # `refresh` recounts them before they are next used
         for term in terms:
             found = self.repelled.get(term)
             if found is None:
@@ -194,7 +194,7 @@ class Occupancy:
                 del self.repelled[term]
 
     def repelling(self, pod: Pod) -> list[Tally]:
-        """Return where the pods are that want this one to stay away."""
+        """Return the counts of the existing pods whose anti-affinity matches this pod."""
         if not self.repelled:
             return []
         labels = self.namespaces.get(pod.metadata.namespace, {})

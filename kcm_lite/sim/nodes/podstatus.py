@@ -1,4 +1,4 @@
-"""What kubelets report of a pod: its containers, its conditions."""
+"""Build the pod statuses that kubelets report, including container statuses and conditions."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ OWN_CONDITIONS = (
 
 
 class Place:
-    """What is on a machine.
+    """The pods on a node and the resources that they use.
 
     Attributes:
-        pods: By uid, those that have not ended.
-        taken: Resources that they asked for.
-        ports: Ports of the host that they use.
+        pods: The unfinished pods, by UID.
+        taken: The sum of their resource requests.
+        ports: The host ports that they use.
     """
 
     __slots__ = ("pods", "ports", "taken")
@@ -58,25 +58,25 @@ NONE: Mapping[str, Any] = MappingProxyType({})
 
 
 class Seen(msgspec.Struct, eq=False):
-    """A pod as the nodes know it."""
+    """The scheduler's and kubelet's state for one pod."""
 
-    pod: Pod  # as last watched
-    index: int  # the n-th pod that was created, from 1
+    pod: Pod  # the latest observed version
+    index: int  # position in creation order, starting at 1
     behaviour: Behaviour
     bound: bool = False
     deleting: bool = False
-    done: bool = False  # its containers have ended
+    done: bool = False  # all containers have exited
     restarts: int = 0
-    started: datetime | None = None  # its containers run since
-    running_since: datetime | None = None  # the pod runs since
+    started: datetime | None = None  # when the containers last started
+    running_since: datetime | None = None  # when the pod first started
     ready: bool = False
     ready_since: datetime | None = None  # when ``ready`` last changed
-    endings: Sequence[Ending] = ()  # what is still to end by itself
-    ended: Mapping[str, ContainerState] = NONE  # by container, while others still run
-    restarted: Mapping[str, int] = NONE  # by container, those that end by themselves
-    demands: Demands = NOTHING  # what it asks of a node
-    place: Place | None = None  # where it counts
-    gone: bool = False  # nobody finds it any more
+    endings: Sequence[Ending] = ()  # pending container exits
+    ended: Mapping[str, ContainerState] = NONE  # containers that exited before the others
+    restarted: Mapping[str, int] = NONE  # restart counts of individual containers
+    demands: Demands = NOTHING  # scheduling requirements
+    place: Place | None = None  # the node on which the pod is counted
+    gone: bool = False  # removed from the API server
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)
@@ -89,7 +89,7 @@ def _network(number: int) -> str:
 
 
 def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS) -> PodStatus:
-    """Return the status of a pod that begins to run on a node with these addresses."""
+    """Return the status of a pod that has just started on a node with the given addresses."""
     high, low = divmod(seen.index, 250)
     ip = _network(high) + _HOSTS[low]
     state = _running(now)
@@ -108,7 +108,7 @@ def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST
 
 
 def running_status(seen: Seen) -> PodStatus:
-    """Return the status of a pod that runs, ready or not."""
+    """Return the status of a running pod."""
     state = _running(seen.started)
     return replace(
         seen.pod.status,
@@ -121,7 +121,7 @@ def running_status(seen: Seen) -> PodStatus:
 def finished_status(
     seen: Seen, code: int, now: datetime, conditions: Iterable[Condition]
 ) -> PodStatus:
-    """Return the status of a pod whose containers have ended with an exit code."""
+    """Return the status of a pod whose containers have exited with the given code."""
     state = ended_state(seen, code, now)
     return replace(
         seen.pod.status,
@@ -136,7 +136,7 @@ def finished_status(
 
 
 def ended_state(seen: Seen, code: int, now: datetime) -> ContainerState:
-    """Return the state of a container that ends now."""
+    """Return the state of a container that has just exited."""
     return ContainerState(
         terminated=ContainerStateTerminated(
             exit_code=code,
@@ -153,7 +153,7 @@ def _running(since: datetime | None) -> ContainerState:
 
 
 def _containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...]:
-    """Return the statuses of a pod's containers; ``state`` is that of all in common."""
+    """Return a pod's container statuses. ``state`` applies to all that did not exit earlier."""
     count = seen.restarts + seen.behaviour.initial_restart_count
     alike = _alike(seen.pod.spec.containers, seen.ready, state, count)
     if not seen.ended and not seen.restarted:
@@ -175,7 +175,7 @@ def _containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...
 def _alike(
     containers: tuple[Container, ...], ready: bool, state: ContainerState, restarts: int
 ) -> tuple[ContainerStatus, ...]:
-    """Return the statuses of containers that all do the same; pods of a template share them."""
+    """Return statuses for containers in the same state. Pods from one template share them."""
     running = state.running is not None
     return tuple(_container(c.name, c.image, ready, running, state, restarts) for c in containers)
 
@@ -213,7 +213,7 @@ def _container(
 
 
 def _conditions(seen: Seen, reason: str) -> tuple[Condition, ...]:
-    """The kubelet's own conditions, then those of others, such as DisruptionTarget."""
+    """Return the kubelet's conditions, followed by others such as DisruptionTarget."""
     own = _own(seen.running_since, seen.ready and not seen.ended, seen.ready_since, reason)
     return own + _of_others(seen.pod.status.conditions)
 
@@ -227,7 +227,7 @@ def _of_others(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
 def _own(
     running: datetime | None, ready: bool, since: datetime | None, reason: str
 ) -> tuple[Condition, ...]:
-    """The five conditions that a kubelet keeps. ``reason`` is that of a finished pod."""
+    """Return the five conditions that the kubelet owns. ``reason`` is set for a finished pod."""
     out = []
     for kind in OWN_CONDITIONS:
         follows = kind in ("Ready", "ContainersReady")

@@ -1,4 +1,4 @@
-"""Probes: when they find a pod ready, and which of them never lets it get there.
+"""Compute when a pod's probes succeed, and detect probes that keep it from becoming ready.
 
 See: upstream ``pkg/kubelet/prober`` (worker.go).
 """
@@ -12,27 +12,27 @@ from typing import Any
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.memo import by_identity
 
-PERIOD = 10  # seconds between two probes, unless the probe says otherwise
-WAYS = ("exec", "grpc", "httpGet", "tcpSocket")  # in which a probe can ask
+PERIOD = 10  # the default periodSeconds
+WAYS = ("exec", "grpc", "httpGet", "tcpSocket")  # probe handlers
 
 
 def ready_delay(spec: PodSpec, alone: float) -> float:
-    """Return the seconds from the start until a pod is ready.
+    """Return the seconds from a pod's start until it becomes ready.
 
     Args:
-        spec: Whose probes count.
-        alone: After how many seconds the program can answer.
+        spec: The pod spec that defines the probes.
+        alone: Seconds until the application can respond to probes.
     """
     return _slowest(spec.containers, alone)
 
 
-@by_identity  # pods of one template share their containers, on whichever node they are
+@by_identity  # pods of one template share their containers, even across nodes
 def _slowest(containers: tuple[Container, ...], alone: float) -> float:
     return max((_probed(c.extra, alone) for c in containers), default=alone)
 
 
 def _probed(container: Mapping[str, Any], alone: float) -> float:
-    """Return when the probes of a container have found it ready."""
+    """Return the time at which a container passes its startup and readiness probes."""
     started = container.get("startupProbe")
     if started is not None:
         alone = _found(started, alone)
@@ -40,19 +40,19 @@ def _probed(container: Mapping[str, Any], alone: float) -> float:
     if probe is None:
         return alone
     if started is not None and alone >= _number(probe, "initialDelaySeconds", 0):
-        return alone + _repeats(probe)  # the kubelet asks at once when the container has started
+        return alone + _repeats(probe)  # readiness is probed as soon as the startup probe passes
     return _found(probe, alone)
 
 
 def _found(probe: Mapping[str, Any], when: float) -> float:
-    """Return when a probe succeeds that could from ``when`` on: it asks only every period."""
+    """Return when a periodic probe passes, if the application responds from ``when`` on."""
     period = _period(probe)
     earliest = max(when, _number(probe, "initialDelaySeconds", 0))
     return math.ceil(earliest / period) * period + _repeats(probe)
 
 
 def _repeats(probe: Mapping[str, Any]) -> float:
-    """Return how long further successes take, if one is not enough."""
+    """Return the extra time needed to reach ``successThreshold``."""
     period = _period(probe)
     return max(_number(probe, "successThreshold", 1) - 1, 0) * period
 
@@ -68,14 +68,14 @@ def _period(probe: Mapping[str, Any]) -> int:
 
 @by_identity
 def impatience(spec: PodSpec, alone: float) -> str:
-    """Say which probe ends a container before its program can answer, each time anew; or nothing.
+    """Describe a probe that always kills its container during startup, or return an empty string.
 
-    A liveness probe does so only if it asks the same as the readiness probe: of another one nobody
-    knows when it succeeds.
+    A liveness probe is considered only if it has the same handler as the readiness probe, because
+    there is no way to know when a different handler would succeed.
 
     Args:
-        spec: Whose probes count.
-        alone: After how many seconds the program can answer.
+        spec: The pod spec that defines the probes.
+        alone: Seconds until the application can respond to probes.
     """
     for container in spec.containers:
         startup, liveness = (
@@ -89,11 +89,11 @@ def impatience(spec: PodSpec, alone: float) -> str:
         if alone > patience:
             return (
                 f"the {name} probe of {container.name} gives up after {patience} s, "
-                f"and it answers after {alone:g} s"
+                f"but the container needs {alone:g} s to respond"
             )
     return ""
 
 
 def _same(probe: Mapping[str, Any], other: Mapping[str, Any] | None) -> bool:
-    """Whether two probes ask the same."""
+    """Return whether two probes have the same handler."""
     return other is not None and all(probe.get(way) == other.get(way) for way in WAYS)

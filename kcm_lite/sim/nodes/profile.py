@@ -1,38 +1,11 @@
-"""What the simulated nodes do with pods: a kubelet profile, written as data.
+"""Kubelet profiles, which define how simulated pods behave.
 
-A profile says how long each step of a pod's life takes and which steps never come. Times are
-seconds, durations (``1m30s``), or ranges (``5s..20s``) from which each pod draws its own, in order
-of creation. Under ``overrides`` some pods behave otherwise: all entries that match apply, in order.
+A profile sets how long each stage of the pod lifecycle takes, and which stages a pod never reaches.
+A time is a number of seconds, a duration (``1m30s``) or a range (``5s..20s``). Ranges are sampled
+for each pod, in creation order. ``overrides`` changes the settings for particular pods, and all
+matching overrides apply in order.
 
-===================== ======== ==============================================================
-key                   default  meaning
-===================== ======== ==============================================================
-scheduleAfter         0        from creation to binding
-neverSchedule         false    the pod never gets a node
-node                  -        force this node, by number from 1
-startAfter            1        from binding to Running
-neverStart            false    the pod stays Pending
-readyAfter            1        from Running to Ready; 0: in the same write. A pod with probes is
-                               ready when they have found that out, and never if a startup
-                               probe gives up before
-neverReady            false    the pod runs, but is never ready
-exit                  -        {after, code, podConditions}: the container ends, counted from
-                               Running; code 0 (default) is Succeeded, any other Failed
-exits                 -        {container: exit or null}: how single containers end; null:
-                               never; the others end as ``exit`` says. A pod ends with its last
-restarts              0        with restartPolicy OnFailure and a code other than 0: so many
-                               restarts, then exit code 0; -1: for ever
-initialRestartCount   0        the restart count that a pod begins with
-terminationGrace      1        from deletion to the end
-terminationExitCode   143      exit code of a container that is terminated
-gap                   0        put ready, exit and term on a grid, at least so far apart
-overrides             -        a list of {match: {...}, other keys}
-===================== ======== ==============================================================
-
-A ``match`` holds when all that it names does: ``index`` (the n-th pod in creation order, or a
-list), ``indexFrom``, ``labels``, ``name``, ``namespace``, ``image`` (of the first container),
-``images`` (by name of container), ``jobIndex``, ``owner`` (``Kind`` or ``Kind/name`` of the
-controller), and ``share``: of all pods for which the rest holds such a part, ``20%``, by lot.
+See "Kubelet settings" in *Scenario file reference* for all keys and their defaults.
 """
 
 from __future__ import annotations
@@ -68,7 +41,7 @@ COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"
 
 
 class Exit(Struct, frozen=True, kw_only=True):
-    """How a container ends by itself: so many seconds after Running, with this code."""
+    """A container's run time in seconds, its exit code and any conditions to add to its pod."""
 
     after: float
     code: int = 0
@@ -76,7 +49,7 @@ class Exit(Struct, frozen=True, kw_only=True):
 
 
 class Behaviour(Struct, frozen=True, kw_only=True):
-    """What happens to one pod; see the module's table."""
+    """The effective kubelet settings for one pod."""
 
     schedule_after: float = 0.0
     never_schedule: bool = False
@@ -94,7 +67,7 @@ class Behaviour(Struct, frozen=True, kw_only=True):
 
 
 class Match(Struct, frozen=True, kw_only=True):
-    """Which pods an override is for; what is None does not matter."""
+    """Selects the pods for an override. Fields that are None match every pod."""
 
     index: tuple[int, ...] | None = None
     index_from: int | None = None
@@ -109,7 +82,7 @@ class Match(Struct, frozen=True, kw_only=True):
 
 
 class Override(Struct, frozen=True, kw_only=True):
-    """A change of behaviour for the pods that match; a time in ``ranges`` is drawn for each."""
+    """Settings for the matching pods. Each entry of ``ranges`` is sampled per pod."""
 
     match: Match
     changes: Mapping[str, Any]
@@ -117,7 +90,7 @@ class Override(Struct, frozen=True, kw_only=True):
 
 
 class Profile(Struct, frozen=True, kw_only=True):
-    """The behaviour of all pods, the exceptions, and the grid."""
+    """The default pod settings, their overrides and the minimum gap between transitions."""
 
     default: Behaviour = Behaviour()
     ranges: Mapping[str, Range] = {}
@@ -126,7 +99,7 @@ class Profile(Struct, frozen=True, kw_only=True):
 
 
 def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Behaviour:
-    """Return how a pod behaves that is the ``index``-th (from 1) that the nodes have seen."""
+    """Return a pod's settings. ``index`` is its position in creation order, starting at 1."""
     out = profile.default
     if profile.ranges:
         out = _drawn(out, profile.ranges, "kubelet", chance)
@@ -145,7 +118,7 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
 def _drawn(
     behaviour: Behaviour, ranges: Mapping[str, Range], place: str, chance: Chance
 ) -> Behaviour:
-    """Return a behaviour with a time drawn from each range."""
+    """Return the settings with a random value from each range."""
     for name, values in ranges.items():
         seconds = chance.seconds(f"{place}.{name}", values)
         if name != EXIT_AFTER:
@@ -156,7 +129,7 @@ def _drawn(
 
 
 def matches(match: Match, pod: Pod, index: int) -> bool:
-    """Report whether all that a match names is true of a pod, its share aside."""
+    """Return whether a pod satisfies every field of a match except ``share``."""
     meta = pod.metadata
     return (
         (match.index is None or index in match.index)
@@ -204,12 +177,12 @@ EXIT = record(
 
 
 def exits(value: Any, path: str, problems: list[Problem]) -> dict[str, Exit | None]:
-    """Check how single containers end; their times are fixed."""
+    """Parse per-container exits, which do not allow ranges."""
     out: dict[str, Exit | None] = {}
     for name, raw in mapping(value, path, problems).items():
         end = optional(EXIT)(raw, f"{path}.{name}", problems)
         if end and isinstance(end.get("after"), Range):
-            problems.append(Problem(f"{path}.{name}.after", "want one time: ranges go with exit"))
+            problems.append(Problem(f"{path}.{name}.after", "must be a duration, not a range"))
         elif end is None or "after" in end:
             out[name] = end and exit_of(end)
     return out
@@ -249,13 +222,13 @@ MATCH = record(
 
 @cache
 def profile_check() -> Check:
-    """Return the check of a whole profile."""
+    """Return the validator for a profile."""
     override = record({"match": MATCH, **KEYS}, required=("match",))
     return record({**KEYS, "gap": number, "overrides": list_of(override)})
 
 
 def check_profile(value: Any, path: str, problems: list[Problem]) -> Profile:
-    """Check a profile as written and return it in typed form; null means all defaults."""
+    """Validate and parse a profile. Null selects the defaults."""
     raw = profile_check()({} if value is None else value, path, problems)
     gap, overrides = raw.pop("gap", 0.0), raw.pop("overrides", ())
     if problems:
@@ -279,7 +252,7 @@ def parse_profile(value: Mapping[str, Any] | None) -> Profile:
     """Return the profile that a mapping describes.
 
     Raises:
-        BadInput: It has unknown keys or values out of range; all of them are named.
+        BadInput: The profile has unknown keys or invalid values. The error lists them all.
     """
     problems: list[Problem] = []
     profile = check_profile(value, "profile", problems)
@@ -289,7 +262,7 @@ def parse_profile(value: Mapping[str, Any] | None) -> Profile:
 
 
 def _changes(raw: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Range]]:
-    """Return the values to set, and the ranges to draw from."""
+    """Split settings into fixed values and ranges."""
     out = snake(raw)
     ranges = {k: v for k, v in out.items() if isinstance(v, Range)}
     out = {k: v for k, v in out.items() if k not in ranges}
@@ -302,11 +275,11 @@ def _changes(raw: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Range]]:
 
 
 def exit_of(raw: Mapping[str, Any]) -> Exit:
-    """Return an end in typed form."""
+    """Convert a validated mapping to an `Exit`."""
     conditions = tuple(Condition(**c) for c in raw.get("podConditions", ()))
     return Exit(after=raw["after"], code=raw.get("code", 0), pod_conditions=conditions)
 
 
 def snake(raw: Mapping[str, Any]) -> dict[str, Any]:
-    """Return values by the names of fields, from values by keys of a file."""
+    """Convert a mapping's keys from camelCase to snake_case."""
     return {"".join(f"_{c.lower()}" if c.isupper() else c for c in k): v for k, v in raw.items()}

@@ -1,4 +1,4 @@
-"""Nodes that somebody writes by hand: their kubelets complete them, as real ones do."""
+"""Fill in the labels and status of user-created nodes, as kubelet registration does."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from kcm_lite.sim.nodes.shape import CAPACITY
 
 
 def register_new_nodes(server: APIServer, clock: Clock) -> None:
-    """Have every node completed as soon as it is there."""
+    """Register each new node as soon as it is created."""
 
     def complete(node: Node) -> None:
         fresh = registered(node, clock.timestamp())
@@ -37,7 +37,7 @@ def register_new_nodes(server: APIServer, clock: Clock) -> None:
 
 
 def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> None:
-    """Report a node as its kubelet does, ready or not.
+    """Update a node's conditions as its kubelet would.
 
     Raises:
         NotFound: There is no such node.
@@ -47,7 +47,7 @@ def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> Non
 
 
 def is_registered(node: Node) -> bool:
-    """Report whether a node says all that its kubelet would."""
+    """Return whether a node already has the labels and status that a kubelet would set."""
     status, labels = node.status, node.metadata.labels
     return (
         bool(status.conditions)
@@ -58,10 +58,11 @@ def is_registered(node: Node) -> bool:
 
 
 def registered(node: Node, now: datetime) -> Node:
-    """Return a node that somebody has written as its kubelet completes it.
+    """Return a node with the defaults that its kubelet would fill in.
 
-    It gets the labels of its machine, is Ready unless it says otherwise, and has what a plain node
-    has beside what is written; of pods it takes 110, as kubelets do.
+    The node gets the well-known labels, and is Ready unless it already has conditions. Unspecified
+    resources get the simulator's defaults, except that the pod limit is the kubelet's default of
+    110.
     """
     meta, status = node.metadata, node.status
     labels = {**own_labels(meta.name), **meta.labels}

@@ -1,7 +1,7 @@
-"""Which node a pod goes to: of those that are fit, the next one in turn.
+"""Assign pods to feasible nodes in round-robin order.
 
-A node is fit as the filter plugins of upstream's scheduler decide, in their order and their words.
-Nothing is scored: preferences do not count, and no pod is preempted.
+Filtering follows the kube-scheduler filter plugins, with the same order and messages. There is no
+scoring or preemption, so scheduling preferences are ignored.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ NO_NODES = "no nodes available to schedule pods"
 
 
 class Obstacle(NamedTuple):
-    """What keeps a pod from a node.
+    """The reasons why a pod does not fit a node.
 
     Attributes:
-        reasons: In upstream's words.
-        final: Whether it would be the same if other pods went.
+        reasons: The kube-scheduler messages.
+        final: Whether the pod would still not fit if other pods were removed.
     """
 
     reasons: tuple[str, ...]
@@ -41,11 +41,11 @@ class Obstacle(NamedTuple):
 
 
 class Scheduler:
-    """The picker and its position in the round.
+    """A round-robin scheduler.
 
     Attributes:
-        occupancy: Which pods are where.
-        turn: The position in the round; forced placements do not move it.
+        occupancy: The pods on each node.
+        turn: The round-robin position. Forced placements do not advance it.
     """
 
     def __init__(self, machines: Machines, occupancy: Occupancy | None = None) -> None:
@@ -54,16 +54,16 @@ class Scheduler:
         self.turn = 0
         self._version = -1
         self._fit: dict[bytes, list[Machine]] = {}
-        self._hopeless: dict[tuple[object, ...], str] = {}  # why, by what matters of the pod
-        self._since = (-1, -1)  # the state in which they were
+        self._hopeless: dict[tuple[object, ...], str] = {}  # failure messages, keyed by `_sort`
+        self._since = (-1, -1)  # the cluster state for which those messages are valid
 
     def pick(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> str | None:
-        """Return the name of the node for a pod, or None when no node is fit.
+        """Return the name of the node for a pod, or None if no node is feasible.
 
         Args:
-            pod: The pod, not yet bound.
-            forced: Number of the node that the profile wants, from 1; nothing else counts then.
-            demands: What the pod asks for, if that is known.
+            pod: The unbound pod.
+            forced: A node number from the profile, starting at 1. It bypasses all filters.
+            demands: The pod's scheduling requirements, if already computed.
         """
         if forced is not None:
             names = list(self.machines.by_name)
@@ -91,7 +91,7 @@ class Scheduler:
         return None
 
     def why_none(self, pod: Pod, forced: int | None) -> str:
-        """Say what keeps a pod from the nodes, when `pick` finds none, as the scheduler does."""
+        """Return the scheduler's message for a pod that `pick` could not place."""
         nodes = self.machines.by_name
         if forced is not None:
             return f"the profile demands node {forced} of {len(nodes)}"
@@ -108,7 +108,7 @@ class Scheduler:
         return why
 
     def obstacles(self, pod: Pod) -> dict[str, Obstacle | None]:
-        """Return what keeps a pod from each node, by name."""
+        """Return the reasons why a pod does not fit each node, by node name."""
         demands = demands_of(pod.spec)
         self.occupancy.refresh()
         neighbours = neighbours_of(self.occupancy, pod, demands)
@@ -120,7 +120,7 @@ class Scheduler:
         }
 
     def _known(self, pod: Pod) -> str:
-        """Return why a pod just like this one has no node, if nothing has changed since."""
+        """Return the cached failure message for an equivalent pod, if it is still valid."""
         state = self.machines.version, self.occupancy.state
         if self._since != state:
             self._since = state
@@ -128,7 +128,7 @@ class Scheduler:
         return self._hopeless.get(_sort(pod), "") if self._hopeless else ""
 
     def _suited(self, demands: Demands) -> list[Machine]:
-        """Return the nodes that are fit whatever runs on them; pods of one template share them."""
+        """Return the nodes that are feasible regardless of other pods, cached per template."""
         if self._version != self.machines.version:
             self._version = self.machines.version
             self._fit.clear()
@@ -140,13 +140,13 @@ class Scheduler:
 
 
 def _sort(pod: Pod) -> tuple[object, ...]:
-    """Return what pods have in common that fit on the same nodes."""
+    """Return a key that is equal for pods that fit the same nodes."""
     meta = pod.metadata
     return demands_of(pod.spec), meta.namespace, tuple(sorted(meta.labels.items()))
 
 
 def takes(machine: Machine, tolerations: tuple[Toleration, ...]) -> bool:
-    """Report whether a node takes new pods that tolerate so much."""
+    """Return whether a node accepts new pods with these tolerations."""
     if not machine.ready or machine.frozen:
         return False
     if machine.unschedulable and not tolerated(UNSCHEDULABLE, tolerations):
@@ -155,7 +155,7 @@ def takes(machine: Machine, tolerations: tuple[Toleration, ...]) -> bool:
 
 
 def _unsuited(machine: Machine, demands: Demands) -> str:
-    """Say what keeps a pod from a node whatever runs there, or nothing."""
+    """Return why a pod does not fit a node regardless of other pods, or an empty string."""
     if machine.unschedulable and not tolerated(UNSCHEDULABLE, demands.tolerations):
         return CORDONED
     if demands.names is None and (not machine.ready or machine.frozen):
@@ -170,7 +170,7 @@ def _unsuited(machine: Machine, demands: Demands) -> str:
 def _crowded(
     occupancy: Occupancy, machine: Machine, demands: Demands, neighbours: Neighbours | None
 ) -> Obstacle | None:
-    """Say how the pods that are there keep another one away."""
+    """Run the filters that depend on other pods: ports, resources, affinity and spread."""
     place, has = occupancy.place(machine.name), machine.allocatable
     if demands.ports and collide(demands.ports, place.ports):
         return Obstacle((PORTS_TAKEN,), False)
@@ -186,24 +186,24 @@ def _crowded(
 def _obstacle(
     occupancy: Occupancy, machine: Machine, demands: Demands, neighbours: Neighbours | None
 ) -> Obstacle | None:
-    """Say what keeps a pod from a node: the first filter that objects, with all its reasons."""
+    """Return all the reasons from the first filter that rejects a node."""
     if reason := _unsuited(machine, demands):
         return Obstacle((reason,), True)
     return _crowded(occupancy, machine, demands, neighbours)
 
 
-# ---- in words
+# ---- messages
 
 
 def message(
     obstacles: Iterable[Obstacle | None], *, conflict: bool = False, preempts: bool = True
 ) -> str:
-    """Return what the scheduler says of a pod that no node is fit for.
+    """Return the kube-scheduler message for an unschedulable pod.
 
     Args:
-        obstacles: One for each node.
-        conflict: Whether the pod's affinity contradicts itself, so that no node was looked at.
-        preempts: Whether the pod may take the place of others.
+        obstacles: The filter result for each node.
+        conflict: Whether the pod's affinity terms conflict, so that no node was evaluated.
+        preempts: Whether the pod is allowed to preempt others.
     """
     found = [obstacle for obstacle in obstacles if obstacle is not None]
     head = f"0/{len(found)} nodes are available:"

@@ -1,4 +1,4 @@
-"""What the nodes of a simulated cluster are like: how much they have, their labels and taints."""
+"""The resources, labels and taints of simulated nodes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CAPACITY: Mapping[str, str | int | float] = {
     "ephemeral-storage": "1Ti",
     "pods": "1M",
 }
-"""What a node has unless somebody says otherwise: more than one workload needs."""
+"""The default node capacity, which is large enough not to limit a typical workload."""
 
 TAINT = {
     "key": string,
@@ -27,12 +27,12 @@ TAINT = {
 
 
 class NodeShape(Struct, frozen=True, kw_only=True):
-    """What nodes have beside the usual.
+    """Node settings that extend or override the defaults.
 
     Attributes:
-        allocatable: What pods can have of each, by resource.
-        labels: Values by label; several go round the nodes: the first node gets the first.
-        taints: What keeps pods away.
+        allocatable: The allocatable quantity of each resource.
+        labels: The values of each label, assigned to nodes round-robin.
+        taints: The taints on every node.
     """
 
     allocatable: Mapping[str, str | int | float] = {}
@@ -40,11 +40,11 @@ class NodeShape(Struct, frozen=True, kw_only=True):
     taints: tuple[Taint, ...] = ()
 
     def capacity(self) -> Mapping[str, str | int | float]:
-        """Return all that a node has."""
+        """Return a node's resources, including the defaults."""
         return {**CAPACITY, **self.allocatable} if self.allocatable else CAPACITY
 
     def labels_of(self, number: int) -> dict[str, str]:
-        """Return the labels of the n-th node, from 1."""
+        """Return the labels for a node number, starting at 1."""
         return {key: values[(number - 1) % len(values)] for key, values in self.labels.items()}
 
 
@@ -52,12 +52,12 @@ PLAIN = NodeShape()
 
 
 def parse_amount(text: str | int | float) -> str:
-    """Return an amount of a resource in its canonical form.
+    """Return a resource quantity in canonical form.
 
     Raises:
-        ValueError: It is none, or less than nothing.
+        ValueError: The quantity is invalid or negative.
     """
-    want = f'got "{text}", want an amount such as 4, 500m or 8Gi'
+    want = f'got "{text}", want a quantity such as 4, 500m or 8Gi'
     try:
         amount = parse_quantity(text)
     except ValueError:
@@ -68,10 +68,10 @@ def parse_amount(text: str | int | float) -> str:
 
 
 def parse_label(text: str) -> tuple[str, tuple[str, ...]]:
-    """Read a label as ``key=value``, or ``key=a,b,c`` for nodes that take turns.
+    """Parse ``key=value``, or ``key=a,b,c`` to assign the values round-robin.
 
     Raises:
-        ValueError: Key or value cannot be those of a label.
+        ValueError: The label key or a value is invalid.
     """
     key, sign, value = text.partition("=")
     values = tuple(value.split(","))
@@ -83,29 +83,31 @@ def parse_label(text: str) -> tuple[str, tuple[str, ...]]:
 
 
 def amounts(value: Any, path: str, problems: list[Problem]) -> dict[str, str]:
-    """Check for resources and how much there is of each."""
+    """Parse a mapping from resource names to quantities."""
     out = {}
     for name, amount in mapping(value, path, problems).items():
         try:
-            out[name] = parse_amount(amount)
+            out[name] = parse_amount(amount if isinstance(amount, int | float) else str(amount))
         except ValueError as error:
             problems.append(Problem(f"{path}.{name}", str(error)))
     return out
 
 
+_FIELDS = {
+    "allocatable": amounts,
+    "labels": mapping,
+    "taints": list_of(record(TAINT, required=("key", "effect"))),
+}
+
+
 def check_shape(value: Any, path: str, problems: list[Problem]) -> NodeShape:
-    """Read what a scenario says of its nodes: ``allocatable``, ``labels``, ``taints``."""
-    fields = {
-        "allocatable": amounts,
-        "labels": mapping,
-        "taints": list_of(record(TAINT, required=("key", "effect"))),
-    }
-    raw = record(fields)(value if value is not None else {}, path, problems)
+    """Parse a scenario's ``node`` key: ``allocatable``, ``labels`` and ``taints``."""
+    raw = record(_FIELDS)(value if value is not None else {}, path, problems)
     labels = {}
     for key, given in (raw.get("labels") or {}).items():
         values = given if isinstance(given, list) else [given]
         if not values or not all(isinstance(v, str) for v in values):
-            text = f"got {show(given)}, want a text, or several for nodes that take turns"
+            text = f"got {show(given)}, want a string or a non-empty list of strings"
             problems.append(Problem(f"{path}.labels.{key}", text))
             continue
         try:

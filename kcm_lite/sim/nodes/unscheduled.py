@@ -1,4 +1,4 @@
-"""What the scheduler writes about a pod that no node is fit for: a condition and an event."""
+"""Report unschedulable pods with a PodScheduled condition and a FailedScheduling Event."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ AGENT, COMPONENT = "scheduler", "default-scheduler"
 
 
 class Unscheduled:
-    """Says why pods have no node, each time that the reason is another one."""
+    """Reports why a pod is unschedulable whenever the reason changes."""
 
     def __init__(self, server: APIServer, clock: Clock) -> None:
         self.server, self.clock = server, clock
@@ -25,11 +25,11 @@ class Unscheduled:
         self._said: dict[str, str] = {}  # by uid
 
     def forget(self, pod: Pod) -> None:
-        """Let go of a pod that is gone."""
+        """Stop tracking a deleted pod."""
         self._said.pop(pod.metadata.uid, None)
 
     def record(self, pod: Pod, why: str) -> bool:
-        """Write a reason into the trace; return whether it is a new one."""
+        """Record a reason in the trace if it has changed, and return whether it has."""
         uid, key, trace = pod.metadata.uid, object_key(pod), self.server.registry.trace
         if self._said.get(uid) == why:
             return False
@@ -39,7 +39,7 @@ class Unscheduled:
         return True
 
     def report(self, pod: Pod, why: str) -> None:
-        """Write a reason into the pod's status, and an event."""
+        """Update the pod's status and emit an Event if the reason has changed."""
         if not self.record(pod, why):
             return
         now = self.clock.timestamp()
@@ -53,6 +53,6 @@ class Unscheduled:
         about = (COMPONENT, pod.KIND, pod.metadata.namespace, pod.metadata.name)
         name = self._names.next(pod.metadata.name)
         told = Told(about, pod, "Warning", "FailedScheduling", why, name, now)
-        with suppress(NotFound, Conflict, Forbidden):  # the pod or its namespace is going
+        with suppress(NotFound, Conflict, Forbidden):  # the pod or its namespace is being deleted
             self.server.update(with_condition(pod, condition), subresource="status", agent=AGENT)
             self.server.create(make_event(COMPONENT, told, EventLog(1, now, name)), agent=AGENT)

@@ -1,6 +1,6 @@
-"""Scenario files: ``parse`` reads one, ``run`` plays it, ``expect`` checks what it expects.
+"""Scenario files: ``parse`` reads one, ``run`` runs it and ``expect`` checks its assertions.
 
-``actions`` lists what users can do, ``sweep`` runs one scenario with many settings.
+``actions`` defines the available actions, and ``sweep`` runs a scenario with different settings.
 """
 
 from kcm_lite._moved import names_of

@@ -1,8 +1,8 @@
-"""What a scenario can do to a cluster, one row of `ACTIONS` each.
+"""The actions that a scenario can perform, listed in `ACTIONS`.
 
-An action that finds nothing to act on raises ``LookupError``, one that kubectl refuses
-`CommandError`, one that the server refuses its ``StatusError``. `kcm_lite.sim.scenario.steps`
-checks actions and does them.
+An action raises ``LookupError`` if it has no target, `CommandError` if kubectl would reject it, and
+``StatusError`` if the API server rejects it. `kcm_lite.sim.scenario.steps` validates and performs
+actions.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ Do = Callable[[Cluster, Args], object]
 
 @dataclass(frozen=True)
 class Action:
-    """One kind of action: its keys, those that it cannot do without, and what it does."""
+    """The definition of an action: its keys, its required keys and its implementation."""
 
     fields: Mapping[str, Check]
     required: tuple[str, ...]
@@ -89,7 +89,7 @@ def _set_image(cluster: Cluster, args: Args) -> None:
 
 
 def _rollout(command: Callable[..., str]) -> Do:
-    """Return an action that is a command of ``kubectl rollout``."""
+    """Return an action that runs a ``kubectl rollout`` subcommand."""
     return lambda cluster, args: command(cluster.rollout, _ref(args), namespace=_namespace(args))
 
 
@@ -102,7 +102,7 @@ def _status(cluster: Cluster, args: Args) -> None:
     number, where = args.get("revision", 0), _namespace(args)
     try:
         text = cluster.rollout.status(_ref(args), revision=number, namespace=where)
-    except CommandError as error:  # the answer to the question, not a failure of the run
+    except CommandError as error:  # a failed rollout is a valid status, not a rejected action
         text = str(error)
     cluster.note("kubectl rollout status", text)
 
@@ -116,7 +116,7 @@ def _history(cluster: Cluster, args: Args) -> None:
 
 def _delete(cluster: Cluster, args: Args) -> None:
     name = args["name"]
-    if name is None:  # of the Namespace: the scenario's own
+    if name is None:  # for a Namespace, null means the scenario's namespace
         name = cluster.namespace
     cluster.delete(
         f"{args['kind']}/{name}",
@@ -136,7 +136,7 @@ def _newest_owned(cluster: Cluster, kind: str, namespace: str) -> str:
 
 
 def _age_rank(obj: Object) -> tuple[Any, int]:
-    """Order by age: creation time, then version, as several may come in one second."""
+    """Sort by creation time, and by ``resourceVersion`` within the same second."""
     return obj.metadata.creation_timestamp, int(obj.metadata.resource_version)
 
 
@@ -151,10 +151,10 @@ def _owned(do: Do) -> Do:
 
 
 def picked(cluster: Cluster, args: Args) -> list[Seen]:
-    """Return the pods that ``pick`` means, of those that match ``selector``.
+    """Return the pods that ``pick`` selects from those that match ``selector``.
 
     Raises:
-        LookupError: There is none.
+        LookupError: No pod matches.
     """
     pods = list(matching(cluster, args.get("selector", {}), _namespace(args)))
     match args["pick"]:
@@ -212,7 +212,7 @@ def _set_pod_ready(cluster: Cluster, args: Args) -> None:
 
 def _set_node_ready(cluster: Cluster, args: Args) -> None:
     name, ready = cluster.machines.named(args["node"]), args["ready"]
-    cluster.server.get(Node, "", name)  # or nothing is there to set
+    cluster.server.get(Node, "", name)  # raises NotFound for an unknown node
     if args.get("stopHeartbeat", False):
         cluster.kubelets.fall_silent(name)
         cluster.note("scenario", f"Node/{name}: its kubelet falls silent")
@@ -240,12 +240,12 @@ def _remove_node(cluster: Cluster, args: Args) -> None:
 
 
 def _taints(raw: Iterable[Mapping[str, Any]]) -> tuple[Taint, ...]:
-    return tuple(Taint(**taint) for taint in raw)
+    return tuple(Taint(**{k: v for k, v in taint.items() if k != "remove"}) for taint in raw)
 
 
 def _taint_node(cluster: Cluster, args: Args) -> None:
     node = cluster.server.get(Node, "", cluster.machines.named(args["node"]))
-    given = _taints({k: v for k, v in t.items() if k != "remove"} for t in args["taints"])
+    given = _taints(args["taints"])
     same = {(t.key, t.effect) for t in given}
     kept = tuple(t for t in node.spec.taints if (t.key, t.effect) not in same)
     remove = args.get("remove", False)
@@ -293,14 +293,14 @@ def _restart_manager(cluster: Cluster, args: Args) -> None:
 
 
 def changes(value: Any, path: str, problems: list[Problem]) -> Mapping[str, str | None]:
-    """Check for labels or annotations to set; null takes one off."""
+    """Validate label or annotation changes. A null value removes the key."""
     out = mapping(value, path, problems)
     strings({k: v for k, v in out.items() if v is not None}, path, problems)
     return out
 
 
 def patch(value: Any, path: str, problems: list[Problem]) -> Any:
-    """Check for a patch: a mapping, or for ``type: json`` a list of steps."""
+    """Validate a patch: a mapping, or a list of operations for ``type: json``."""
     return (list_of(mapping) if isinstance(value, list) else mapping)(value, path, problems)
 
 
@@ -381,6 +381,6 @@ ACTIONS: dict[str, Action] = {
         _drain_node,
     ),
     "restartManager": Action({}, (), _restart_manager),
-    **dict.fromkeys(KINDS, Action({}, (), _inject)),  # `check_fault` knows their keys
+    **dict.fromkeys(KINDS, Action({}, (), _inject)),  # `check_fault` validates their keys
 }
-"""Every action: its keys with their checks, the keys that must be there, and what it does."""
+"""All actions, by name."""

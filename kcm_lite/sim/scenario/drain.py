@@ -1,7 +1,7 @@
-"""``kubectl cordon`` and ``kubectl drain``: empty a node, as far as disruption budgets allow.
+"""Simulate ``kubectl cordon`` and ``kubectl drain``, respecting PodDisruptionBudgets.
 
-Drain works as with ``--ignore-daemonsets --delete-emptydir-data``: pods of DaemonSets stay, and
-whatever is in an emptyDir is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
+A drain behaves as with ``--ignore-daemonsets --delete-emptydir-data``: DaemonSet pods stay, and
+emptyDir data is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ from kcm_lite.sim.nodes.podstatus import Seen
 from kcm_lite.trace import Note, Trace
 
 AGAIN = 5.0
-"""Seconds until an eviction that a budget forbids is tried again."""
+"""Seconds to wait before retrying an eviction that a PodDisruptionBudget blocked."""
 
 SOURCE = "kubectl drain"
 
 
 @dataclass
 class Drain:
-    """How far the emptying of a node is.
+    """The progress of a node drain.
 
     Attributes:
-        node: Its name.
-        began: At which second.
-        refused: By name of a pod, why it could not be evicted when that was last tried.
-        left: The uids of the pods that it waits for.
-        failed: Whether a pod cannot be evicted at all, or the time was up.
-        ended: When it came to an end, if it has.
+        node: The node's name.
+        began: The start time, in seconds.
+        refused: The latest eviction error for each pod, by name.
+        left: The UIDs of the pods that have not been deleted yet.
+        failed: Whether an eviction failed permanently or the drain timed out.
+        ended: The end time, or None while the drain is in progress.
     """
 
     node: str
@@ -47,7 +47,7 @@ class Drain:
 
 
 def cordon(cluster: Cluster, name: str, unschedulable: bool = True) -> None:
-    """Take a node out of scheduling, or let it take pods again.
+    """Cordon or uncordon a node.
 
     Raises:
         NotFound: There is no such node.
@@ -64,18 +64,18 @@ def drain(
     grace_period_seconds: int | None = None,
     timeout: float = 0.0,
 ) -> None:
-    """Cordon a node and evict its pods, again and again where a disruption budget forbids it.
+    """Cordon a node and evict its pods, retrying evictions that a PodDisruptionBudget blocks.
 
     Args:
-        cluster: Whose.
-        name: Of the node.
-        force: Also evict pods that no controller will replace.
-        grace_period_seconds: How long the pods may take to end; None: as they say themselves.
-        timeout: After so many seconds it gives up; 0: never.
+        cluster: The cluster that contains the node.
+        name: The node's name.
+        force: Also evict pods that have no controller.
+        grace_period_seconds: Overrides each pod's termination grace period.
+        timeout: Seconds to wait before giving up, or 0 to wait forever.
 
     Raises:
         NotFound: There is no such node.
-        CommandError: It has pods that no controller will replace; it is cordoned all the same.
+        CommandError: A pod has no controller and ``force`` is not set. The node stays cordoned.
     """
     cordon(cluster, name)
     pods = [seen for seen in cluster.kubelets.pods.values() if is_drained(seen.pod, name)]
@@ -92,18 +92,18 @@ def drain(
 
 
 def is_drained(pod: Pod, node: str) -> bool:
-    """Whether a pod has to leave a node that is drained."""
+    """Return whether draining the node evicts this pod."""
     ref = controller_of(pod)
     return pod.spec.node_name == node and (ref is None or ref.kind != "DaemonSet")
 
 
 def is_lone(pod: Pod) -> bool:
-    """Whether nobody would replace a pod that has not ended yet."""
+    """Return whether a pod is unfinished and has no controller to replace it."""
     return controller_of(pod) is None and not is_pod_terminal(pod)
 
 
 async def _empty(cluster: Cluster, job: Drain, pods: list[Seen], options: DeleteOptions) -> None:
-    """Evict pods, and tell when the last of them is gone."""
+    """Evict the pods, and end the drain when the last one has been deleted."""
     if not pods:
         _end(cluster, job, "drained")
         return
@@ -122,7 +122,7 @@ async def _empty(cluster: Cluster, job: Drain, pods: list[Seen], options: Delete
 
 
 def _evicted(cluster: Cluster, job: Drain, seen: Seen, options: DeleteOptions) -> bool:
-    """Evict a pod; return whether that need not be tried again."""
+    """Try to evict a pod. Return False if the eviction should be retried."""
     meta = seen.pod.metadata
     what = f'error when evicting pods/"{meta.name}" -n "{meta.namespace}"'
     try:
@@ -132,7 +132,7 @@ def _evicted(cluster: Cluster, job: Drain, seen: Seen, options: DeleteOptions) -
     except TooManyRequests as error:
         why = " ".join(dict.fromkeys([error.message, *(c.message for c in error.causes)]))
         known = meta.name in job.refused
-        job.refused[meta.name] = why  # it may be another one now
+        job.refused[meta.name] = why  # the reason can change between attempts
         if not known:
             _note(cluster, job, f"{what} (will retry after {AGAIN:g}s): {why}")
         return False
@@ -144,7 +144,7 @@ def _evicted(cluster: Cluster, job: Drain, seen: Seen, options: DeleteOptions) -
 
 
 def _settle(cluster: Cluster, job: Drain, uid: str) -> None:
-    """Wait no longer for a pod; with the last one the drain ends."""
+    """Stop waiting for a pod, and end the drain if it was the last one."""
     if uid in job.left:
         job.left.discard(uid)
         if not job.left:
@@ -170,6 +170,6 @@ def _note(cluster: Cluster, job: Drain, text: str) -> None:
 
 
 def drains(trace: Trace) -> list[Drain]:
-    """Return the drains of a run that have said something: at their end, or when refused."""
+    """Return the drains that have ended or have had an eviction rejected."""
     notes = (note for note in trace.of(Note) if isinstance(note.data, Drain))
     return list({id(note.data): note.data for note in notes}.values())

@@ -1,16 +1,16 @@
-"""Assertions about a run: the ``expect:`` list of a scenario, checked against the trace.
+"""Parse a scenario's assertions and evaluate them against the trace of a run.
 
-Each entry says *when*, *what* and *how it must compare*::
+Each entry of ``expect`` has an optional time, a subject and a comparison::
 
     expect:
-    - at: 10                            # at one moment (seconds, or 1m30s); absent: at the end
+    - at: 10                            # seconds or a duration; defaults to the end of the run
       object: ReplicaSet/web            # Kind/name, or Kind/namespace/name
       path: status.readyReplicas
       equals: 3
-    - within: 30                        # at some moment from 0 to 30; [5, 30] from 5 to 30
+    - within: 30                        # at least once in the first 30 seconds
       pods: {owner: web, ready: true}
       atLeast: 2
-    - always: [10, 60]                  # at every moment; true: all the time
+    - always: [10, 60]                  # throughout the interval; true means the whole run
       pods: {phase: Failed}
       count: 0
     - event: {reason: FailedCreate, object: ReplicaSet/web}
@@ -18,34 +18,7 @@ Each entry says *when*, *what* and *how it must compare*::
     - object: ReplicaSet/web
       verdict: complete
 
-What can be looked at:
-
-============================ =======================================================================
-``object`` with ``path``     a field, as written in a manifest: ``spec.replicas``,
-                             ``status.conditions[type=Ready].status``,
-                             ``spec.containers[0].image``, ``metadata.annotations['a.b/c']``
-``object`` with ``exists``   whether the object is there
-``object`` with ``verdict``  ``complete`` (all replicas there, ready, available, none surplus),
-                             ``progressing``, or ``failing`` (a condition says so)
-``pods``                     the number of pods that match ``phase``, ``ready``, ``owner`` (name of
-                             the controller), ``labels``, ``node``, ``deleting``, ``name``
-``event``                    how often an event was reported that matches ``reason``, ``type``,
-                             ``object``, ``message`` (a part of it)
-``writes``                   how many writes have reached the API server, refused ones included,
-                             that match ``resource`` (``pods``, ``pods/status``, ``pods/*``),
-                             ``verb``, ``agent``, ``name``, ``code`` (201, 403, ...), ``since``
-                             (a second of the run); Events and Leases only if ``resource`` says so
-``refused``                  how often a user's action was refused, by the server or by kubectl,
-                             that matches ``action`` (``create``), ``reason`` (``Forbidden``,
-                             ``NotFound``, ``Invalid``, ...), ``code``, ``message`` (a part of it)
-``syncs``                    how often the ``controller`` has ended work on a key: ``name`` of the
-                             object, ``failed``, ``since``
-============================ =======================================================================
-
-How it compares: ``equals``, ``notEquals``, ``atLeast``, ``atMost``, ``contains`` (of a text or
-list), ``matches`` (a regular expression), ``exists``. For all that is counted, ``count`` is
-``equals``; for events and refusals ``atLeast: 1`` is the default. A number that is absent counts as
-0: the API leaves zeros out. The object must have been there at some time, or the expectation fails.
+See *Scenario file reference* for all subjects, filters and comparisons.
 """
 
 from __future__ import annotations
@@ -87,19 +60,20 @@ Test = Callable[[Any], bool]
 
 
 class Expectation(msgspec.Struct, frozen=True):
-    """One entry of ``expect:``, ready to be checked.
+    """A parsed assertion.
 
     Attributes:
-        where: Its place in the file, such as ``expect[2]``.
-        text: What it says, in one line.
-        mode: at, within or always.
-        start: First moment that counts, in seconds.
-        end: Last moment that counts; infinite means the end of the run.
-        subject: ``object``, or what is counted: ``pods``, ``event``, ``writes``, ``syncs``.
-        key: The object, for ``object``.
-        look: What is compared: of an object a value, of all others whether it counts.
-        test: Whether a value is right.
-        compares: Whether it is about a field, which needs an object.
+        where: Its path in the file, such as ``expect[2]``.
+        text: The assertion, formatted on one line.
+        mode: One of ``at``, ``within`` and ``always``.
+        start: The start of the interval, in seconds.
+        end: The end of the interval. Infinity means the end of the run.
+        subject: One of ``object``, ``pods``, ``event``, ``writes``, ``syncs`` and ``refused``.
+        key: The object's kind, namespace and name, if the subject is ``object``.
+        look: Extracts the value from an object. For other subjects, returns whether an item matches
+            the filter.
+        test: Returns whether a value satisfies the assertion.
+        compares: Whether the assertion reads a field, which requires the object to have existed.
     """
 
     where: str
@@ -115,12 +89,13 @@ class Expectation(msgspec.Struct, frozen=True):
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """How an expectation came out.
+    """The result of an assertion.
 
     Attributes:
-        ok: Whether it held.
-        t: When it was decided: the first violation, the first moment that it was true, or the end.
-        found: The value at that time.
+        ok: Whether the assertion passed.
+        t: When the result was determined: the first violation, the first success or the end of the
+            interval.
+        found: The observed value at that time.
     """
 
     expectation: Expectation
@@ -129,13 +104,13 @@ class Outcome(msgspec.Struct, frozen=True):
     found: Any
 
 
-# ---- reading
+# ---- parsing
 
 
 def check_expect(
     value: Any, path: str, problems: list[Problem], *, namespace: str
 ) -> tuple[Expectation, ...]:
-    """Check a list of expectations as written."""
+    """Validate and parse a list of assertions."""
     entries = list_of(partial(_entry, namespace=namespace))(value, path, problems)
     return tuple(e for e in entries if e is not None)
 
@@ -162,7 +137,7 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     mode, start, end = _when(raw, path, problems)
     subjects = [s for s in SUBJECTS if s in raw]
     if isinstance(value, Mapping) and len(subjects) != 1:
-        problems.append(Problem(path, f"wants exactly one of {', '.join(SUBJECTS)}"))
+        problems.append(Problem(path, f"must have exactly one of {', '.join(SUBJECTS)}"))
     if len(problems) > before:
         return None
     subject, key = subjects[0], None
@@ -174,7 +149,7 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     else:
         for word in ("path", "verdict", "exists"):
             if word in raw:
-                problems.append(Problem(f"{path}.{word}", "is only for object"))
+                problems.append(Problem(f"{path}.{word}", "can only be used with object"))
         default = 1 if subject in ("event", "refused") else None
         test = _comparison(raw, path, problems, default=default)
         look = filter_of(subject, raw[subject], f"{path}.{subject}", problems, namespace)
@@ -195,7 +170,7 @@ def _when(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[str,
     if not given:
         return "at", inf, inf
     if len(given) > 1:
-        problems.append(Problem(path, f"wants only one of {', '.join(given)}"))
+        problems.append(Problem(path, f"can have only one of {', '.join(given)}"))
     mode = given[0]
     value, inner = raw[mode], f"{path}.{mode}"
     if mode == "at":
@@ -225,7 +200,7 @@ def _object(
         _only(raw, ("exists",), path, problems)
         return lambda obj: obj is not None, lambda found: bool(found == raw["exists"])
     if "path" not in raw:
-        problems.append(Problem(path, "wants path, verdict or exists beside object"))
+        problems.append(Problem(path, "object requires path, verdict or exists"))
         return lambda obj: None, lambda found: False
     steps = steps_of(raw["path"], f"{path}.path", problems)
     if "exists" in raw:
@@ -242,13 +217,13 @@ SCALARS: Mapping[str, tuple[type[Any], ...]] = {
     "int32": (int, float),
     "int64": (int, float),
 }
-WORDS = {"string": "a text", "bool": "true or false"}
+WORDS = {"string": "a string", "bool": "true or false"}
 
 
 def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Problem]) -> None:
-    """Check that there is such a field, and that it can be what is wanted.
+    """Check that the field exists in the schema and that the expected value has its type.
 
-    What is misspelled is never there, so ``equals: 0`` would hold for ever.
+    Otherwise, ``equals: 0`` would always pass for a misspelled field.
     """
     steps = steps_of(raw["path"], path, problems)
     try:
@@ -271,7 +246,9 @@ def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Pr
 def _only(raw: dict[str, Any], words: Iterable[str], path: str, problems: list[Problem]) -> None:
     for word in (*COMPARISONS, "count", "path", "exists"):
         if word in raw and word not in words:
-            problems.append(Problem(f"{path}.{word}", f"does not go with {', '.join(words)}"))
+            problems.append(
+                Problem(f"{path}.{word}", f"cannot be combined with {', '.join(words)}")
+            )
 
 
 def _comparison(
@@ -280,12 +257,12 @@ def _comparison(
     given = {k: raw[k] for k in COMPARISONS if k in raw}
     if "count" in raw:
         if raw.keys() & {"path"}:
-            problems.append(Problem(f"{path}.count", "is for what is counted; use equals"))
+            problems.append(Problem(f"{path}.count", "cannot be combined with path; use equals"))
         given["equals"] = raw["count"]
     if not given and default is not None:
         given["atLeast"] = default
     if not given:
-        problems.append(Problem(path, f"says nothing to compare with; one of {_words(raw)}"))
+        problems.append(Problem(path, f"has no comparison; add one of {_words(raw)}"))
     for word in ("atLeast", "atMost"):
         bound = given.get(word, 0)
         if isinstance(bound, bool) or not isinstance(bound, int | float):
@@ -302,33 +279,33 @@ def _words(raw: dict[str, Any]) -> str:
     return ", ".join(COMPARISONS if "path" in raw else ("count", *COMPARISONS))
 
 
-# ---- checking
+# ---- evaluation
 
 
 COUNTED = {ApiWrite: "writes", SyncEnd: "syncs", Refusal: "refused"}
-"""Records that are counted one by one, and by which subject."""
+"""The assertion subject that counts each type of trace record."""
 
 
 class _Watcher:
-    """An expectation while the trace is read."""
+    """The state of one assertion while the trace is replayed."""
 
     def __init__(self, expectation: Expectation, end: float) -> None:
         self.e = expectation
         self.start, self.end = min(expectation.start, end), min(expectation.end, end)
         self.value: Any = expectation.look(None) if expectation.subject == OBJECT else 0
         self.members: set[str] = set()
-        self.lacks = expectation.compares  # the object, so far
+        self.lacks = expectation.compares  # true until the object first appears
         self.outcome: Outcome | None = None
 
     def take(self, record: ApiWrite | SyncEnd | Refusal) -> None:
-        """Follow something that happened."""
+        """Update the observed value from a trace record."""
         if self.e.subject == COUNTED[type(record)]:
             self.value += self.e.look(record)
         elif isinstance(record, ApiWrite) and record.code < 300:
             self.follow(record)
 
     def follow(self, write: ApiWrite) -> None:
-        """Follow what a write made of an object."""
+        """Update the observed value from a successful write."""
         obj = write.new if write.new is not None else write.old
         if obj is None:
             return
@@ -348,7 +325,7 @@ class _Watcher:
             self.value += max(write.new.count or 1, 1) - old
 
     def judge(self, now: float, until: float) -> None:
-        """Decide, if the state that held from ``now`` to just before ``until`` decides it."""
+        """Set the outcome if the value during the interval [now, until) determines it."""
         if self.outcome is not None:
             return
         moment = max(self.start, now)
@@ -357,12 +334,12 @@ class _Watcher:
             if self.e.mode == "at" or ok != (self.e.mode == "always"):
                 self.outcome = Outcome(self.e, ok, moment, self.value)
                 return
-        if self.end < until:  # the time is over, and nothing happened that decides it
+        if self.end < until:  # the interval ended without an early result
             self.outcome = Outcome(self.e, self.e.mode == "always", self.end, self.value)
 
 
 def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> list[Outcome]:
-    """Check all expectations against what happened up to ``end`` seconds."""
+    """Evaluate assertions against the first ``end`` seconds of a trace."""
     watchers = [_Watcher(e, end) for e in expectations]
     now = 0.0
     for happened in trace.records:
@@ -382,7 +359,7 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
 
 
 def _without_object(outcome: Outcome) -> Outcome:
-    """Return that an expectation failed: the object whose field it is about was never there."""
+    """Return a failed outcome for an assertion whose object never existed."""
     kind, namespace, name = outcome.expectation.key or ("", "", "")
     where = f" in {namespace}" if namespace else ""
-    return Outcome(outcome.expectation, False, outcome.t, f"no {kind}/{name}{where} in all the run")
+    return Outcome(outcome.expectation, False, outcome.t, f"{kind}/{name} never existed{where}")

@@ -1,4 +1,4 @@
-"""What an expectation can count: pods, events, writes and syncs, each by a filter of its own."""
+"""Filters for the assertions that count pods, Events, writes, syncs and rejected actions."""
 
 from __future__ import annotations
 
@@ -30,20 +30,20 @@ from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
 COLLECTOR = "garbage-collector-controller"
 OTHERS = ("user", "kubelet", "scheduler", "kube-apiserver", "cluster", "resourcequota-controller")
-"""The writers besides the controllers."""
+"""The user agents of clients other than the controller manager."""
 ASIDE = frozenset(BY_TYPE[kind].name for kind in UNCOUNTED)
-"""Written all the time and no part of what a controller is about."""
+"""Resources with routine background writes, which ``writes`` excludes by default."""
 Key = tuple[str, str, str]  # kind, namespace, name
 Filter = Callable[[Any], bool]
 
 
 def controller_agents() -> dict[str, str]:
-    """Return the user agent of every controller, by the name that ``--controllers`` knows."""
+    """Return each controller's user agent, keyed by its name in ``--controllers``."""
     return {name: agent_of(name) for name in CONTROLLERS}
 
 
 def agents() -> dict[str, str]:
-    """Return everybody who writes."""
+    """Return the user agents of all clients, by name."""
     return {**controller_agents(), **{name: name for name in OTHERS}}
 
 
@@ -64,20 +64,20 @@ def object_key(text: str, path: str, problems: list[Problem], namespace: str) ->
 
 
 def resource(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]:
-    """Check for a resource such as ``pods``, with ``/status`` for a subresource, ``/*`` for all."""
+    """Parse a resource, such as ``pods``, ``pods/status`` or ``pods/*`` (all subresources)."""
     name, _, sub = string(value, path, problems).partition("/")
     found = check_kind(name, path, problems) if name else None
     return ("", "") if found is None else (found.name, sub)
 
 
 def agent(value: Any, path: str, problems: list[Problem]) -> str:
-    """Check for somebody who writes."""
+    """Validate the name of a controller or another client."""
     found: str = choice(*agents())(value, path, problems)
     return found
 
 
 def controller(value: Any, path: str, problems: list[Problem]) -> str:
-    """Check for a controller whose syncs are about one object each."""
+    """Validate the name of a controller that reconciles one object per sync."""
     names = (name for name in CONTROLLERS if name != COLLECTOR)
     found: str = choice(*names)(value, path, problems)
     return found
@@ -119,13 +119,13 @@ FIELDS: Mapping[str, Check] = {
         {"action": string, "reason": string, "code": integer(100, 599), "message": string}
     ),
 }
-"""What can be counted, and the keys of its filter."""
+"""The validator for each subject's filter."""
 
 
 def filter_of(
     subject: str, raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str
 ) -> Filter:
-    """Return what tells whether a pod, an event or a record counts."""
+    """Return a predicate that selects the pods, Events or trace records to count."""
     match subject:
         case "pods":
             return _pods(raw)

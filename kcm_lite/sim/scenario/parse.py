@@ -1,17 +1,17 @@
-"""Scenario files: a cluster's start, timed actions, and what is expected of the run.
+"""Parse scenario files, which define a cluster, timed actions, faults and assertions.
 
 A scenario is one YAML document::
 
-    id: rs-scale                     # names it, and the namespace that it runs in
-    title: 2 to 5                    # for people
-    controller: replicaset           # what it is about
-    nodes: 3                         # Ready nodes before t=0
-    node: {allocatable: {cpu: 4}}    # what each has, ``labels`` and ``taints``, too
-    kubelet: {readyAfter: 1.0}       # what pods do: kcm_lite.sim.nodes.profile
+    id: rs-scale                     # also the name of the namespace
+    title: 2 to 5                    # shown in reports
+    controller: replicaset           # informational
+    nodes: 3                         # initial number of Ready nodes
+    node: {allocatable: {cpu: 4}}    # their resources, labels and taints
+    kubelet: {readyAfter: 1.0}       # pod behavior: kcm_lite.sim.nodes.profile
     objects: [...]                   # manifests, applied in order at t=0
     actions:                         # kcm_lite.sim.scenario.actions
     - {at: 5, do: scale, kind: ReplicaSet, name: web, replicas: 5}
-    load:                            # what the pods have to do: kcm_lite.sim.nodes.load
+    load:                            # autoscaling metrics: kcm_lite.sim.nodes.load
     - {target: deployment/web, metric: cpu, total: {0: 500m, 5m: 4}}
     faults:                          # kcm_lite.sim.faults.types
     - {fault: crashManager, afterWrite: 3, restartAfter: 1}
@@ -19,18 +19,8 @@ A scenario is one YAML document::
     expect:                          # kcm_lite.sim.scenario.expect
     - {within: 20, pods: {ready: true}, count: 5}
 
-Optional beside these: ``start`` (the time at t=0, such as ``2026-03-29T00:30:00Z``),
-``startAtSecond`` (it is at this second of a minute), ``seed``,
-``managerFlags`` (a list such as ``--kube-api-qps=20``), ``batch`` (``qps`` means client limits of
-20/30, all others 1000/1000), ``heartbeat`` (seconds between two signs of life of a node: 10),
-``release`` (such as ``"1.28"``: the controllers and the API behave as in that release,
-the API from 1.25 on), and, for
-people, ``reference`` (where it was reported) and ``lesson`` (what it teaches). In objects, actions
-and expectations ``$NS`` is the scenario's namespace and ``$NODE1`` the name of node 1. In an owner
-reference ``uid: $UID`` is the uid of the object named there, ``$UID/other`` of the one in the
-namespace ``other``.
-
-``version`` is the format's; a file without one is of version 1.
+See *Scenario file reference* for all keys and placeholders. The package includes a JSON Schema for
+editors, ``kcm_lite/scenario.schema.json``.
 """
 
 from __future__ import annotations
@@ -76,39 +66,42 @@ from kcm_lite.sim.scenario.expect import Expectation, check_expect
 from kcm_lite.sim.scenario.steps import Step, check_action
 
 VERSION = 1
-"""The newest format of scenario files that is read; older ones are, too."""
+"""The latest supported version of the scenario format. Older versions are also supported."""
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 MOST_NODES = 5000  # upstream's own limit
-FAST, DEFAULT = (1000.0, 1000), (20.0, 30)  # client limits: those of most recordings, of upstream
+FAST, DEFAULT = (1000.0, 1000), (20.0, 30)  # (QPS, burst) of most recorded runs, and of upstream
 FLAGS = ("kube-api-burst", "kube-api-qps")
-"""The flags of the manager that change a run, beside those that its controllers go by. All others
-are checked, and named in the run's report."""
+"""The manager flags that affect a run, in addition to those that individual controllers read.
+
+Other flags are validated, and the report lists them as having no effect.
+"""
 
 RELEASES = tuple(text_of((1, minor)) for minor in range(20, TODAY[1] + 1))
-"""The releases that a scenario can ask for; no switch of a controller is older."""
+"""The Kubernetes versions that a scenario can emulate. No older behavior is implemented."""
 
 
 @dataclass(frozen=True)
 class Scenario:
-    """A scenario, checked and ready to run; see the module for its fields.
+    """A validated scenario that is ready to run. Most fields match the keys of the file.
 
     Attributes:
-        start: The date and time at t=0, UTC; None: that of all runs.
-        qps: Requests a second of each controller's client.
-        burst: How many of them at once.
-        release: Which release the controllers follow, and from 1.25 on the API.
-        reference: Where it was reported.
-        lesson: What it teaches, in a paragraph.
-        source: Where it was read from.
-        notes: What had to be changed in the input, for the report.
-        settle: End when all workloads are at rest, at ``until`` at the latest.
-        node: What each node has.
-        places: Name and place of each object that a file of its own holds.
-        load: What the pods have to do.
-        heartbeat: Seconds between two signs of life of a node.
-        settings: What flags of the manager say, by name, as far as a controller goes by them.
-        live: The objects come from a living cluster, see `kcm_lite.sim.scenario.restore`.
+        start: The UTC date and time at t=0, or None for the default.
+        qps: The rate limit of each controller's client, in requests per second.
+        burst: The burst size of that rate limit.
+        release: The Kubernetes version that the controllers and, from 1.25 on, the API emulate.
+        reference: Where the behavior was reported.
+        lesson: A paragraph that explains what the scenario shows.
+        source: The file that the scenario was read from.
+        notes: Messages for the report about adjustments to the input.
+        settle: Whether to end the run before ``until`` once all workloads have converged.
+        node: The resources, labels and taints of the nodes.
+        places: The name and source location of each object from a separate manifest.
+        load: The metrics for autoscalers.
+        heartbeat: The interval between node heartbeats, in seconds.
+        settings: The values of the manager flags that controllers read, by flag name.
+        live: Whether the objects were exported from a running cluster. See
+            `kcm_lite.sim.scenario.restore`.
     """
 
     id: str
@@ -141,12 +134,12 @@ class Scenario:
 
     @property
     def namespace(self) -> str:
-        """The namespace that it runs in."""
+        """The namespace that the scenario runs in."""
         return self.id
 
 
 def release(value: Any, path: str, problems: list[Problem]) -> str:
-    """Check for a release; YAML reads one without quotes as a number, and 1.30 as 1.3."""
+    """Validate a Kubernetes version. It must be quoted, because YAML reads 1.30 as 1.3."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         want = f'"{RELEASES[0]}" to "{RELEASES[-1]}"'
         problems.append(Problem(path, f"got the number {value}, want {want} in quotes"))
@@ -155,10 +148,10 @@ def release(value: Any, path: str, problems: list[Problem]) -> str:
 
 
 def version(value: Any, path: str, problems: list[Problem]) -> int:
-    """Check for a format that can be read."""
+    """Validate the version of the file format."""
     number: int = integer(1)(value, path, problems)
     if number > VERSION:
-        text = f"got {number}, but this kcm-lite reads formats up to {VERSION}: install a newer one"
+        text = f"got {number}, but this kcm-lite supports versions up to {VERSION}; upgrade it"
         problems.append(Problem(path, text))
     return number
 
@@ -187,7 +180,7 @@ FIELDS = {
     "until": duration,
     "expect": anything,
 }
-
+_REQUIRED = ("id", "until")
 
 PLAIN = (
     "title",
@@ -201,7 +194,7 @@ PLAIN = (
     "until",
     "heartbeat",
 )
-"""The keys that become fields as they are."""
+"""The keys that are copied directly to fields of `Scenario`."""
 
 
 def is_scenario(raw: Any) -> bool:
@@ -212,20 +205,20 @@ def is_scenario(raw: Any) -> bool:
 
 
 def parse_scenario(document: Document, *, release: str | None = None) -> Scenario:
-    """Read a scenario.
+    """Validate and parse a scenario.
 
     Args:
-        document: The file.
-        release: Whose API reads the manifests in it; by default what the scenario says.
+        document: The YAML document.
+        release: The Kubernetes version to validate manifests against. Defaults to the scenario's.
 
     Raises:
-        BadInput: Something is wrong; every problem is named with its place.
+        BadInput: The scenario is invalid. The error lists each problem and its location.
     """
     problems: list[Problem] = []
-    raw = record(FIELDS, required=("id", "until"))(document.raw, "", problems)
+    raw = record(FIELDS, required=_REQUIRED)(document.raw, "", problems)
     name = raw.get("id", "")
     if "id" in raw and isinstance(name, str) and not NAME.fullmatch(name):
-        text = f"got {show(name)}, want at most 63 of a-z, 0-9 and -: it names a namespace"
+        text = f"got {show(name)}, want a namespace name: at most 63 characters of a-z, 0-9 and -"
         problems.append(Problem("id", text))
     written = ("objects", "actions", "expect")
     raw = {k: _substituted(v, name) if k in written else v for k, v in raw.items()}
@@ -265,7 +258,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
 
 
 def expected_too_late(expect: Iterable[Expectation], until: float) -> list[Problem]:
-    """Return which expectations are about a time that the run does not reach."""
+    """Return a problem for each assertion that starts after the run ends."""
     text = f"is after the end of the run (until {until:g})"
     return [Problem(f"{e.where}.{e.mode}", text) for e in expect if until < e.start < math.inf]
 
@@ -285,7 +278,7 @@ def _manifest(
 
 
 def _substituted(value: Any, namespace: str) -> Any:
-    """Return a document with ``$NS`` and ``$NODE<n>`` replaced in every text."""
+    """Return a document with ``$NS`` and ``$NODE<n>`` replaced in every string value."""
     if isinstance(value, str):
         if "$" not in value:
             return value
@@ -301,7 +294,7 @@ def _substituted(value: Any, namespace: str) -> Any:
 def _flags(
     raw: Mapping[str, Any], problems: list[Problem]
 ) -> tuple[float, int, dict[str, Any], tuple[str, ...]]:
-    """Return the clients' limits, what else the flags say, and which of them change nothing."""
+    """Return the QPS, the burst, the controller settings and notes about ignored flags."""
     qps, burst = DEFAULT if raw.get("batch") == "qps" else FAST
     written = raw.get("managerFlags")
     if not written:
@@ -321,17 +314,17 @@ def _flags(
             problems.append(problem._replace(message=f"{problem.message}, want a number >= 1"))
     client = options.generic.client_connection
     if flags["kube-api-qps"].given:
-        qps = max(client.qps, 0.0)  # less than zero: no limit, as zero is with us
+        qps = max(client.qps, 0.0)  # upstream disables the limit with a negative value; we use 0
     if flags["kube-api-burst"].given:
         burst = client.burst
     followed = {name for controller in REGISTERED.values() for name in controller.flags}
     given = {name: flag.value for name, flag in flags.items() if flag.given and name not in FLAGS}
     settings = {name: value for name, value in given.items() if name in followed}
     idle = ", ".join(f"--{name}" for name in given if name not in followed)
-    notes = [f"flags that change nothing here: {idle}"] if idle else []
+    notes = [f"flags with no effect on the simulation: {idle}"] if idle else []
     values = {name: settings.get(name, f.value) for name, f in flags_of(new_options()).items()}
     for wrong in find_problems(CHECKS, values, Names((), {})):
-        if wrong.flag in settings:  # no error: files of format 1 may have such values
+        if wrong.flag in settings:  # not an error, because format version 1 allows these values
             del settings[wrong.flag]
-            notes.append(f"--{wrong.flag} is ignored, a manager would refuse it: {wrong.message}")
+            notes.append(f"--{wrong.flag} is ignored because its value is invalid: {wrong.message}")
     return qps, burst, settings, tuple(notes)

@@ -1,7 +1,7 @@
-"""Objects from a living cluster: they are there before the controllers start.
+"""Load objects that were exported from a running cluster, before the controllers start.
 
-Objects that a user applies are news to the controllers one by one. What ``kubectl get -o yaml`` has
-printed is not: a Deployment has its ReplicaSet already, and a Job that is complete stays so.
+Controllers observe applied objects one at a time. The output of ``kubectl get -o yaml`` must appear
+as a whole instead, so that a Deployment keeps its ReplicaSet and a completed Job stays complete.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.manifests import Inert, live_owners
 
 PROGRAM = ("image", "command", "args", "env")
-"""The fields of a container by which a pod of an older template is known."""
+"""The container fields that reveal whether a pod was created from an older template."""
 
 
 def restore(cluster: Cluster, objects: Iterable[Object | Inert]) -> None:
-    """Put objects into a cluster whose controllers find them all when they start.
+    """Stop the controller manager, store the objects and restart the manager.
 
     Raises:
-        StatusError: The server refuses an object.
+        StatusError: The API server rejects an object.
     """
     cluster.manager.kill()
     every = list(objects)
@@ -63,7 +63,7 @@ def restore(cluster: Cluster, objects: Iterable[Object | Inert]) -> None:
         _remember_revision(cluster, sts, name, pods)
     latency, cluster.transport.latency = cluster.transport.latency, Latency(0.0, 0.0)
     cluster.manager.start()
-    cluster.clock.settle(until=cluster.now)  # it fills its caches, which takes no time
+    cluster.clock.settle(until=cluster.now)  # sync the caches without advancing the clock
     cluster.transport.latency = latency
 
 
@@ -88,13 +88,14 @@ def _as_of(job: Job, now: datetime) -> JobStatus:
     )
 
 
-# ---- which pods are of the present template
+# ---- matching pods to the current template
 
 
 def _as_written_here(revision: ControllerRevision, sts: StatefulSet | None) -> ControllerRevision:
-    """Return the revision of a set's template as the controller here writes it.
+    """Re-encode a StatefulSet's revision in the form that our controller writes.
 
-    Releases write the same template differently, and the controller compares what is written.
+    Kubernetes versions serialize the same template differently, and the controller compares the
+    serialized data.
     """
     if sts is None or default_pod_template(template_of(revision.data)) != sts.spec.template:
         return revision
@@ -102,7 +103,7 @@ def _as_written_here(revision: ControllerRevision, sts: StatefulSet | None) -> C
 
 
 def _remember_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
-    """Make the revision that the pods of a set are of; ``kubectl get all`` does not print it."""
+    """Recreate the ControllerRevision of a StatefulSet's pods, which ``kubectl get all`` omits."""
     mine = [pod for pod in pods if pod.metadata.labels.get(REVISION_LABEL) == name]
     if mine:
         then = replace(sts.spec, template=_as_run(sts.spec.template, mine[0]))
@@ -112,7 +113,7 @@ def _remember_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list
 
 
 def _counted(ds: DaemonSet, pods: list[Pod]) -> DaemonSet:
-    """Count one template more if the pods are of another: somebody has changed the file."""
+    """Increment the template generation if the template was edited after the export."""
     number, meta = template_generation(ds) or 0, ds.metadata
     template = default_pod_template(ds.spec.template)
     for pod in pods:
@@ -125,7 +126,7 @@ def _counted(ds: DaemonSet, pods: list[Pod]) -> DaemonSet:
 
 
 def _as_run(template: PodTemplateSpec, pod: Pod) -> PodTemplateSpec:
-    """Return a template with the programs that a pod runs, which may be older ones."""
+    """Return the template with the `PROGRAM` fields of a pod, which may be out of date."""
     there = {c.name: to_wire(c) for c in (*pod.spec.init_containers, *pod.spec.containers)}
     wire = to_wire(template)
     for group in ("initContainers", "containers"):

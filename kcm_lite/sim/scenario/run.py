@@ -1,4 +1,4 @@
-"""A scenario runs: a cluster, what a user does to it at which time, and how it ended."""
+"""Run a scenario: create its cluster, perform its actions and evaluate its assertions."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ from kcm_lite.sim.scenario.steps import attempt
 from kcm_lite.trace import Refusal
 
 Progress = Callable[[float], None]
-"""Is told the second that a run has reached, now and then."""
+"""A callback that periodically receives the current simulated time, in seconds."""
 
 
 @dataclass(frozen=True)
 class Run:
-    """A scenario that has ended.
+    """The result of running a scenario.
 
     Attributes:
-        scenario: What was run; ``until`` is when it ended.
-        cluster: As it is at the end; its trace has everything.
-        outcomes: How each expectation came out.
-        settled: Whether all was at rest or nothing was left to happen.
+        scenario: The scenario, with ``until`` set to the actual end time.
+        cluster: The cluster in its final state, including the full trace.
+        outcomes: The result of each assertion.
+        settled: Whether the run ended early because it converged or had no pending work.
     """
 
     scenario: Scenario
@@ -49,12 +49,12 @@ class Run:
 
     @property
     def ok(self) -> bool:
-        """Whether every expectation held."""
+        """Whether all assertions passed."""
         return all(o.ok for o in self.outcomes)
 
     @property
     def refused(self) -> tuple[Refusal, ...]:
-        """The actions that were refused, in order."""
+        """The rejected actions, in order."""
         return tuple(self.cluster.trace.of(Refusal))
 
 
@@ -67,11 +67,11 @@ def cluster_of(
     controllers: Iterable[str] | None = None,
     root_ca: bytes = b"",
 ) -> Cluster:
-    """Return the cluster of a scenario before anything happens; see `run_scenario`.
+    """Create a scenario's cluster without its objects. See `run_scenario`.
 
     Args:
-        start: The date at t=0, if not that of all scenarios.
-        controllers: Which run, by name; by default all that there are.
+        start: Overrides the date and time at t=0.
+        controllers: The names of the controllers to run. Defaults to all of them.
         root_ca: See `Cluster`.
     """
     gates = FeatureGates.for_release(scenario.release)
@@ -103,16 +103,17 @@ def run_scenario(
     detail: bool = True,
     progress: Progress | None = None,
 ) -> Run:
-    """Run a scenario to its end; an action that is refused does not end it, see `Run.refused`.
+    """Run a scenario. Rejected actions are recorded in `Run.refused` and do not stop the run.
 
     Args:
-        scenario: What to run.
-        faults: What goes wrong beside the scenario's own faults.
-        detail: Record more than writes, see `Cluster`; needed to count syncs, so done then.
-        progress: Is told how far it is.
+        scenario: The scenario to run.
+        faults: Faults to inject in addition to the scenario's own.
+        detail: Record a detailed trace (see `Cluster`). Always enabled if an assertion counts
+            syncs.
+        progress: Called periodically with the simulated time.
 
     Raises:
-        StatusError: The server refuses an object of ``objects``.
+        StatusError: The API server rejects one of the initial objects.
     """
     detail = detail or any(e.subject == "syncs" for e in scenario.expect)
     cluster = cluster_of(scenario, faults=faults, detail=detail)
@@ -124,7 +125,7 @@ def run_scenario(
 
 
 def populate(cluster: Cluster, scenario: Scenario) -> None:
-    """Create the objects that a scenario begins with."""
+    """Create a scenario's initial objects."""
     later = [step.args.get("object") for step in scenario.actions]
     reserve(cluster.server.registry, [*scenario.objects, *later])
     if scenario.live:
@@ -135,10 +136,10 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
 
 
 def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = None) -> None:
-    """Do to a cluster what a scenario says, up to its end.
+    """Create a scenario's objects, perform its actions and run the cluster until it ends.
 
     Raises:
-        StatusError: The server refuses an object.
+        StatusError: The API server rejects one of the initial objects.
     """
     populate(cluster, scenario)
     for step in scenario.actions:
@@ -153,7 +154,7 @@ def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = No
 
 
 def settle(cluster: Cluster, until: float, progress: Progress | None) -> None:
-    """Let time pass until all workloads are at rest, or nothing is left to happen."""
+    """Advance the clock until all workloads have converged or no work is pending."""
     while cluster.now < until:
         target = min(cluster.now + 4 * STRIDE, until)
         if cluster.settle(until=target) < target or at_rest(cluster):
@@ -164,15 +165,15 @@ def settle(cluster: Cluster, until: float, progress: Progress | None) -> None:
 
 
 def at_rest(cluster: Cluster) -> bool:
-    """Whether every workload is where its spec wants it and no pod or fault is still to come or go.
+    """Return whether all workloads have converged and no fault is pending.
 
-    A Job that will be deleted some time after its end is not at rest.
+    A finished Job that is waiting for its TTL to expire has not converged.
     """
     return not cluster.faults.busy and has_converged(cluster)
 
 
 def has_converged(cluster: Cluster) -> bool:
-    """Whether every workload is at rest, whatever faults are still to come."""
+    """Return whether all workloads have reached their desired state, ignoring pending faults."""
     if cluster.draining:
         return False
     if any(is_leaving(cluster, seen) for seen in cluster.kubelets.pods.values()):
@@ -188,7 +189,7 @@ def has_converged(cluster: Cluster) -> bool:
 
 
 def is_leaving(cluster: Cluster, seen: Seen) -> bool:
-    """Whether a pod is being deleted, or will be because of what has happened to its node."""
+    """Return whether a pod is terminating, or is on a failed or tainted node that it must leave."""
     spec = seen.pod.spec
     if seen.deleting or not spec.node_name or is_pod_terminal(seen.pod):
         return seen.deleting
@@ -200,7 +201,7 @@ def is_leaving(cluster: Cluster, seen: Seen) -> bool:
 
 
 def advance(cluster: Cluster, when: float, progress: Progress | None) -> None:
-    """Let time pass up to ``when``, telling how far it is."""
+    """Advance the clock to ``when``, reporting progress along the way."""
     if progress is not None:
         stride = max(STRIDE, (when - cluster.now) / MOST_REPORTS)
         while cluster.now + stride < when:
@@ -209,5 +210,5 @@ def advance(cluster: Cluster, when: float, progress: Progress | None) -> None:
     cluster.run_until(when)
 
 
-STRIDE = 0.25  # seconds of virtual time between two reports of progress, at least
+STRIDE = 0.25  # minimum simulated seconds between progress reports
 MOST_REPORTS = 10_000

@@ -1,8 +1,8 @@
-"""The timed actions of a scenario: checked before the run, done when their time comes.
+"""Validate and perform the timed actions of a scenario.
 
-Everything that can be known before the run is checked: keys, values, the kinds that an action names
-and the objects that it brings. What only the run can tell, such as whether an object is there or a
-quota has room, is part of the story: the refusal is recorded, and the run goes on.
+Keys, values, kinds and embedded manifests are validated before the run. Errors that depend on the
+cluster's state, such as a missing object or an exceeded quota, are recorded in the trace, and the
+run continues.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from kcm_lite.trace import Refusal
 
 
 class ActionFailed(RuntimeError):
-    """An action was refused, for example because its object is not there.
+    """An action was rejected, for example because its object does not exist.
 
     Attributes:
-        refusal: By whom, why, and in which words.
+        refusal: The trace record with the status code, reason and message.
     """
 
     def __init__(self, text: str, refusal: Refusal | None = None) -> None:
@@ -38,13 +38,13 @@ class ActionFailed(RuntimeError):
 
 @dataclass(frozen=True)
 class Step:
-    """An action of a scenario, checked.
+    """A validated action.
 
     Attributes:
-        at: When, in seconds.
-        do: The name of the action.
-        args: Its values; ``object`` is an object already.
-        where: Its place in the file, such as ``actions[2]``.
+        at: When to perform the action, in seconds.
+        do: The action's name.
+        args: The action's arguments, with ``object`` already decoded.
+        where: The action's path in the file, such as ``actions[2]``.
     """
 
     at: float
@@ -56,7 +56,7 @@ class Step:
 def check_action(
     value: Any, path: str, problems: list[Problem], *, namespace: str, release: str = LATEST
 ) -> Step | None:
-    """Check one entry of ``actions``; return None if something is wrong with it."""
+    """Parse one entry of ``actions``. Return None if it is invalid."""
     before = len(problems)
     raw = mapping(value, path, problems)
     name = raw.get("do")
@@ -92,10 +92,10 @@ def check_action(
 
 
 def perform(cluster: Cluster, step: Step) -> None:
-    """Do an action now.
+    """Perform an action immediately.
 
     Raises:
-        ActionFailed: It is refused.
+        ActionFailed: The action is rejected.
     """
     try:
         ACTIONS[step.do].do(cluster, step.args)
@@ -108,7 +108,7 @@ def perform(cluster: Cluster, step: Step) -> None:
 
 
 def attempt(cluster: Cluster, step: Step) -> None:
-    """Do an action now; if it is refused, write that into the trace."""
+    """Perform an action immediately, and record any rejection in the trace."""
     try:
         perform(cluster, step)
     except ActionFailed as error:

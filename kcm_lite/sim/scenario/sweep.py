@@ -1,15 +1,15 @@
-"""One scenario with other settings, again and again; and each run in a few numbers.
+"""Run a scenario with different settings, and summarize each run.
 
 >>> variants = Variants.of(text)                                     # doctest: +SKIP
 >>> variants(maxSurge=2, readyAfter="5s", seed=7)
 {'seconds': 23.1, 'unavailable': 12, 'surge': 2, 'created': 50}
 
-A setting is one of three:
+There are three kinds of setting:
 
 - a field of the scenario: ``nodes``, ``seed``, ``startAtSecond``, ``until``;
 - a key of the kubelet profile, such as ``readyAfter``: see `kcm_lite.sim.nodes.profile`;
 - a field of the workload's manifest, as a path (``spec.template.spec.priority``) or, for those in
-  `SHORT`, by its last name (``maxSurge``).
+  `SHORT`, by the field name alone (``maxSurge``).
 """
 
 from __future__ import annotations
@@ -47,19 +47,19 @@ SHORT = {
         "spec.strategy.rollingUpdate.maxUnavailable",
     )
 }
-"""Fields of a workload that need no path."""
+"""Workload fields that can be set by name instead of by path."""
 
 KINDS = {kind.KIND: kind for kind in (Deployment, Job)}
-"""The kinds that can be summed up."""
+"""The kinds that `summary` supports."""
 
 
 @dataclass(frozen=True)
 class Variants:
-    """A scenario that runs with the settings it is called with; it can go to other processes.
+    """A picklable callable that runs a scenario with the given settings.
 
     Attributes:
-        document: The scenario as it is written.
-        target: Which of its ``objects`` the settings and the numbers are about.
+        document: The original scenario document.
+        target: The index in ``objects`` of the workload to modify and measure.
     """
 
     document: Document
@@ -67,14 +67,15 @@ class Variants:
 
     @classmethod
     def of(cls, text: str, *, target: str = "") -> Variants:
-        """Read a scenario.
+        """Parse a scenario.
 
         Args:
-            text: YAML, one document.
-            target: ``Kind/name`` of the Deployment or Job that matters, if there are several.
+            text: A single YAML document.
+            target: The Deployment or Job to measure, as ``Kind/name``. Required if there are
+                several.
 
         Raises:
-            BadInput: It is not a scenario, or it is not clear which workload matters.
+            BadInput: The scenario is invalid, or the target is missing or ambiguous.
         """
         documents = load_documents(text)
         if len(documents) != 1:
@@ -85,10 +86,10 @@ class Variants:
         return cls(document, _target(document.raw.get("objects") or (), target))
 
     def __call__(self, **settings: Any) -> dict[str, Any]:
-        """Run the scenario with these settings; see `summary` for the answer.
+        """Run the scenario with these settings and return its `summary`.
 
         Raises:
-            BadInput: A setting is unknown, or its value does not fit.
+            BadInput: A setting is unknown, or its value is invalid.
         """
         return summary(run_scenario(self.scenario(settings), detail=False), self.about)
 
@@ -99,10 +100,10 @@ class Variants:
         return f"{manifest['kind']}/{manifest['metadata']['name']}"
 
     def scenario(self, settings: Mapping[str, Any]) -> Scenario:
-        """Return the scenario with some settings.
+        """Return the scenario with the settings applied.
 
         Raises:
-            BadInput: A setting is unknown, or its value does not fit.
+            BadInput: A setting is unknown, or its value is invalid.
         """
         check_names(settings)
         raw: Any = self.document.raw
@@ -120,10 +121,10 @@ class Variants:
 
 
 def check_names(names: Iterable[str]) -> None:
-    """Make sure that all are settings.
+    """Validate the names of settings.
 
     Raises:
-        BadInput: Some are not; every one is named.
+        BadInput: A name is unknown. The error lists all unknown names.
     """
     known = [*SCENARIO, *KEYS, *SHORT]
     want = f"want one of {', '.join(known)}, or a path such as spec.replicas"
@@ -152,7 +153,7 @@ def _target(objects: Iterable[Mapping[str, Any]], wanted: str) -> int:
 
 
 def _with(raw: Any, path: list[str | int], value: Any) -> Any:
-    """Return a copy of a document with a value at a path; what is missing on the way is made."""
+    """Return a copy of a document with a value set at a path, creating any missing parents."""
     if not path:
         return value
     key, rest = path[0], path[1:]
@@ -162,34 +163,24 @@ def _with(raw: Any, path: list[str | int], value: Any) -> Any:
     return {**here, key: _with(here.get(key), rest, value)}
 
 
-# ---- a run in a few numbers
+# ---- summaries
 
 
 def summary(run: Run, about: str) -> dict[str, Any]:
-    """Return the numbers of a Deployment or Job, told from its last change to the end of the run.
+    """Summarize a Deployment or Job from its last change to the end of the run.
 
-    ============= ===========================================================================
-    ``seconds``   until it was complete, or the Job had ended; None: it is not, it has not
-    ``created``   pods created
-    ============= ===========================================================================
+    ``seconds`` is the time that the workload took to finish, or None if it did not. ``created`` is
+    the number of pods created.
 
-    Of a Deployment also:
+    For a Deployment, ``unavailable`` is the peak number of unavailable replicas, and ``surge`` is
+    the peak number of pods above the desired count, excluding terminating pods.
 
-    =============== =========================================================================
-    ``unavailable`` the most wanted pods that were not available at a time
-    ``surge``       the most pods beyond the wanted number, those on their way out aside
-    =============== =========================================================================
-
-    Of a Job also:
-
-    ============= ===========================================================================
-    ``end``       ``Complete``, ``Failed``, or nothing if it goes on
-    ``failed``    pods that failed
-    ============= ===========================================================================
+    For a Job, ``end`` is ``Complete``, ``Failed``, or empty if the Job is still running, and
+    ``failed`` is the number of failed pods.
 
     Args:
-        run: What happened.
-        about: ``Kind/name``, a Deployment or Job of the run.
+        run: The finished run.
+        about: The Deployment or Job, as ``Kind/name``.
     """
     kind, _, name = about.partition("/")
     trace, end = run.cluster.trace, run.scenario.until
@@ -211,7 +202,7 @@ def _deployment(trace: Trace, course: Course, end: float) -> dict[str, Any]:
 
 
 def _created(trace: Trace, sets: set[str], start: float) -> int:
-    """Count the pods that were created for some replica sets since a second of the run."""
+    """Count the pods created for the given ReplicaSets since ``start``."""
     made = (
         controller_of(w.new)
         for w in trace.of(ApiWrite, verb="create", resource="pods", subresource="")
