@@ -7,6 +7,10 @@ parts:
     chapters:
       - file: book/try_it
       - file: book/live_cells
+  - caption: Guides
+    chapters:
+      - file: book/guide_scenarios
+      - file: book/guide_faults
   - caption: The manager
     chapters:
       - file: book/01_startup
@@ -50,6 +54,10 @@ parts:
       - file: book/21_test_your_operator
   - caption: Reference
     chapters:
+      - file: book/reference_cli
+      - file: book/reference_scenario
+      - file: book/reference_json
+      - file: book/reference_pytest
       - file: book/summary
       - file: book/lookup_controllers
       - file: book/lookup_numbers

@@ -9,6 +9,7 @@
 - ``mathml``: formulas as MathML, which browsers draw themselves
 - ``repository``: where the project lives in public, and the launch links that follow from it
 - ``reference``: the API reference, one entry for each module
+- ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
 - ``light``: what a page need not load
 - ``live``: Python in the reader's browser
 - ``npm``: packages of the npm registry, for what the site serves itself
@@ -34,6 +35,7 @@ from kcm_book import (
     folding,
     light,
     live,
+    manual,
     mathml,
     moved,
     opening,
@@ -158,6 +160,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.connect("env-before-read-docs", execute.fill_cache)
     progress.setup(app)
     live.setup(app)
+    manual.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
     return {

@@ -1,0 +1,1057 @@
+# Descriptions and examples for the scenario reference and the JSON Schema.
+# After a change, run: python tools/scenario_schema.py
+#
+#   text      describes the mapping; an entry without it is only a group of shared keys
+#   shares    other entries that describe some of its keys
+#   keys      describes each key
+#   defaults  the defaults that no class declares; tests compare them with omitting the key
+#   example   scenario fragments; tests add each to demo.yaml from the reference page and run it
+
+scenario:
+  text: >-
+    A scenario defines a simulated cluster, the actions and faults to apply to it, and assertions
+    about the result.
+  keys:
+    version: Version of the file format.
+    id: >-
+      Name of the scenario and of the namespace that it runs in. Use at most 63 lowercase letters,
+      digits and hyphens.
+    title: One-line summary, shown in reports.
+    controller: >-
+      The controller that the scenario demonstrates. This is informational and does not select which
+      controllers run.
+    nodes: Number of Ready nodes at the start. They are named `node-1`, `node-2` and so on.
+    node: Resources, labels and taints of those nodes.
+    start: >-
+      Date and time at the start of the run, from 1970 to 2199. A timestamp without a time zone is
+      in UTC. Defaults to midnight on January 1, 2026.
+    startAtSecond: >-
+      Start the run at this second of the minute, for example just before a CronJob is due. Ignored
+      if `start` is set.
+    seed: Random seed. The same scenario and seed always produce the same run.
+    managerFlags: >-
+      kube-controller-manager flags, each written as `--flag=value`. The report lists any flags that
+      have no effect on the simulation.
+    batch: >-
+      Preset for the controllers' client rate limits. `qps` selects the Kubernetes defaults of 20
+      requests per second with a burst of 30. All other values select 1000 for both. `managerFlags`
+      takes precedence.
+    heartbeat: Interval between node heartbeats, in seconds. Must be greater than 0.
+    release: >-
+      Kubernetes version to emulate. It applies to the controllers and, from 1.25 on, to the API.
+      Quote it, because YAML reads 1.30 as the number 1.3.
+    reference: Where the behavior was reported, such as an upstream issue. Informational.
+    lesson: A paragraph that explains what the scenario shows. Informational.
+    kubelet: How pods start, become ready and exit.
+    objects: Kubernetes manifests, applied in order at the start of the run.
+    actions: Changes to make to the cluster at given times.
+    faults: Failures to inject.
+    load: Metrics for HorizontalPodAutoscalers.
+    until: How long to run, in simulated time.
+    expect: Assertions about the run.
+  defaults: {version: 1, batch: default}
+  example: |
+    version: 1
+    title: Default rate limits on 1.30
+    controller: deployment
+    reference: incident 42
+    lesson: Rate limits slow rollouts.
+    nodes: 5
+    seed: 7
+    release: "1.30"
+    start: "2026-03-29T00:30:00Z"
+    heartbeat: 5
+    batch: qps
+    managerFlags: [--kube-api-burst=10]
+    ---
+    startAtSecond: 55
+
+node:
+  text: >-
+    `node` configures the nodes that exist at the start of the run.
+  keys:
+    allocatable: >-
+      Allocatable resources of each node. The defaults are 64 CPUs, 256Gi of memory, 1Ti of
+      ephemeral storage and one million pods.
+    labels: >-
+      Additional node labels. The values in a list are assigned round-robin, starting with the first
+      node.
+    taints: Taints to put on every node.
+  example: |
+    node:
+      allocatable:
+        cpu: 4
+        memory: 8Gi
+      labels: {disktype: [ssd, hdd]}
+      taints:
+      - key: pool
+        value: spot
+        effect: PreferNoSchedule
+
+taint:
+  text: A taint is written as in a Node's `spec.taints`.
+  keys:
+    key: The taint key.
+    value: The taint value. Empty by default.
+    effect: The effect on pods that do not tolerate the taint.
+
+taintChange:
+  text: A taint in a `taintNode` or `addNode` action.
+  shares: [taint]
+  keys:
+    remove: Remove this taint instead of adding it. Only `taintNode` uses this key.
+  defaults: {remove: false}
+
+kubelet:
+  text: >-
+    The simulator runs no containers, so `kubelet` defines how pods behave. By default, a pod
+    starts, becomes ready and runs until it is deleted.
+  keys:
+    scheduleAfter: Time from the pod's creation until it is bound to a node.
+    neverSchedule: Never bind the pod to a node.
+    node: Bind the pod to the node with this number, bypassing the scheduler's filters.
+    startAfter: Time from binding until the pod is Running.
+    neverStart: Keep the pod Pending after it is bound.
+    readyAfter: >-
+      Time from Running to Ready. With 0, both are reported in one status update. A pod with probes
+      becomes ready when they next succeed, and never does if its startup probe reaches the failure
+      threshold first.
+    neverReady: Run the pod, but never report it as ready.
+    exit: >-
+      When and how the containers exit. By default, or with `null`, they keep running, so set this
+      key to let a Job finish.
+    exits: >-
+      Overrides `exit` for individual containers, by name. `null` keeps a container running. Ranges
+      are not allowed here. A pod finishes when its last container exits.
+    restarts: >-
+      How many times a failing container restarts before it exits with code 0, or -1 to restart
+      forever. Applies to pods whose `restartPolicy` is `OnFailure`.
+    initialRestartCount: The restart count that containers start with.
+    terminationGrace: Time from the pod's deletion until its containers exit.
+    terminationExitCode: Exit code of containers that the kubelet terminates.
+    gap: >-
+      Minimum number of seconds between any two pods becoming ready, exiting or terminating. A
+      nonzero value also aligns these transitions to half seconds, so that pods always change in the
+      same order.
+    overrides: Different settings for particular pods.
+  defaults: {gap: 0}
+  example: |
+    kubelet:
+      scheduleAfter: 0.5
+      startAfter: 2s..5s
+      readyAfter: 3s
+      initialRestartCount: 1
+      terminationGrace: 10s
+      terminationExitCode: 0
+      gap: 0.1
+
+exit:
+  text: >-
+    `exit` makes containers exit on their own, as those of a Job do.
+  keys:
+    after: How long the container runs.
+    code: Exit code. The pod's phase becomes Succeeded for 0, and Failed otherwise.
+    podConditions: >-
+      Conditions to add to the pod when it finishes, for example to trigger a Job's pod failure
+      policy.
+  example: |
+    kubelet:
+      exit:
+        after: 20s..40s
+        code: 137
+        podConditions:
+        - type: DisruptionTarget
+          status: "True"
+          reason: TerminationByKubelet
+          message: node shutdown
+      exits: {proxy: {after: 5s}}
+      restarts: 2
+
+condition:
+  text: Each entry of `podConditions` is added to the pod's `status.conditions`.
+  keys:
+    type: The condition type.
+    status: The condition status. Quote it, so that YAML does not read it as a boolean.
+    reason: A machine-readable reason.
+    message: A human-readable message.
+
+override:
+  text: >-
+    An override changes kubelet settings for the pods that it matches. All matching overrides apply,
+    in order.
+  shares: [kubelet]
+  keys:
+    match: Selects the pods.
+  example: |
+    kubelet:
+      overrides:
+      - match:
+          image: "web:2"
+          share: 20%
+        neverReady: true
+      - match: {index: [1, 2]}
+        node: 3
+
+match:
+  text: A pod must satisfy every key in `match`.
+  keys:
+    index: The pod's position among all pods in creation order, starting at 1.
+    indexFrom: Matches the pod at this position and all later pods.
+    labels: Labels that the pod must have.
+    name: Name of the pod.
+    namespace: Namespace of the pod.
+    image: Image of the pod's first container.
+    images: Images by container name, including init containers.
+    jobIndex: Completion index of a pod in an Indexed Job.
+    owner: >-
+      The pod's controller, as `Kind` or `Kind/name`. A Deployment's pods are owned by a ReplicaSet.
+    share: >-
+      Randomly selects this percentage of the pods that match the other keys. For example, 20%
+      selects exactly one pod in each group of five.
+  example: |
+    kubelet:
+      overrides:
+      - match:
+          labels: {app: web}
+          images: {web: "web:1"}
+          indexFrom: 3
+        neverStart: true
+      - match:
+          name: db-0
+          namespace: demo
+        neverSchedule: true
+      - match:
+          owner: Job/report
+          jobIndex: 0
+        exit: {after: 5s, code: 1}
+
+load:
+  text: >-
+    Each entry of `load` defines a metric that a HorizontalPodAutoscaler (HPA) can read. An entry
+    with neither `target` nor `object` is an external metric.
+  keys:
+    metric: >-
+      Either `cpu`, `memory` or the name of a custom metric. `cpu` and `memory` require `target`.
+    total: >-
+      A constant value, or a map from times to values. The value is interpolated linearly between
+      those times, and is constant before the first and after the last.
+    target: >-
+      The workload whose ready pods share the total equally, as `kind/name`. No pod uses more than
+      its resource limit.
+    object: The object that the metric describes, as `kind/name`. Cannot be combined with `target`.
+    container: The container that handles the load. Defaults to the first one.
+    unmeasured: Number of the target's newest pods that report no metrics.
+    namespace: Restricts the metric to one namespace. By default, it exists in all of them.
+  example: |
+    load:
+    - metric: cpu
+      target: deployment/web
+      container: web
+      total: {0: 500m, 5m: 4}
+      unmeasured: 1
+    - metric: hits
+      object: ingress/shop
+      namespace: demo
+      total: 900
+    - metric: queue_length
+      total: 500
+
+timing:
+  keys:
+    at: When to perform the action, measured from the start of the run.
+
+object:
+  keys:
+    kind: >-
+      Kind of the object, such as `Deployment`. Plural and short names also work, as in kubectl.
+    name: Name of the object.
+    namespace: Namespace of the object. Defaults to the scenario's namespace.
+
+pick:
+  keys:
+    pick: >-
+      Which of the matching pods to act on. `ready` and `notReady` select the oldest pod in that
+      state. The action is rejected if there is no such pod.
+    "n": For `nth`, the pod's position among all pods of the run in creation order, starting at 1.
+    selector: Labels that the pods must have. By default, every pod in the namespace matches.
+    namespace: Namespace of the pods. Defaults to the scenario's namespace.
+  defaults: {"n": 1}
+
+onNode:
+  keys:
+    node: The node's name, or its number starting at 1.
+
+action.create:
+  text: >-
+    Creates an object, like `kubectl create`. The action is rejected if the object already exists.
+  shares: [timing]
+  keys:
+    object: The manifest. Its kind must be one that kcm-lite simulates.
+  example: |
+    actions:
+    - at: 10
+      do: create
+      object:
+        apiVersion: v1
+        kind: ConfigMap
+        metadata: {name: settings}
+
+action.apply:
+  text: Creates or updates an object, like `kubectl apply`.
+  shares: [timing]
+  keys:
+    object: The manifest. Its kind must be one that kcm-lite simulates.
+  example: |
+    actions:
+    - at: 10
+      do: apply
+      object:
+        apiVersion: v1
+        kind: ResourceQuota
+        metadata: {name: pods}
+        spec: {hard: {pods: "5"}}
+
+action.patch:
+  text: Patches an object, like `kubectl patch`.
+  shares: [timing, object]
+  keys:
+    patch: The fields to change or, for a JSON patch, a list of operations.
+    type: >-
+      The patch type: strategic merge patch, JSON merge patch or JSON patch.
+  defaults: {type: strategic}
+  example: |
+    actions:
+    - at: 10
+      do: patch
+      kind: Deployment
+      name: web
+      type: merge
+      patch:
+        spec: {minReadySeconds: 5}
+
+action.scale:
+  text: Scales a workload, like `kubectl scale`.
+  shares: [timing, object]
+  keys:
+    replicas: The desired number of replicas.
+  example: |
+    actions:
+    - at: 10
+      do: scale
+      kind: Deployment
+      name: web
+      namespace: $NS
+      replicas: 5
+
+action.setImage:
+  text: Changes a container image, like `kubectl set image`.
+  shares: [timing, object]
+  keys:
+    image: The new image.
+    container: Name of the container. Defaults to the first one.
+  example: |
+    actions:
+    - at: 10
+      do: setImage
+      kind: Deployment
+      name: web
+      container: web
+      image: "web:2"
+
+action.restart:
+  text: Replaces a workload's pods, like `kubectl rollout restart`.
+  shares: [timing, object]
+  example: |
+    actions:
+    - at: 10
+      do: restart
+      kind: Deployment
+      name: web
+
+action.pause:
+  text: Pauses a Deployment's rollout, like `kubectl rollout pause`.
+  shares: [timing, object]
+  example: |
+    actions:
+    - at: 10
+      do: pause
+      kind: Deployment
+      name: web
+
+action.resume:
+  text: Resumes a paused Deployment, like `kubectl rollout resume`.
+  shares: [timing, object]
+  example: |
+    actions:
+    - at: 10
+      do: pause
+      kind: Deployment
+      name: web
+    - at: 20
+      do: resume
+      kind: Deployment
+      name: web
+
+action.undo:
+  text: Rolls back to an earlier revision, like `kubectl rollout undo`.
+  shares: [timing, object]
+  keys:
+    toRevision: The revision to restore, or 0 for the previous one.
+  defaults: {toRevision: 0}
+  example: |
+    actions:
+    - at: 10
+      do: restart
+      kind: Deployment
+      name: web
+    - at: 20
+      do: undo
+      kind: Deployment
+      name: web
+      toRevision: 1
+
+action.status:
+  text: >-
+    Adds the current output of `kubectl rollout status` to the timeline, without waiting for the
+    rollout.
+  shares: [timing, object]
+  keys:
+    revision: The revision to report on, or 0 for the latest.
+  defaults: {revision: 0}
+  example: |
+    actions:
+    - at: 10
+      do: status
+      kind: Deployment
+      name: web
+      revision: 1
+
+action.history:
+  text: Adds the output of `kubectl rollout history` to the timeline.
+  shares: [timing, object]
+  keys:
+    revision: The revision to show in detail, or 0 to list all revisions.
+  defaults: {revision: 0}
+  example: |
+    actions:
+    - at: 10
+      do: history
+      kind: Deployment
+      name: web
+      revision: 1
+
+action.delete:
+  text: Deletes an object, like `kubectl delete`.
+  shares: [timing, object]
+  keys:
+    name: Name of the object. For a Namespace, `null` means the scenario's namespace.
+    propagation: The cascading deletion policy for the object's dependents.
+    gracePeriodSeconds: Overrides the object's termination grace period.
+  defaults: {propagation: Background}
+  example: |
+    actions:
+    - at: 10
+      do: delete
+      kind: Deployment
+      name: web
+      propagation: Foreground
+      gracePeriodSeconds: 5
+
+action.deleteOwned:
+  text: >-
+    Deletes the newest object of a kind that has an owner. Use it for objects with generated names,
+    such as a Deployment's ReplicaSet.
+  shares: [timing, object, action.delete]
+  example: |
+    actions:
+    - at: 10
+      do: deleteOwned
+      kind: ReplicaSet
+
+action.scaleOwned:
+  text: Scales the newest object of a kind that has an owner.
+  shares: [timing, object]
+  keys:
+    replicas: The desired number of replicas.
+  example: |
+    actions:
+    - at: 10
+      do: scaleOwned
+      kind: ReplicaSet
+      replicas: 1
+
+action.deletePod:
+  text: Deletes pods, regardless of any PodDisruptionBudget.
+  shares: [timing, pick]
+  keys:
+    gracePeriodSeconds: >-
+      Overrides the pod's termination grace period. Use 0 to force immediate deletion.
+  example: |
+    actions:
+    - at: 10
+      do: deletePod
+      pick: oldest
+      selector: {app: web}
+      gracePeriodSeconds: 0
+
+action.evictPod:
+  text: >-
+    Evicts pods through the Eviction API. If a PodDisruptionBudget blocks an eviction, the action is
+    rejected and is not retried.
+  shares: [timing, pick]
+  example: |
+    actions:
+    - at: 10
+      do: evictPod
+      pick: nth
+      n: 2
+      namespace: $NS
+
+action.relabelPod:
+  text: Changes pod labels, like `kubectl label --overwrite`.
+  shares: [timing, pick]
+  keys:
+    labels: The labels to set. A `null` value removes the label.
+  example: |
+    actions:
+    - at: 10
+      do: relabelPod
+      pick: newest
+      labels: {app: null, debug: "1"}
+
+action.annotatePod:
+  text: Changes pod annotations, like `kubectl annotate --overwrite`.
+  shares: [timing, pick]
+  keys:
+    annotations: The annotations to set. A `null` value removes the annotation.
+  example: |
+    actions:
+    - at: 10
+      do: annotatePod
+      pick: all
+      annotations: {team: shop}
+
+action.setPodPhase:
+  text: Sets the phase of pods, regardless of the kubelet settings.
+  shares: [timing, pick]
+  keys:
+    phase: >-
+      The new phase. The containers exit with code 0 for `Succeeded`, and with code 1 for `Failed`.
+    reason: The value for the pod's `status.reason`. Empty by default.
+  example: |
+    actions:
+    - at: 10
+      do: setPodPhase
+      pick: oldest
+      phase: Failed
+      reason: Evicted
+
+action.setPodReady:
+  text: Sets the Ready condition of running pods, as a readiness probe would.
+  shares: [timing, pick]
+  keys:
+    ready: Whether the pods are ready.
+  example: |
+    actions:
+    - at: 10
+      do: setPodReady
+      pick: ready
+      ready: false
+
+action.setNodeReady:
+  text: Sets a node's Ready condition, or stops its heartbeats.
+  shares: [timing, onNode]
+  keys:
+    ready: Whether the kubelet reports the node as Ready. A stopped kubelet resumes first.
+    stopHeartbeat: >-
+      Stop the kubelet instead, and leave it to the node lifecycle controller to detect the failure.
+      The value of `ready` is then ignored.
+  defaults: {stopHeartbeat: false}
+  example: |
+    actions:
+    - at: 10
+      do: setNodeReady
+      node: 1
+      ready: false
+      stopHeartbeat: true
+
+action.addNode:
+  text: Adds a Ready node with the next number. The top-level `node` settings do not apply to it.
+  shares: [timing]
+  keys:
+    labels: Additional labels for the node.
+    taints: The node's taints.
+    allocatable: >-
+      The node's allocatable resources, with the same defaults as in the top-level `node` key.
+  example: |
+    actions:
+    - at: 10
+      do: addNode
+      labels: {pool: gpu}
+      allocatable: {cpu: 8}
+      taints:
+      - key: gpu
+        effect: NoSchedule
+
+action.removeNode:
+  text: Deletes a Node object without draining it, like `kubectl delete node`.
+  shares: [timing, onNode]
+  example: |
+    actions:
+    - at: 10
+      do: removeNode
+      node: node-3
+
+action.taintNode:
+  text: Adds or removes node taints, like `kubectl taint`.
+  shares: [timing, onNode]
+  keys:
+    taints: The taints to add. Each replaces any existing taint with the same key and effect.
+    remove: Remove all the listed taints instead of adding them.
+  defaults: {remove: false}
+  example: |
+    actions:
+    - at: 10
+      do: taintNode
+      node: 1
+      taints:
+      - key: repair
+        effect: NoExecute
+      - key: gpu
+        effect: NoSchedule
+        remove: true
+    - at: 20
+      do: taintNode
+      node: 1
+      remove: true
+      taints:
+      - key: repair
+        effect: NoExecute
+
+action.labelNode:
+  text: Changes node labels, like `kubectl label --overwrite`.
+  shares: [timing, onNode]
+  keys:
+    labels: The labels to set. A `null` value removes the label.
+  example: |
+    actions:
+    - at: 10
+      do: labelNode
+      node: 1
+      labels: {disktype: ssd}
+
+action.cordonNode:
+  text: Marks a node as unschedulable, like `kubectl cordon`.
+  shares: [timing, onNode]
+  keys:
+    cordon: Set to `false` to uncordon the node.
+  defaults: {cordon: true}
+  example: |
+    actions:
+    - at: 10
+      do: cordonNode
+      node: 1
+      cordon: true
+
+action.drain:
+  text: >-
+    Cordons a node and evicts its pods, like `kubectl drain --ignore-daemonsets
+    --delete-emptydir-data`. Evictions that a PodDisruptionBudget blocks are retried every 5
+    seconds. Later actions do not wait for the drain to finish.
+  shares: [timing, onNode]
+  keys:
+    force: >-
+      Also evict pods that have no controller. Otherwise, such a pod causes the drain to be
+      rejected, and the node stays cordoned.
+    gracePeriodSeconds: Overrides the termination grace period of the pods.
+    timeout: How long to wait before giving up, or 0 to wait forever.
+  defaults: {force: false, timeout: 0}
+  example: |
+    actions:
+    - at: 10
+      do: drain
+      node: 1
+      force: true
+      gracePeriodSeconds: 10
+      timeout: 30s
+
+action.restartManager:
+  text: >-
+    Kills the controller manager and restarts it immediately, with empty caches, work queues and
+    expectations.
+  shares: [timing]
+  example: |
+    actions:
+    - at: 10
+      do: restartManager
+
+window:
+  keys:
+    at: When the fault starts, measured from the start of the run.
+    afterWrite: >-
+      Start the fault immediately after the controller manager's nth successful write. Writes to
+      Events, Leases and ServiceAccounts are not counted. Cannot be combined with `at`.
+    until: When the fault ends, measured from the start of the run.
+    for: How long the fault lasts. Cannot be combined with `until`.
+
+scope:
+  keys:
+    resource: >-
+      Affect only this resource, given as a kind (`Pod`) or a plural (`pods`). By default, all
+      resources are affected.
+    verb: Affect only requests with this verb. By default, all verbs are affected.
+    agent: >-
+      Affect only requests with this user agent, such as `replicaset-controller`. The name is not
+      validated, so a misspelled agent matches nothing.
+
+fault.callError:
+  text: Makes API requests fail.
+  shares: [window, scope]
+  keys:
+    error: The error to return.
+    rate: The probability that a matching request fails.
+    times: The maximum number of requests to fail. Unlimited by default.
+    after: For the two timeout errors, how many seconds the client waits for the response.
+    retryAfter: For `throttled`, the value of the Retry-After header, in seconds.
+  example: |
+    faults:
+    - fault: callError
+      error: throttled
+      rate: 20%
+      retryAfter: 2
+      until: 30
+    - fault: callError
+      error: timeoutAfterWrite
+      agent: replicaset-controller
+      verb: create
+      resource: pods
+      times: 1
+      after: 5
+
+fault.latency:
+  text: >-
+    Replaces the normal latency of API requests, watch events or both. At least one of `call` and
+    `watch` is required, and `verb` and `agent` apply only to `call`.
+  shares: [window, scope]
+  keys:
+    call: Round-trip time of a request.
+    watch: Delivery time of a watch event. Values below the normal latency have no effect.
+  example: |
+    faults:
+    - fault: latency
+      call: {median: 0.05, p99: 2}
+      watch: [0.1, 0.5]
+
+fault.watchLag:
+  text: Delays watch events, so that controllers read from a stale cache. Events stay in order.
+  shares: [window, scope]
+  keys:
+    seconds: The delay to add.
+  example: |
+    faults:
+    - fault: watchLag
+      resource: pods
+      seconds: 2s..5s
+
+fault.stallWatch:
+  text: >-
+    Holds back watch events until the fault ends, and then delivers them all. The connections stay
+    open. Requires `for` or `until`.
+  shares: [window, scope]
+  example: |
+    faults:
+    - fault: stallWatch
+      resource: pods
+      at: 1
+      for: 20s
+
+fault.dropWatch:
+  text: >-
+    Closes open watch connections. With `for` or `until`, new watches fail until the fault ends.
+    Otherwise, clients can reconnect immediately.
+  shares: [window, scope]
+  keys:
+    expired: Respond with 410 Gone when a client resumes its watch, which forces a relist.
+  example: |
+    faults:
+    - fault: dropWatch
+      at: 10
+      expired: true
+
+fault.duplicateEvents:
+  text: Delivers watch events twice.
+  shares: [window, scope]
+  keys:
+    rate: The probability that the events in a batch are duplicated.
+  example: |
+    faults:
+    - fault: duplicateEvents
+      rate: 50%
+
+fault.staleCache:
+  text: >-
+    Freezes an API server replica at an earlier state. A controller manager that starts during the
+    fault lists and watches that replica, while its other requests go to the up-to-date server.
+    Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
+  shares: [window]
+  keys:
+    behind: How far the replica lags behind when the fault starts.
+    versions: Additional lag, as a number of `resourceVersion` increments.
+  example: |
+    faults:
+    - fault: crashManager
+      at: 10
+    - fault: staleCache
+      at: 10
+      for: 6s
+      behind: 9s
+      versions: 2
+
+fault.crashManager:
+  text: >-
+    Kills the controller manager. Requests that have not reached the API server are lost, and the
+    new process starts with empty caches, work queues and expectations.
+  shares: [window]
+  keys:
+    restartAfter: Time until the controller manager restarts, or `null` to leave it stopped.
+  example: |
+    faults:
+    - fault: crashManager
+      afterWrite: 3
+      restartAfter: 5s
+
+fault.loseLease:
+  text: >-
+    Makes the controller manager lose its leader election lease, which causes a failover to a new
+    instance.
+  shares: [window]
+  keys:
+    takenOverAfter: Time until the new leader starts.
+    overlap: >-
+      How long the old leader keeps running alongside the new one (split brain). With 0, it exits as
+      soon as it loses the lease.
+  example: |
+    faults:
+    - fault: loseLease
+      at: 10
+      takenOverAfter: 5s
+      overlap: 3s
+
+fault.nodeDeath:
+  text: >-
+    Simulates a node failure. The kubelet stops sending heartbeats, and no longer starts or
+    terminates pods. Evicted pods remain Terminating until the node recovers or is deleted.
+  shares: [window]
+  keys:
+    node: The node's name, or its number starting at 1.
+    returnAfter: Time until the node recovers. By default, it never does.
+    detectedAfter: Approximate time from the failure until the node is marked as unreachable.
+    evictedAfter: >-
+      Approximate time from the failure until the node's pods are evicted. Must be at least
+      `detectedAfter`.
+  example: |
+    faults:
+    - fault: nodeDeath
+      at: 10
+      node: 1
+      detectedAfter: 20s
+      evictedAfter: 30s
+      returnAfter: 45s
+
+fault.clockSkew:
+  text: Shifts the controller manager's wall clock relative to the rest of the cluster.
+  shares: [window]
+  keys:
+    ahead: The offset in seconds. A negative value sets the clock back.
+  example: |
+    faults:
+    - fault: clockSkew
+      ahead: -30
+
+fault.podChaos:
+  text: Repeatedly disrupts one running pod, chosen at random.
+  shares: [window]
+  keys:
+    every: Time between disruptions. Must be greater than 0.
+    effect: >-
+      Whether the pod fails, is deleted, is evicted or becomes unready. Only `evict` respects
+      PodDisruptionBudgets.
+    selector: Labels that the pod must have. By default, every pod in the namespace matches.
+    namespace: Namespace of the pods. Defaults to the scenario's namespace.
+  example: |
+    faults:
+    - fault: podChaos
+      every: {mean: 10}
+      effect: delete
+      selector: {app: web}
+      namespace: demo
+
+assertion:
+  text: An assertion checks an object or a count, either at one point in time or over an interval.
+  keys:
+    at: The assertion must hold at this time.
+    within: >-
+      The assertion must hold at least once in this interval. A single duration means from the start
+      of the run until that time.
+    always: >-
+      The assertion must hold throughout this interval. `true` means the whole run, and a single
+      duration means from the start until that time.
+    object: >-
+      The object to check, as `Kind/name` or `Kind/namespace/name`. Requires `path`, `exists` or
+      `verdict`.
+    path: >-
+      The field to compare, such as `spec.replicas`, `spec.containers[0].image`,
+      `status.conditions[type=Ready].status` or `metadata.annotations['a.b/c']`. A missing number
+      counts as 0, because the API omits zeros. The assertion fails if the object never existed
+      during the run.
+    exists: >-
+      Whether the object must exist or, with `path`, whether the field must be set. Takes no
+      comparison.
+    verdict: >-
+      The overall state of a workload or pod. `complete` means that all desired replicas are up to
+      date and available with no surplus, that a Job is Complete, or that a pod is ready or has
+      succeeded. `failing` means that the status reports a failure, such as an exceeded progress
+      deadline. Any other state is `progressing`. Takes no comparison.
+    pods: Counts the pods that match a filter.
+    event: Counts the Events that match a filter.
+    writes: Counts the API writes that match a filter.
+    syncs: Counts a controller's syncs (reconciles).
+    refused: Counts the rejected actions that match a filter.
+    count: The count must equal this number. To compare a field, use `equals`.
+    equals: The field or count must equal this value.
+    notEquals: The field or count must differ from this value.
+    atLeast: The field or count must be greater than or equal to this number.
+    atMost: The field or count must be less than or equal to this number.
+    contains: The field must contain this substring, list item or map key.
+    matches: The field must be a string that contains a match for this Python regular expression.
+  example: |
+    expect:
+    - within: 30s
+      object: Deployment/web
+      verdict: complete
+    - always: [10, 60]
+      object: Deployment/web
+      path: status.availableReplicas
+      atLeast: 2
+      atMost: 4
+    - at: 10
+      object: Deployment/web
+      path: spec.replicas
+      equals: 3
+    - object: Deployment/web
+      path: spec.strategy.type
+      notEquals: Recreate
+      contains: Update
+      matches: ^Rolling
+    - object: Job/migrate
+      exists: false
+
+podsFilter:
+  text: >-
+    `pods` counts the matching pods in all namespaces. Terminating and finished pods are included
+    unless you filter them out.
+  keys:
+    phase: The pod's phase.
+    ready: Whether the pod's Ready condition is True. A terminating pod can still be ready.
+    owner: >-
+      Name of the pod's controller. For a Deployment, this is the generated name of a ReplicaSet, so
+      `labels` is usually easier.
+    labels: Labels that the pod must have.
+    node: Name of the pod's node, such as `node-1`.
+    deleting: Whether the pod is terminating.
+    name: Name of the pod.
+  example: |
+    expect:
+    - pods:
+        labels: {app: web}
+        node: $NODE1
+        phase: Running
+        ready: true
+        deleting: false
+      count: 1
+    - pods: {owner: db, name: db-0}
+      count: 0
+
+eventFilter:
+  text: >-
+    `event` counts the matching Events since the start of the run, including repeats. Without a
+    comparison, it requires at least one.
+  keys:
+    reason: The Event's reason, such as `FailedCreate`.
+    type: Either `Normal` or `Warning`.
+    object: The involved object, as `Kind/name` or `Kind/namespace/name`.
+    message: A substring of the Event's message.
+  example: |
+    expect:
+    - event:
+        object: Deployment/web
+        type: Normal
+        reason: ScalingReplicaSet
+        message: Scaled up
+
+writesFilter:
+  text: >-
+    `writes` counts the matching write requests that have reached the API server, including rejected
+    ones.
+  keys:
+    resource: >-
+      A resource (`pods`), a subresource (`pods/status`), or a resource with all its subresources
+      (`pods/*`). Defaults to everything except Events, Leases and ServiceAccounts.
+    verb: The request's verb.
+    agent: >-
+      The client that sent the request. Use a controller's name, `user`, `kubelet`, `scheduler`,
+      `kube-apiserver`, or `cluster` for the simulator's own writes.
+    name: Name of the object.
+    code: HTTP status code of the response.
+    since: Count only writes at or after this time.
+  defaults: {since: 0}
+  example: |
+    expect:
+    - writes:
+        agent: replicaset-controller
+        verb: create
+        resource: pods
+        code: 201
+      count: 3
+    - writes: {name: web, since: 30s}
+      count: 0
+
+syncsFilter:
+  text: >-
+    `syncs` counts how many times a controller has finished processing a key from its work queue.
+  keys:
+    controller: The controller's name. The garbage collector is not supported.
+    name: Name of the reconciled object.
+    failed: Whether the sync returned an error.
+    since: Count only syncs that finished at or after this time.
+  defaults: {since: 0}
+  example: |
+    expect:
+    - syncs:
+        controller: deployment-controller
+        name: web
+        failed: true
+        since: 10s
+      count: 0
+
+refusedFilter:
+  text: >-
+    `refused` counts the actions that the API server or kubectl has rejected. Without a comparison,
+    it requires at least one.
+  keys:
+    action: Name of the action, such as `create`.
+    reason: The API server's reason, such as `Forbidden`, `NotFound` or `Invalid`.
+    code: HTTP status code of the response.
+    message: A substring of the error message.
+  example: |
+    actions:
+    - at: 10
+      do: delete
+      kind: Job
+      name: migrate
+    expect:
+    - refused:
+        action: delete
+        reason: NotFound
+        code: 404
+        message: migrate
