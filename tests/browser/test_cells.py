@@ -197,13 +197,19 @@ def test_files_load_on_demand_and_markup_stays_text(watched):
     watched.check()
 
 
-def test_a_failed_download_can_be_retried(context, address):
+def test_python_restarts_after_a_failed_download_and_after_a_crash(context, address):
     context.route("**/packages.zip", lambda route: route.fulfill(status=503), times=1)
     cell = Cell(context.new_page(), tagged(CHAPTER, "exercise")[0])
     cell.page.goto(f"{address}book/{CHAPTER}.html")
     cell.run("6 * 7")
     assert "503" in cell.root.get_by_role("status").inner_text()
-    assert cell.run() == "42\n"
+    cell.run(
+        "import sys; sys.setrecursionlimit(10**7)\n"
+        "class A:\n    def __repr__(self): return repr(self)\n"
+        "A()"
+    )
+    assert "call stack" in cell.root.get_by_role("status").inner_text()
+    assert cell.run("6 * 7") == "42\n"
 
 
 def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):

@@ -74,7 +74,7 @@
         if (title?.text) layout[key] = { ...layout[key], title: { ...title, text: halved(title.text, 36) } };
       }
     if (touch.matches) layout.dragmode = false; // a finger on the plot scrolls the page
-    const config = { responsive: true, displaylogo: false, displayModeBar: touch.matches ? false : "hover" };
+    const config = { responsive: true, displaylogo: false, showSendToCloud: false, displayModeBar: touch.matches ? false : "hover" };
     const data = figure.data.map((trace) =>
       small.matches && trace.mode === "text"
         ? { ...trace, text: trace.text.map((text) => halved(text, 23)), cliponaxis: false }

@@ -51,7 +51,7 @@
       }
       button.dataset.runs = "yes";
       button.textContent = "Stop";
-      status.textContent = waiting.size ? "Waiting for another cell …" : worker ? "Running …" : "Loading Python (about 19 MB) …";
+      status.textContent = waiting.size ? "Waiting for another cell …" : worker ? "Running …" : "Loading Python (about 20 MB) …";
       let begun = performance.now();
       const started = () => {
         begun = performance.now();

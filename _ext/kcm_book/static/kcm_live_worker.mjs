@@ -57,6 +57,11 @@ const does = {
   },
 };
 
+const fail = (error) => postMessage({ error: `Python failed and will restart on the next run: ${error.message}` });
+
+// If the interpreter crashes in a cell, for example from a stack overflow, the run never settles.
+addEventListener("unhandledrejection", ({ reason }) => reason?.pyodide_fatal_error && fail(reason));
+
 const ready = start();
 let last = ready.catch(() => {});
 onmessage = ({ data }) => {
@@ -66,7 +71,7 @@ onmessage = ({ data }) => {
       postMessage({ id: data.id, started: true });
       postMessage({ id: data.id, result: await does[data.does](python, data) });
     } catch (error) {
-      postMessage({ id: data.id, error: `Python failed and will restart on the next run: ${error.message}` });
+      fail(error);
     }
   });
 };
