@@ -30,15 +30,15 @@ def pod(container: Mapping[str, Any] = {}, **spec: Any) -> dict[str, Any]:
     ("made", "line"),
     [
         (pod(), []),
-        (pod({"livenessProbe": {"tcpSocket": {"port": 1}}}), ["taken for granted: probes succeed"]),
+        (pod({"livenessProbe": {"tcpSocket": {"port": 1}}}), ["assumed: probes succeed"]),
         (
             pod({"envFrom": [{"secretRef": {"name": "db"}}]}, priorityClassName="high"),
             [
-                "taken for granted: PriorityClass/high, Secret/db exist; "
+                "assumed: PriorityClass/high, Secret/db exist; "
                 "ignored: priorities (nobody is preempted)"
             ],
         ),
-        (pod(serviceAccountName="deployer"), ["taken for granted: ServiceAccount/deployer exists"]),
+        (pod(serviceAccountName="deployer"), ["assumed: ServiceAccount/deployer exists"]),
         (pod(serviceAccountName="default"), []),
         (
             pod(
@@ -46,7 +46,7 @@ def pod(container: Mapping[str, Any] = {}, **spec: Any) -> dict[str, Any]:
                     {"name": "i", "image": "a", "envFrom": [{"secretRef": {"name": "db"}}]}
                 ]
             ),
-            ["taken for granted: Secret/db exists"],
+            ["assumed: Secret/db exists"],
         ),
         (pod({"envFrom": [{"secretRef": {"name": "db", "optional": True}}]}), []),
         (pod(schedulerName="volcano"), ["ignored: the scheduler volcano"]),
@@ -59,7 +59,7 @@ def pod(container: Mapping[str, Any] = {}, **spec: Any) -> dict[str, Any]:
                     {"name": "x", "secret": {"secretName": "b"}},
                 ]
             ),
-            ["taken for granted: volume claims are bound, ConfigMap/a, Secret/b exist"],
+            ["assumed: volume claims are bound, ConfigMap/a, Secret/b exist"],
         ),
     ],
 )

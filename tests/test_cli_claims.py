@@ -32,9 +32,13 @@ def using(replicas: int = 1, **spec: Any) -> dict[str, Any]:
         (
             [claim("ReadWriteOnce"), using()],
             2,
-            "; strategy: {type: Recreate} ends the old pod first",
+            "; use strategy: {type: Recreate} to terminate the old pod first",
         ),
-        ([claim("ReadWriteOnce"), using(2)], 2, "the later pod would wait (Multi-Attach error)"),
+        (
+            [claim("ReadWriteOnce"), using(2)],
+            2,
+            "the new pod would be blocked (Multi-Attach error)",
+        ),
         ([claim("ReadWriteOnce"), using(strategy={"type": "Recreate"})], 2, ""),
         ([claim("ReadWriteOnce"), using()], 1, ""),  # one node may have several such pods
         ([claim("ReadWriteMany"), using(2)], 2, ""),
@@ -46,5 +50,5 @@ def test_a_claim_on_two_nodes_at_once(objects: list[Any], nodes: int, told: str)
     lines = shared_claims(done.cluster)
     assert len(lines) == bool(told)
     if told:
-        assert lines[0].startswith("claim data is ReadWriteOnce: web-") and told in lines[0]
+        assert lines[0].startswith("PVC data is ReadWriteOnce, but web-") and told in lines[0]
         assert lines[0] in "\n".join(report(done))

@@ -39,40 +39,40 @@ NEW = {"do": "setImage", "kind": "Deployment", "name": "web", "image": "app:2"}
     [
         ([deployment(0)], SCALED | {"kubelet": {"neverStart": True}}, "image app:1 (web-"),
         ([deployment(1)], {"kubelet": {"neverReady": True}}, "1 pod running but not ready (web-"),
-        ([with_pods(deployment(1), **SELECTED)], {}, "1 pod without a node: 0/3 nodes are avail"),
+        ([with_pods(deployment(1), **SELECTED)], {}, "1 pod not scheduled: 0/3 nodes are avail"),
         ([quota(1), replica_set(2)], {}, "exceeded quota: few, requested: pods=1, used: pods=1"),
         ([quota(1), job(parallelism=2, completions=2)], {}, "exceeded quota: few, requested: pods"),
         (
             [deployment(1, strategy={"type": "Recreate"})],
             DEAD | {"actions": [{"at": 400, **NEW}], "until": 500},
-            "1 old pod being deleted on node-1, which does not answer (web-",
+            "1 old pod being deleted on node-1, which is unreachable (web-",
         ),
         (
             [stateful_set(1)],
             DEAD | {"until": 500, "nodes": 2},
-            "1 pod being deleted on node-1, which does not answer (db-0)",
+            "1 pod being deleted on node-1, which is unreachable (db-0)",
         ),
         (
             [daemon_set()],
             DEAD
             | {"until": 500, "nodes": 2}
             | {"actions": [{"at": 200, **NEW, "kind": "DaemonSet", "name": "agent"}]},
-            "1 pod being deleted on node-1, which does not answer (agent-",
+            "1 pod being deleted on node-1, which is unreachable (agent-",
         ),
         (
             [job(backoffLimit=6)],
             {"kubelet": {"exit": {"after": 1, "code": 1}}, "until": 45},
-            "in back-off after 3 failures in a row",
+            "in backoff after 3 failures in a row",
         ),
         (
             [deployment(2, minReadySeconds=50)],
             {},
-            "2 pods ready, but not yet for minReadySeconds (web-",
+            "2 pods ready but waiting for minReadySeconds (web-",
         ),
         (
             [deployment(2)],
             {"faults": [{"fault": "crashManager", "at": 0, "restartAfter": None}]},
-            "no controller manager runs any more",
+            "the controller manager is no longer running",
         ),
     ],
 )
@@ -94,4 +94,4 @@ def test_json_says_the_same(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     assert main(["simulate", str(path), "--json", "-"]) == 0
     data = json.loads(capsys.readouterr().out)
     assert data["not_followed"] == []
-    assert data["verdicts"][0]["heldUpBy"][0].startswith("1 pod without a node: 0/3 nodes are")
+    assert data["verdicts"][0]["heldUpBy"][0].startswith("1 pod not scheduled: 0/3 nodes are")

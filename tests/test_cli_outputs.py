@@ -69,7 +69,7 @@ def test_two_spellings_of_one_target_are_rejected(capsys):
     Path("link").symlink_to("out")
     for other in ("./out", "link"):
         assert simulate("--json=out", f"--html={other}") == 2
-        assert "only one of them" in capsys.readouterr().err
+        assert "cannot both write to" in capsys.readouterr().err
     assert not Path("out").exists()
 
 

@@ -35,10 +35,10 @@ def web(**resources: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("schedule", "answer"),
     [
-        ("*/5 * * * *", "made 3 Jobs (3 complete); next run at 20:00.0 (2026-01-01 00:20 UTC)"),
-        ("@every 5m", "made 3 Jobs (3 complete); next run at 20:00.0 (2026-01-01 00:20 UTC)"),
-        ("30 1 * * *", "made 1 Job (1 complete); next run at 25:30:00.0 (2026-01-02 01:30 UTC)"),
-        ("0 0 31 2 *", "made no Job; no further run"),
+        ("*/5 * * * *", "created 3 Jobs (3 complete); next run at 20:00.0 (2026-01-01 00:20 UTC)"),
+        ("@every 5m", "created 3 Jobs (3 complete); next run at 20:00.0 (2026-01-01 00:20 UTC)"),
+        ("30 1 * * *", "created 1 Job (1 complete); next run at 25:30:00.0 (2026-01-02 01:30 UTC)"),
+        ("0 0 31 2 *", "created no Jobs; no more runs scheduled"),
     ],
 )
 def test_a_run_shows_what_a_cron_job_does(
@@ -54,7 +54,7 @@ def test_a_suspended_one_and_why_the_other_made_a_job(
 ) -> None:
     objects = cron_job("on"), cron_job("off", suspend=True)
     out = simulate(tmp_path, capsys, *objects, words=("--until", "70", "--explain", "cronjob/on"))
-    assert "CronJob/off made no Job; no further run" in out
+    assert "CronJob/off created no Jobs; no more runs scheduled" in out
     assert "create: on-29453761 for Thu, 01 Jan 2026 00:01:00 +0000" in out
 
 
@@ -74,10 +74,8 @@ def test_without_a_load_one_is_assumed_and_named(
     scaler = autoscaler()
     del scaler["spec"]["metrics"]  # the server fills in CPU
     out = simulate(tmp_path, capsys, web(requests={"cpu": "1"}), scaler)
-    assert (
-        "HorizontalPodAutoscaler/web: there is no load, so cpu is taken to be as it should" in out
-    )
-    assert "HorizontalPodAutoscaler/web left Deployment/web at 3 pods" in out
+    assert "HorizontalPodAutoscaler/web: no load is defined, so the simulation keeps cpu on" in out
+    assert "HorizontalPodAutoscaler/web kept Deployment/web at 3 pods" in out
     assert "cpu: 80%/80%" in out
 
 
@@ -85,8 +83,8 @@ def test_an_autoscaler_without_requests_says_what_is_missing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     out = simulate(tmp_path, capsys, web(), autoscaler())
-    assert "there is no load" not in out
-    assert "HorizontalPodAutoscaler/web does not scale Deployment/web: FailedGetResource" in out
+    assert "no load is defined" not in out
+    assert "HorizontalPodAutoscaler/web cannot scale Deployment/web: FailedGetResource" in out
     assert "missing request for cpu in container " in out.splitlines()[-1]
 
 
@@ -98,7 +96,7 @@ def test_an_autoscaler_counts_requests_that_the_server_fills_in(
     ranges = {**META, "kind": "LimitRange", "spec": {"limits": limits}}
     made = (web(limits={"cpu": "1"}),) if limited else (ranges, web())
     out = simulate(tmp_path, capsys, *made, autoscaler())
-    assert "HorizontalPodAutoscaler/web left Deployment/web at 3 pods" in out
+    assert "HorizontalPodAutoscaler/web kept Deployment/web at 3 pods" in out
 
 
 def test_namesakes_in_two_namespaces_have_their_own_load(
@@ -113,7 +111,7 @@ def test_namesakes_in_two_namespaces_have_their_own_load(
             objects.append(made)
     out = simulate(tmp_path, capsys, *objects)
     for replicas in (2, 6):
-        assert f"HorizontalPodAutoscaler/web left Deployment/web at {replicas} pods" in out
+        assert f"HorizontalPodAutoscaler/web kept Deployment/web at {replicas} pods" in out
 
 
 def test_an_autoscaler_of_what_has_no_replicas(
@@ -121,7 +119,7 @@ def test_an_autoscaler_of_what_has_no_replicas(
 ) -> None:
     ref = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "web"}
     out = simulate(tmp_path, capsys, daemon_set(name="web"), autoscaler(scaleTargetRef=ref))
-    assert "HorizontalPodAutoscaler/web does not scale DaemonSet/web: FailedGetScale" in out
+    assert "HorizontalPodAutoscaler/web cannot scale DaemonSet/web: FailedGetScale" in out
 
 
 def test_a_scenario_begins_when_it_says() -> None:

@@ -46,7 +46,7 @@ def ingress(name: str, port: dict[str, Any]) -> dict[str, Any]:
         (
             [web(), service(selector={"app": "web"}, ports=port("htp"))],
             [
-                "Service/web reaches no pod on port 80: no container calls a port htp "
+                "Service/web has no endpoints for port 80: no container has a port named htp "
                 '(did you mean "http"?)'
             ],
         ),
@@ -57,11 +57,11 @@ def ingress(name: str, port: dict[str, Any]) -> dict[str, Any]:
         ([ingress("web", {"number": 80})], []),
         (
             [web(), service(), ingress("web", {"number": 8080})],
-            ["Ingress/shop leads to port 8080 of the service web, which has 80"],
+            ["Ingress/shop routes to unknown port 8080 of Service web (ports: 80)"],
         ),
         (
             [web(), service(), ingress("wep", {"number": 80})],
-            ['Ingress/shop leads to the service wep, which is not there (did you mean "web"?)'],
+            ['Ingress/shop routes to Service wep, which does not exist (did you mean "web"?)'],
         ),
         ([web(), CUSTOM, service(selector={"app": "shop"}, ports=port(80))], []),  # an operator's
     ],

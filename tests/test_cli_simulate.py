@@ -95,7 +95,10 @@ def test_a_scenario_goes_with_manifests(tmp_path: Path, capsys: Capture) -> None
     assert "s  (1 node, seed 3, client limits 1000/1000)" in out
     assert "user sets spec.replicas 3 -> 1" in out
     code, _, err = call(capsys, plan, "--scenario", manifest)
-    assert code == 2 and "kind: a scenario has none: this is a manifest" in err
+    assert (
+        code == 2
+        and "kind: this file is a manifest, not a scenario; pass it without --scenario" in err
+    )
 
 
 def test_options_win_over_the_scenario(tmp_path: Path, capsys: Capture) -> None:
@@ -130,9 +133,9 @@ def test_a_failed_expectation_is_exit_1_with_what_happened_around_it(
     assert (code, err) == (1, "")
     place = out.index("FAILED expect[1] (always: [3, 10], pods: {ready: true}, atLeast: 3)")
     report = out[place:]
-    assert "no more at 00:07.0, found 2" in report
+    assert "no longer true at 00:07.0, found 2" in report
     assert "    00:06.0  ReplicaSet/web: 1 pod being deleted (user)" in report
-    assert out.endswith("1 of 2 expectations held\n")
+    assert out.endswith("1 of 2 assertions passed\n")
 
 
 def test_a_refused_action_is_told_and_counted_and_the_run_goes_on(
@@ -143,7 +146,7 @@ def test_a_refused_action_is_told_and_counted_and_the_run_goes_on(
     code, out, _ = call(capsys, str(tmp_path / "s.yaml"))
     assert code == 0
     assert '00:01.0  scale: Error from server (NotFound): replicasets.apps "w" not found' in out
-    assert "1 action was refused: scale at 1" in out
+    assert "1 action was rejected: scale at 1" in out
 
 
 @pytest.mark.parametrize(
@@ -186,7 +189,7 @@ def test_a_refused_action_is_told_and_counted_and_the_run_goes_on(
         ),
         ("a: [", "bad.yaml: document 1, line 2"),
         ("- 1\n", "bad.yaml: document 1, line 1: expected a map, got list"),
-        ("", "bad.yaml: nothing to simulate in it"),
+        ("", "bad.yaml: no manifests or scenario found"),
         (
             "id: x\nuntil: soon\n",
             'bad.yaml: document 1, line 2: until: got "soon", want seconds or',
@@ -285,7 +288,7 @@ def test_json_on_standard_output_is_alone_there(tmp_path: Path, capsys: Capture)
     assert code == 0 and json.loads(out)["ok"] is True
     assert "Deployment/web finished" in err and "\nDeployment/web\n" in err
     code, out, err = call(capsys, path, "--json", "-", "--html", "-")
-    assert (code, out) == (2, "") and "only one of them" in err
+    assert (code, out) == (2, "") and "cannot both write to" in err
 
 
 @pytest.mark.parametrize(
@@ -304,7 +307,7 @@ def test_an_output_that_takes_nothing(
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        (["--until", "999999999h"], 'got "999999999h", want ten years (3650d) at most'),
+        (["--until", "999999999h"], 'got "999999999h", want at most ten years (3650d)'),
         (["--until", "soon"], 'got "soon", want seconds or a duration such as 90, 90s, 5m, 1h30m'),
         (["--nodes", "-1"], 'got "-1", want a whole number from 0 to 5000'),
         (["--nodes", "1000000000"], 'got "1000000000", want a whole number from 0 to 5000'),
@@ -331,7 +334,7 @@ def test_json_holds_the_run(tmp_path: Path, capsys: Capture) -> None:
         "t": 0.0,
         "end": 0.0,
         "subject": "ReplicaSet/web",
-        "text": "ReplicaSet/web: created by user, wants 2",
+        "text": "ReplicaSet/web: created by user, replicas 2",
     }
     kinds = [o["kind"] for o in document["objects"]]
     assert kinds.count("Pod") == 2 and kinds.count("ReplicaSet") == 1
@@ -396,9 +399,9 @@ def test_long_reports_are_shortened_unless_all_is_asked_for(
     path = write(tmp_path / "web.yaml", replica_set(60))
     _, short, _ = call(capsys, path)
     _, full, _ = call(capsys, path, "--all")
-    assert "21 lines left out; --all prints them" in short
+    assert "21 lines omitted; use --all to show them" in short
     assert len(full.splitlines()) > len(short.splitlines())
-    assert "left out" not in full
+    assert "omitted" not in full
     assert shortened(["x"] * 40, False) == ["x"] * 40
 
 
@@ -409,7 +412,7 @@ def test_a_progress_line_on_a_terminal_only(tmp_path: Path, capsys: Capture) -> 
     meter(15)
     meter(30)
     meter.clear()
-    assert screen.getvalue() == "\r00:15.0 of 01:00.0 (25 %)\r00:30.0 of 01:00.0 (50 %)\r\x1b[K"
+    assert screen.getvalue() == "\r00:15.0 of 01:00.0 (25%)\r00:30.0 of 01:00.0 (50%)\r\x1b[K"
     assert call(capsys, write(tmp_path / "web.yaml", pod()))[2] == ""
 
 
@@ -446,9 +449,9 @@ def test_explain_adds_the_reasons_of_one_object(tmp_path: Path, capsys: Capture)
     assert code == 0
     assert re.search(r"^Deployment/web$.*^  \S+  create ReplicaSet/web-", out, re.M | re.S)
     for ref, told in (
-        ("deploy/other/web", 'Deployment/web: the trace says nothing about it (did you mean "dep'),
+        ("deploy/other/web", 'Deployment/web: not found in the trace (did you mean "dep'),
         ("deploy/wep", '(did you mean "deployment/web"?)\n'),
-        ("ns/default", "Namespace/default: the trace says nothing about it\n"),
+        ("ns/default", "Namespace/default: not found in the trace\n"),
     ):
         assert told in call(capsys, path, "--explain", ref)[1]
 
@@ -459,7 +462,7 @@ def test_a_long_explanation_is_shortened(tmp_path: Path, capsys: Capture) -> Non
     short = call(capsys, path, "--explain", "deploy/web")[1].splitlines()
     assert len(short) < len(whole)
     at = short.index("Deployment/web")
-    assert any("lines left out; --all prints them" in line for line in short[at:])
+    assert any("lines omitted; use --all to show them" in line for line in short[at:])
 
 
 @pytest.mark.parametrize(

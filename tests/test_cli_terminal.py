@@ -39,7 +39,7 @@ def test_the_answer_comes_first_then_a_plot_then_the_timeline(show: Show) -> Non
     assert lines[2].startswith("Deployment/web finished in 4.2 s")
     places = [
         next(i for i, line in enumerate(lines) if re.match(text, line))
-        for text in ("  available pods, ╌ 8 promised", " +10 █", "00:00.0", "after", "deployments")
+        for text in ("  available pods, ╌ 8 required", " +10 █", "00:00.0", "after", "deployments")
     ]
     assert places == sorted(places)
     assert max(map(len, lines)) <= 80
@@ -47,7 +47,7 @@ def test_the_answer_comes_first_then_a_plot_then_the_timeline(show: Show) -> Non
 
 def test_the_plot_is_ascii_where_the_output_has_no_blocks(show: Show) -> None:
     lines = show([deployment(4)], "--set-image", "app:2", encoding="cp1252")
-    assert any("available pods, - 3 promised" in line for line in lines)
+    assert any("available pods, - 3 required" in line for line in lines)
     assert all(line.isascii() for line in lines)
 
 
@@ -88,7 +88,7 @@ def test_of_a_crowd_only_those_are_named_that_need_somebody(show: Show) -> None:
     text = " ".join(line.strip() for line in lines[3:9])
     assert "ReplicaSet/refused is stuck: pods " in text
     assert "exceeded quota: few, requested: pods=1, used: pods=1, limited: pods=1" in text
-    assert "ReplicaSet/bad is progressing: 1 pod without a node: 0/3 nodes are available" in text
+    assert "ReplicaSet/bad is progressing: 1 pod not scheduled: 0/3 nodes are available" in text
     assert not any("good-3 is" in line for line in lines)
     assert any("good-3 is complete" in line for line in show([*crowd, bad], "--all"))
 
@@ -101,7 +101,7 @@ def test_a_long_timeline_keeps_the_action_and_what_it_did(show: Show) -> None:
     at = next(i for i, line in enumerate(lines) if "Deployment/d-4: user sets spec.temp" in line)
     assert "ReplicaSet/d-4-" in " ".join(lines[at + 1 : at + 4])
     assert any("fault: pods are hit at random" in line for line in lines)
-    assert any("lines left out; --all prints them" in line for line in lines)
+    assert any("lines omitted; use --all to show them" in line for line in lines)
     assert any("9 Deployments (d-0 ... d-8): created by user" in line for line in lines)
 
 
@@ -109,7 +109,7 @@ def test_a_long_explanation_keeps_decisions_and_leaves_out_routine(show: Show) -
     args = ("--set-image", "app:2", "--explain", "deploy/web")
     lines = show([deployment(30)], *args)
     told = lines[lines.index("Deployment/web") :]
-    assert re.fullmatch(r"  \.\.\. \d+ lines left out; --all prints them", told[-1])
+    assert re.fullmatch(r"  \.\.\. \d+ lines omitted; use --all to show them", told[-1])
     assert any("create ReplicaSet/web-" in line for line in told)
     assert any("user sets spec.template" in line for line in told)
     assert not any("sync by worker" in line for line in told)

@@ -65,8 +65,8 @@ def test_a_new_image_is_rolled_out_at_30_seconds(ask: Any) -> None:
     assert (answer["lowestAvailable"], answer["promised"], answer["secondsBelow"]) == (8, 8, 0)
     tail = out.splitlines()[-3:]
     assert tail[0].startswith("Deployment/web finished in 4.2 s, from 00:30.0 to 00:34.2")
-    assert tail[1].startswith("  at most 13 pods at once (10 wanted, 3 more allowed), ")
-    assert tail[2] == "  at least 8 available (at 00:30.0), 8 promised"
+    assert tail[1].startswith("  peak of 13 pods (10 desired, maxSurge 3), ")
+    assert tail[2] == "  at least 8 available (at 00:30.0), 8 required"
     assert answer["text"] == tail
     images = [o for o in data["objects"] if o["kind"] == "Pod"]
     assert {p["spec"]["containers"][0]["image"] for p in images} == {"app:2"}
@@ -158,9 +158,11 @@ def test_a_change_before_the_pods_are_there_is_told(ask: Any) -> None:
     _, out, _, data = ask(deployment(4), "--set-image", "app:2", "--start", "20s..40s")
     answer = verdict(data)
     assert answer["availableBefore"] < 4 == answer["wantedBefore"]
-    assert f"  it began when only {answer['availableBefore']} of 4 were available\n" in out
+    assert (
+        f"  the rollout started with only {answer['availableBefore']} of 4 pods available\n" in out
+    )
     _, out, _, data = ask(deployment(4), "--scale", "8")
-    assert verdict(data)["availableBefore"] == 4 and "it began when" not in out
+    assert verdict(data)["availableBefore"] == 4 and "the rollout started with" not in out
 
 
 def plan(*actions: dict[str, Any], **more: Any) -> dict[str, Any]:
@@ -241,7 +243,7 @@ def test_recreate_promises_nothing(ask: Any) -> None:
     answer = verdict(data)
     assert answer["state"] == "finished"
     assert (answer["lowestAvailable"], answer["promised"]) == (0, 0)
-    assert "at least 0 available" in out and "none promised" in out
+    assert "at least 0 available" in out and "no minimum required" in out
 
 
 def test_a_chosen_end_may_come_too_early(ask: Any) -> None:
@@ -258,7 +260,7 @@ def test_without_a_deadline_it_is_stuck_when_nothing_is_left_to_happen(ask: Any)
     raw = deployment(2, progressDeadlineSeconds=2147483647)
     _, out, _, data = ask(raw, "--fail-ready", "100%")
     assert verdict(data)["state"] == "stuck" and data["until"] < 60
-    assert "Deployment/web is stuck: nothing more will happen" in out
+    assert "Deployment/web is stuck: no further progress is possible" in out
 
 
 def test_a_refused_pod_is_the_reason(ask: Any) -> None:
@@ -317,7 +319,7 @@ def test_adopted_sets_bring_their_pods(ask: Any) -> None:
     _, out, _, data = ask(raw)
     answer = verdict(data)
     assert (answer["subject"], answer["peak"]) == ("Deployment/web", 3)
-    assert "at most 3 pods at once (3 wanted)" in out
+    assert "peak of 3 pods (3 desired)" in out
 
 
 def test_orphaned_sets_keep_theirs() -> None:
@@ -345,8 +347,8 @@ def test_a_job_ends_by_itself(ask: Any) -> None:
     answer = verdict(data)
     assert answer["state"] == "Complete" and answer["reason"] == "CompletionsReached"
     assert (answer["pods"], answer["succeeded"], answer["failed"]) == (3, 3, 0)
-    assert answer["secondsInBackoff"] == 0 and "back-off" not in out
-    assert out.splitlines()[-1] == "  3 pods used: 3 succeeded, 0 failed"
+    assert answer["secondsInBackoff"] == 0 and "backoff" not in out
+    assert out.splitlines()[-1] == "  3 pods created: 3 succeeded, 0 failed"
 
 
 def test_a_job_that_always_fails_loses_its_time_in_back_off(ask: Any) -> None:
@@ -358,7 +360,7 @@ def test_a_job_that_always_fails_loses_its_time_in_back_off(ask: Any) -> None:
     # waits of 10, 20 and 40 s begin when the pod ended, at whole seconds
     assert 67 <= answer["secondsInBackoff"] <= 70
     assert answer["seconds"] > answer["secondsInBackoff"]
-    assert "Job/batch is Failed after" in out and "s lost in back-off" in out
+    assert "Job/batch is Failed after" in out and "s spent in backoff" in out
     codes = {
         s["state"]["terminated"]["exitCode"]
         for o in data["objects"]
@@ -385,9 +387,9 @@ def test_pods_that_are_stopped_are_told_apart_from_those_that_fail(ask: Any) -> 
     answer = verdict(data)
     assert answer["reason"] == "BackoffLimitExceeded"
     assert answer["failed"] == 3 + answer["stopped"] and answer["stopped"] > 10
-    assert f"\n  {answer['stopped']} of them stopped by the controller before their end\n" in out
+    assert f"\n  {answer['stopped']} of them terminated early by the controller\n" in out
     _, out, _, data = ask(job(completions=4))
-    assert verdict(data)["stopped"] == 0 and "stopped" not in out
+    assert verdict(data)["stopped"] == 0 and "terminated early" not in out
 
 
 def test_in_place_restarts_count_against_the_limit(ask: Any) -> None:
@@ -426,7 +428,7 @@ def test_a_job_that_is_gone_still_has_its_verdict(ask: Any) -> None:
     _, out, _, data = ask(job(ttlSecondsAfterFinished=20))
     assert not [o for o in data["objects"] if o["kind"] == "Job"]
     assert verdict(data)["state"] == "Complete"
-    assert "  gone at 00:3" in out
+    assert "  deleted at 00:3" in out
 
 
 def test_a_job_with_a_made_up_name(ask: Any) -> None:
@@ -489,13 +491,13 @@ def test_a_set_gets_a_new_image_pod_by_pod(ask: Any, made: dict[str, Any]) -> No
         (
             stateful_set(3),
             {"type": "OnDelete"},
-            "  3 of 3 pods with the old template until somebody deletes them: "
+            "  3 of 3 pods with the old template until deleted manually: "
             "updateStrategy.type is OnDelete",
         ),
         (
             daemon_set(),
             {"type": "OnDelete"},
-            "  3 of 3 pods with the old template until somebody deletes them: "
+            "  3 of 3 pods with the old template until deleted manually: "
             "updateStrategy.type is OnDelete",
         ),
         (stateful_set(3), {}, ""),
@@ -524,9 +526,9 @@ def test_the_runs_of_a_cron_job_last_longer_or_fail(ask: Any) -> None:
     _, out, _, data = ask(made, "--duration", "90s")
     starts = [line["t"] for line in data["timeline"] if "created by cronjob" in line["text"]]
     assert [round(t) for t in starts] == [60, 152, 244]  # the next begins when one has ended
-    assert "CronJob/nightly made 3 Jobs (2 complete, 1 active)" in out
+    assert "CronJob/nightly created 3 Jobs (2 complete, 1 active)" in out
     made["spec"]["jobTemplate"]["spec"]["backoffLimit"] = 0
-    assert "made 3 Jobs (3 failed)" in ask(made, "--exit-code", "3")[1]
+    assert "created 3 Jobs (3 failed)" in ask(made, "--exit-code", "3")[1]
 
 
 def test_a_question_that_fits_several_kinds_is_about_the_deployment(ask: Any) -> None:
@@ -543,7 +545,7 @@ def test_a_run_is_as_long_as_its_times_need(ask: Any) -> None:
     assert verdict(ask(job(), "--duration", "3h")[3])["finished"] == pytest.approx(10802, abs=1)
     assert verdict(ask(deployment(1), "--ready", "90m")[3])["state"] == "finished"
     kept = job(ttlSecondsAfterFinished=7200)
-    assert "gone at 2:00:1" in ask(kept)[1]
+    assert "deleted at 2:00:1" in ask(kept)[1]
     answer = verdict(ask(deployment(1, progressDeadlineSeconds=7200), "--fail-ready", "100%")[3])
     assert answer["reason"] == "ProgressDeadlineExceeded"
 
@@ -564,7 +566,7 @@ def test_pods_are_picked_where_the_workload_is(ask: Any, action: str) -> None:
     made = deployment(2)
     made["metadata"]["namespace"] = "shop"
     _, out, _, data = ask(made, "--do", action)
-    assert "refused" not in out and "shortage" in verdict(data)
+    assert "rejected" not in out and "shortage" in verdict(data)
     both = [made, deployment(2, "api")]
     _, _, _, data = ask(both, "--do", action, "--target", "deployment/shop/web")
     short = {a["subject"] for a in data["verdicts"] if "shortage" in a}
@@ -576,19 +578,19 @@ def test_a_workload_in_a_namespace_needs_its_name_only(ask: Any) -> None:
     made["metadata"]["namespace"] = "shop"
     args = ("--target", "deployment/web", "--scale", "3", "--explain", "deploy/web")
     out = ask([made, deployment(1, "api")], *args)[1]
-    assert "user sets spec.replicas 2 -> 3" in out and "the trace says nothing" not in out
+    assert "user sets spec.replicas 2 -> 3" in out and "not found in the trace" not in out
 
 
 def test_the_run_goes_on_until_a_namespace_is_gone(ask: Any) -> None:
     made = deployment(2)
     made["metadata"]["namespace"] = "shop"
     _, out, _, _ = ask(made, "--do", "delete, kind: Namespace, name: shop")
-    assert "Namespace/shop: gone (namespace-controller)" in out
+    assert "Namespace/shop: removed (namespace-controller)" in out
 
 
 def test_a_deployment_that_is_gone_lacks_nothing(ask: Any) -> None:
     _, out, _, data = ask(deployment(2), "--do", "delete, at: 20")
-    assert "gone at 00:20.0 (user)" in out and "shortage" not in verdict(data)
+    assert "deleted at 00:20.0 (user)" in out and "shortage" not in verdict(data)
 
 
 # ---- bad input
@@ -602,17 +604,23 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
 @pytest.mark.parametrize(
     ("manifests", "args", "message"),
     [
-        (TWO, ["--scale", "1"], "--scale: which workload? add --target, one of deployment/web, de"),
-        ([deployment(), job()], ["--start", "1"], "--start: which workload? add --target"),
+        (
+            TWO,
+            ["--scale", "1"],
+            "--scale: found several workloads; set --target to one of deployment/web, de",
+        ),
+        ([deployment(), job()], ["--start", "1"], "--start: found several workloads; set --target"),
         (
             [*TWO, job()],
             ["--scale", "1"],
-            "--scale: which workload? add --target, one of deployment/web, deployment/api",
+            "--scale: found several workloads; set --target to one of deployment/web, "
+            "deployment/api",
         ),
         (
             [deployment(), job()],
             ["--set-image", "a:2", "--fail", "5%"],
-            "--set-image: which workload? add --target, one of deployment/web, job/batch",
+            "--set-image: found several workloads; set --target to one of deployment/web, "
+            "job/batch",
         ),
         (TWO, ["--scale", "1", "--target", "web"], '--target: got "web", want one of deployment/w'),
         (
@@ -620,18 +628,58 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             ["--scale", "1", "--target", "deployment/wep"],
             'want one of deployment/web, deployment/api (did you mean "deployment/web"?)',
         ),
-        ([SECRET], ["--scale", "1"], "--scale: the manifests hold no workload (Deployment, Repl"),
-        ([pod()], ["--fail", "1%"], "--fail: the manifests hold no workload"),
-        ([deployment()], ["--exit-code", "1"], "--exit-code: is for Job and CronJob, not for depl"),
-        ([deployment()], ["--fail", "1%"], "--fail: is for Job and CronJob, not for deploymen"),
-        ([deployment()], ["--duration", "5s"], "--duration: is for Job and CronJob, not for deplo"),
-        ([job()], ["--set-image", "a:1"], "--set-image: is for Deployment and StatefulSet and"),
-        ([job()], ["--fail-ready", "1%"], "--fail-ready: is for Deployment and ReplicaSet and Re"),
-        ([job()], ["--ready", "5s"], "--ready: is for Deployment and ReplicaSet and Replication"),
-        ([job()], ["--scale", "3"], "--scale: is for Deployment and ReplicaSet and Replication"),
-        ([replica_set()], ["--set-image", "a:1"], "--set-image: is for Deployment and StatefulSet"),
-        ([deployment()], ["--target", "deployment/web"], "--target: goes with --set-image, --sca"),
-        ([deployment()], ["--at", "5"], "--at: goes with --set-image, --scale and --do"),
+        (
+            [SECRET],
+            ["--scale", "1"],
+            "--scale: the manifests contain no workload (Deployment, Repl",
+        ),
+        ([pod()], ["--fail", "1%"], "--fail: the manifests contain no workload"),
+        (
+            [deployment()],
+            ["--exit-code", "1"],
+            "--exit-code: cannot be used with deployment/web; supported kinds: Job, CronJob",
+        ),
+        (
+            [deployment()],
+            ["--fail", "1%"],
+            "--fail: cannot be used with deployment/web; supported kinds: Job, CronJob",
+        ),
+        (
+            [deployment()],
+            ["--duration", "5s"],
+            "--duration: cannot be used with deployment/web; supported kinds: Job, CronJob",
+        ),
+        (
+            [job()],
+            ["--set-image", "a:1"],
+            "--set-image: cannot be used with job/batch; supported kinds: Deployment, StatefulSet,",
+        ),
+        (
+            [job()],
+            ["--fail-ready", "1%"],
+            "--fail-ready: cannot be used with job/batch; supported kinds: Deployment, "
+            "ReplicaSet, Replication",
+        ),
+        (
+            [job()],
+            ["--ready", "5s"],
+            "--ready: cannot be used with job/batch; supported kinds: Deployment, "
+            "ReplicaSet, Replication",
+        ),
+        (
+            [job()],
+            ["--scale", "3"],
+            "--scale: cannot be used with job/batch; supported kinds: Deployment, "
+            "ReplicaSet, Replication",
+        ),
+        (
+            [replica_set()],
+            ["--set-image", "a:1"],
+            "--set-image: cannot be used with replicaset/web; supported kinds: Deployment, "
+            "StatefulSet",
+        ),
+        ([deployment()], ["--target", "deployment/web"], "--target: requires one of --set-image,"),
+        ([deployment()], ["--at", "5"], "--at: requires --set-image, --scale or --do"),
         (
             [deployment()],
             ["--scale", "1", "--at", "2m", "--until", "1m"],
@@ -649,73 +697,101 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [SIDE],
             ["--set-image", "app:2"],
-            "--set-image: which container? want NAME=app:2, NAME: c, side",
+            "--set-image: the pod has several containers (c, side); use NAME=app:2",
         ),
         (
             [deployment()],
             ["--set-image", "app:2", "--set-image", "c=app:3"],
-            "--set-image: container c is there twice",
+            "--set-image: container c is specified twice",
         ),
         (
             [deployment()],
             ["--set-image", "app:1"],
-            "--set-image: container c has the image app:1 already",
+            "--set-image: container c already uses the image app:1",
         ),
-        ([deployment()], ["--do", "undoo"], '--do undoo.do: got "undoo", want one of addNode, '),
+        (
+            [deployment()],
+            ["--do", "undoo"],
+            '--do undoo.do: unknown value "undoo" (did you mean "undo"?); allowed: addNode, ',
+        ),
         (
             [deployment()],
             ["--do", ""],
-            '--do: got "", want an action, and its keys: "undo, at: 60"',
+            '--do: got "", want an action followed by its keys, e.g. "undo, at: 60"',
         ),
         ([deployment()], ["--do", "undo, toRevision: x"], '--do undo.toRevision: got "x", want a'),
         ([deployment()], ["--do", "scale"], "--do scale.replicas: is missing"),
-        ([deployment()], ["--do", "pause, at: ["], '--do: got "pause, at: [", want an action, and'),
-        ([deployment()], ["--do", "a}, {b"], '--do: got "a}, {b", want an action, and its keys'),
-        (TWO, ["--do", "pause"], "--do: which workload? add --target, one of deployment/web, depl"),
+        (
+            [deployment()],
+            ["--do", "pause, at: ["],
+            '--do: got "pause, at: [", want an action followed by',
+        ),
+        (
+            [deployment()],
+            ["--do", "a}, {b"],
+            '--do: got "a}, {b", want an action followed by its keys',
+        ),
+        (
+            TWO,
+            ["--do", "pause"],
+            "--do: found several workloads; set --target to one of deployment/web, depl",
+        ),
         ([UNNAMED], ["--do", "pause"], "--do pause: deployment/web- has no name yet"),
         (
             [deployment()],
             ["--do", "pause, at: -1"],
             "--do pause.at: got -1, want seconds or a dura",
         ),
-        ([SECRET], ["--do", "pause"], "--do: the manifests hold no workload"),
-        ([{"id": "s", "until": 9}], ["--do", "undo"], "--do: is for plain manifests: a scenario"),
+        ([SECRET], ["--do", "pause"], "--do: the manifests contain no workload"),
+        ([{"id": "s", "until": 9}], ["--do", "undo"], "--do: cannot be used with a scenario; edit"),
         (
             [deployment()],
             ["--release", "1.19"],
             'argument --release: got "1.19", want 1.20 to 1.36',
         ),
-        ([job()], ["--fail", "5%", "--exit-code", "0"], "--fail: pods that fail have an exit code"),
+        (
+            [job()],
+            ["--fail", "5%", "--exit-code", "0"],
+            "--fail: failing pods need a nonzero --exit-code",
+        ),
         (
             [{"id": "s", "until": 9}],
             ["--start", "5s"],
-            "--start: is for plain manifests: a scenario says it under actions and kubelet",
+            "--start: cannot be used with a scenario; edit its actions or kubelet section instead",
         ),
-        ([{"id": "s", "until": 9}], ["--at", "5s"], "--at: is for plain manifests"),
+        ([{"id": "s", "until": 9}], ["--at", "5s"], "--at: cannot be used with a scenario"),
         ([deployment()], ["--scale", "-1"], 'argument --scale: got "-1", want a whole number >='),
         ([deployment()], ["--scale", "1.5"], 'argument --scale: got "1.5", want a whole number'),
         ([deployment()], ["--at", "soon"], 'argument --at: got "soon", want seconds or a dura'),
         (
             [deployment()],
             ["--fail-ready", "120%"],
-            'argument --fail-ready: got "120%", want a share from 0% to 100%, such as 20%',
+            'argument --fail-ready: got "120%", want a percentage from 0% to 100%, such as 20%',
         ),
-        ([deployment()], ["--fail-ready", "20"], 'argument --fail-ready: got "20", want a share'),
+        (
+            [deployment()],
+            ["--fail-ready", "20"],
+            'argument --fail-ready: got "20", want a percentage',
+        ),
         (
             [deployment()],
             ["--start", "9s..2s"],
-            'argument --start: got "9s..2s", want a range from the smaller to the larger',
+            'argument --start: got "9s..2s", want a range with the lower bound first',
         ),
         (
             [deployment()],
             ["--ready", "x"],
             'argument --ready: got "x", want seconds or a duration such as 90, 90s, 5m, 1h30m, '
-            "or a range: 5s..20s",
+            "or a range such as 5s..20s",
         ),
         ([job()], ["--duration", "5s.."], 'argument --duration: got "5s..", want seconds or a'),
         ([job()], ["--exit-code", "256"], 'argument --exit-code: got "256", want a whole number '),
         ([job()], ["--exit-code", "-1"], "--exit-code"),
-        ([job()], ["--fail", "many"], 'argument --fail: got "many", want a share from 0% to 100%'),
+        (
+            [job()],
+            ["--fail", "many"],
+            'argument --fail: got "many", want a percentage from 0% to 100%',
+        ),
     ],
 )
 def test_bad_questions_are_exit_2_and_say_what_is_allowed(
@@ -755,7 +831,7 @@ def test_a_run_goes_on_until_a_fault_has_done_its_harm(ask: Any) -> None:
     assert 80 < short["from"] < 86  # 50 s without a sign of life, looked at every 5 s
     assert 385 < short["to"] < 388  # 300 s later its pods go, and others come
     assert short["seconds"] == pytest.approx(short["to"] - short["from"])
-    last = "  later only 6 of 10 available (fewer than wanted for 302.1 s between 01:25.0 and 06:2"
+    last = "  availability later fell to 6 of 10 (degraded for 302.1 s between 01:25.0 and 06:2"
     assert out.splitlines()[-1].startswith(last)
     _, out, _, data = ask(deployment(10), "--do", "nodeDeath, node: 1", "--until", "2m")
     assert verdict(data)["shortage"]["to"] is None

@@ -122,7 +122,7 @@ def test_a_collector_that_forgets_in_a_crash_is_found() -> None:
     sample = SAMPLES["gc-chain"]
     (point, _) = check_points(sample, "crash", [1, 2])
     assert [f.what for f in point.failures] == ["end"]
-    assert point.failures[0].text.startswith("ConfigMap/c is too much: ")
+    assert point.failures[0].text.startswith("ConfigMap/c is unexpected: ")
     assert point.failed
     assert not unexplained(check_points(sample, "drop", [1, 2]))
 
@@ -194,7 +194,7 @@ def test_the_command_fails_with_a_file(capsys: pytest.CaptureFixture[str], tmp_p
     assert main(words) == 1
     out = capsys.readouterr().out
     assert out.startswith("FAILED  gc-chain ") and out.endswith("2 points, 1 failed\n")
-    assert "    crash 1: end: ConfigMap/c is too much" in out
+    assert "    crash 1: end: ConfigMap/c is unexpected" in out
     (path,) = tmp_path.iterdir()
     assert f"crash, end: kcm-lite simulate {path}" in out
 
@@ -233,8 +233,8 @@ def test_points_are_spread_evenly(n: int, most: int | None, expected: list[int])
 @pytest.mark.parametrize(
     ("name", "kind", "what", "text"),
     [
-        ("rs-create-3", "crash", "size", "size: ReplicaSet/web has 4 active pods, may have 3"),
-        ("rs-create-3", "drop", "size", "size: ReplicaSet/web has 4 active pods, may have 3"),
+        ("rs-create-3", "crash", "size", "size: ReplicaSet/web has 4 active pods, maximum 3"),
+        ("rs-create-3", "drop", "size", "size: ReplicaSet/web has 4 active pods, maximum 3"),
         ("rs-create-3", "stale", "end", "ReplicaSet/web: status.replicas=2, not 3"),
         ("rs-create-3", "stale", "end", "ReplicaSet/web: status.readyReplicas=2, not 3"),
         ("job-5-2", "crash", "end", "Job/job: with status.failed=1"),

@@ -636,8 +636,11 @@ def command(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, list[s
             [f"--cluster={WEB}", "--service-account-private-key-file=/nowhere"],
             "--service-account-private-key-file=/nowhere: open /nowhere: no such file or directory",
         ),
-        ([f"--cluster={WEB}", "--token=x"], "--token: nothing is served without --real-time"),
-        ([f"--cluster={WEB}", "--all", "--real-time"], "--all: there is no report with"),
+        (
+            [f"--cluster={WEB}", "--token=x"],
+            "--token: the HTTPS server runs only in real time; add --real-time",
+        ),
+        ([f"--cluster={WEB}", "--all", "--real-time"], "--all: no report is printed with"),
     ],
 )
 def test_errors_go_to_stderr_and_end_with_1(
@@ -721,8 +724,8 @@ def test_a_scenario_does_not_say_which_release_the_manager_is(
     code, out, err = command(capsys, "--secure-port=0", f"--cluster={path}")
     assert (code, out) == (1, [])
     assert err == [
-        f"kcm-lite: --cluster: {path}: release: got 1.30; here the flags say it, "
-        "--emulated-version and --feature-gates"
+        f"kcm-lite: --cluster: {path}: release: got 1.30; remove this key and use "
+        "--emulated-version and --feature-gates instead"
     ]
 
 
@@ -752,7 +755,7 @@ def test_a_lost_lease_ends_the_command_with_1(
     path.write_text(HELD + THIEF)
     code, out, err = command(capsys, "--secure-port=0", f"--cluster={path}")
     assert (code, err) == (1, ["kcm-lite: leaderelection lost/stopped"])
-    assert lines_with(out, "held by thief")[0].startswith("00:05.0")
+    assert lines_with(out, " to thief")[0].startswith("00:05.0")
     (end,) = lines_with(out, "manager: exit 1: leaderelection lost/stopped")
     assert 15 <= float(end[3:7]) <= 17 and "after 00:" + end[3:7] in out
     assert lines_with(out, "3 -> 5") == []  # the run has ended before
@@ -764,7 +767,7 @@ def test_a_manager_that_crashed_waits_for_the_lease_of_the_one_before(
     path = tmp_path / "c.yaml"
     path.write_text(HELD + CRASH)
     code, out, _ = command(capsys, "--secure-port=0", f"--cluster={path}")
-    (taken,) = lines_with(out, "Lease/kube-controller-manager: held by")
+    (taken,) = lines_with(out, "Lease/kube-controller-manager: holder changed from")
     (made,) = lines_with(out, "2 pods created by replicaset-controller")
     assert code == 0 and 23 <= float(taken[3:7]) <= float(made[3:7]) <= 32
     code, out, _ = command(capsys, "--secure-port=0", f"--cluster={path}", "--leader-elect=false")

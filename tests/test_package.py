@@ -100,7 +100,7 @@ def test_examples_are_written_once(tmp_path: Path, capsys: pytest.CaptureFixture
     for path in folder.glob("[a-v]*"):
         path.unlink()
     assert main(["examples", "--write", str(folder)]) == 2
-    assert "web.yaml: exists already; nothing has been written" in capsys.readouterr().err
+    assert "web.yaml: already exists; no files were written" in capsys.readouterr().err
     assert [path.name for path in folder.iterdir()] == ["web.yaml"]
 
 
@@ -109,5 +109,5 @@ def test_an_unknown_example_is_refused_with_the_names_there_are(
 ) -> None:
     assert main(["simulate", "example:nonsense"]) == 2
     said = capsys.readouterr().err
-    assert "example:nonsense: no example of this name" in said
+    assert 'example:nonsense: unknown example "nonsense"' in said
     assert ", ".join(examples.names()) in said

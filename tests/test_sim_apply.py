@@ -263,7 +263,9 @@ def test_an_annotation_that_is_no_manifest_is_named() -> None:
     cluster = Cluster()
     made = decode({**deployment(), "metadata": {"name": "web", "annotations": {LAST_APPLIED: "{"}}})
     cluster.create(made)
-    with pytest.raises(CommandError, match=r"Deployment/web: the annotation .* is no JSON object"):
+    with pytest.raises(
+        CommandError, match=r"Deployment/web: the annotation .* is not a JSON object"
+    ):
         cluster.apply(deployment())
 
 

@@ -133,7 +133,7 @@ def test_a_missing_pod_and_one_too_many_are_told() -> None:
     (lost,) = differences(of(one, two), of(one))
     (new,) = differences(of(one), of(one, two))
     assert lost.startswith("Pod web-* is missing: images=")
-    assert new.startswith("Pod web-* is too much: images=")
+    assert new.startswith("Pod web-* is unexpected: images=")
 
 
 def test_an_object_elsewhere_is_named_with_its_namespace() -> None:

@@ -164,7 +164,7 @@ def test_when_a_set_looks_again() -> None:
     delays = [numbers(t)[0] for t in told(cluster, "rs/web", "requeue")]
     assert delays and all(0 < d <= 5 for d in delays)
     for t, text in cluster.explain("rs/web").reasons:
-        for planned in re.findall(r"a check planned (\S+) s before", text):
+        for planned in re.findall(r"a requeue scheduled (\S+) s earlier", text):
             assert t >= float(planned), "what is planned for later wakes nobody now"
 
 
@@ -175,7 +175,7 @@ def test_a_sync_that_fails_or_is_held_back() -> None:
         actions=[{"at": 2, "do": "create", "object": replica_set(4)}],
     )
     text = str(cluster.explain("rs/web"))
-    assert "comes again in 0.005 s, because it failed" in text
+    assert "requeued with a delay of 0.005 s because the sync failed" in text
     assert "FailedCreate: Error creating" in text
     assert "exceeded quota: q, requested: pods=1, used: pods=2, limited: pods=2" in text
     lagging = Cluster(latency=Latency(watch=0.5))
@@ -184,7 +184,8 @@ def test_a_sync_that_fails_or_is_held_back() -> None:
     lagging.apply(replica_set(3))
     lagging.run_for(5)
     held = re.search(
-        r"held back: (\S+) are read up to version (\d+), and it wrote version (\d+)",
+        r"sync deferred: the (\S+) cache is at resourceVersion (\d+), "
+        r"but the controller wrote (\d+)",
         str(lagging.explain("rs/web")),
     )
     assert held is not None and int(held[2]) < int(held[3])
@@ -612,7 +613,7 @@ def test_what_keeps_a_pod_from_each_node() -> None:
     assert pending == [f"pending (scheduler): {text}"]
     cluster.patch("node/node-1", {"spec": {"unschedulable": False}})
     cluster.run_for(5)
-    assert "put on node-1 by the scheduler" in str(cluster.explain("pod/lone"))
+    assert "assigned to node-1 by the scheduler" in str(cluster.explain("pod/lone"))
 
 
 def test_a_lease_goes_from_hand_to_hand() -> None:
@@ -647,10 +648,10 @@ def test_a_lease_goes_from_hand_to_hand() -> None:
     first.cancel()
     cluster.run_for(20)
     text = str(cluster.explain("lease/manager"))
-    assert "one takes it: nobody has it" in text
-    assert re.search(r"one renews it \(\d+ times", text)
-    assert "one gives it back" in text
-    assert "two takes it: nobody has it" in text
+    assert "one acquires the lease, which had no holder" in text
+    assert re.search(r"one renews the lease \(\d+ times", text)
+    assert "one releases the lease" in text
+    assert "two acquires the lease, which had no holder" in text
     second.cancel()
 
 
@@ -665,9 +666,9 @@ def test_a_lease_whose_holder_is_silent() -> None:
     with pytest.raises(Exception, match="modified"):
         cluster.server.update(replace(lease, spec=replace(spec, holder_identity="three")))
     lines = [t for _, t in cluster.explain("lease/manager").reasons]
-    assert lines[0] == "one takes it: nobody has it"
-    assert lines[1] == "two takes it from one: 17.5 s without renewal, it lasts 15 s"
-    assert lines[2].startswith("user comes too late: ")
+    assert lines[0] == "one acquires the lease, which had no holder"
+    assert lines[1] == "two takes over from one: not renewed for 17.5 s, lease duration 15 s"
+    assert lines[2].startswith("user fails to update the lease: ")
 
 
 # ---- what it costs

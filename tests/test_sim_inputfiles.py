@@ -67,7 +67,7 @@ def test_a_folder_may_hold_other_things(tmp_path: Path) -> None:
     )
     scenario = read_input(Options((str(tmp_path),)))
     assert len(scenario.objects) == 1
-    assert [note.removeprefix(f"passed over {tmp_path}/")[:32] for note in scenario.notes] == [
+    assert [note.removeprefix(f"skipped {tmp_path}/")[:32] for note in scenario.notes] == [
         "compose.yaml: a Docker Compose f",
         "patch.yaml: document 1, line 1: ",
         "values.yaml: values for a Helm c",
@@ -93,7 +93,7 @@ def test_an_empty_folder(tmp_path: Path) -> None:
     ("source", "raw", "text"),
     [
         ("x.yaml", {"apiVersion": "kustomize.config.k8s.io/v1beta1"}, "a kustomization; "),
-        ("x.yaml", {"apiVersion": "kind.x-k8s.io/v1alpha4", "kind": "Cluster"}, "of kind, not"),
+        ("x.yaml", {"apiVersion": "kind.x-k8s.io/v1alpha4", "kind": "Cluster"}, "for kind, not"),
         ("config", {"apiVersion": "v1", "kind": "Config", "clusters": []}, "a kubeconfig"),
         ("Chart.yaml", {"name": "a"}, "helm template . |"),
         ("values-prod.yaml", {"a": 1}, "helm template CHART --values values-prod.yaml |"),
@@ -123,9 +123,9 @@ def test_what_may_be_an_object_is_not_called_something_else(raw: dict[str, objec
 @pytest.mark.parametrize(
     ("name", "problem"),
     [
-        ("no", "expected str, got bool (false): put the word into quotes"),
-        ("y", "expected str, got bool (true): put the word into quotes"),
-        ("1.10", "expected str, got float (1.1): put the number into quotes"),
+        ("no", "expected str, got bool (false): put the value in quotes"),
+        ("y", "expected str, got bool (true): put the value in quotes"),
+        ("1.10", "expected str, got float (1.1): put the number in quotes"),
         ("0", 'expected str, got int (0): write "0"'),
         ("''", "is missing"),
     ],
@@ -144,8 +144,8 @@ def test_a_name_that_yaml_takes_for_something_else(tmp_path: Path, name: str, pr
         ),
         ("web-${APP_NAME}", "; ${APP_NAME} is a placeholder: fill it in first"),
         ("{{app}}", '; {{app}} is a placeholder: render it first, as in "helm template'),
-        ("web-<your-name>", "; <your-name> is a placeholder: put a value of your own there"),
-        ("__APP__", "; __APP__ is a placeholder: put a value of your own there"),
+        ("web-<your-name>", "; <your-name> is a placeholder: replace it with a real value"),
+        ("__APP__", "; __APP__ is a placeholder: replace it with a real value"),
         ("My_App", ""),
     ],
 )

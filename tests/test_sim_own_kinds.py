@@ -64,7 +64,7 @@ def test_the_example_prints_what_became_of_its_task(capsys: pytest.CaptureFixtur
         ["NAME", "IMAGE", "PHASE"],
         ["report", "report:1", "Succeeded"],
     ]
-    assert "sync by worker 0, woken by 1 x ADDED tasks" in story
+    assert "sync by worker 0, triggered by 1 x ADDED tasks" in story
 
 
 def test_a_task_and_its_pod_live_and_go_together(example: dict[str, Any]) -> None:

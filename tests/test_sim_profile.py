@@ -132,12 +132,18 @@ def test_later_overrides_win_and_null_takes_an_exit_away() -> None:
         ({"startAfter": "soon"}, 'profile.startAfter: got "soon", want seconds or a duration'),
         ({"startAfter": True}, "profile.startAfter: got true, want seconds >= 0, or a range"),
         ({"startAfter": [1, 2]}, "profile.startAfter: got [1, 2], want seconds >= 0, or a range"),
-        ({"readyAfter": "9s..2s"}, 'got "9s..2s", want a range from the smaller to the larger'),
+        ({"readyAfter": "9s..2s"}, 'got "9s..2s", want a range with the lower bound first'),
         ({"exit": {"after": "1..x"}}, 'profile.exit.after: got "1..x", want seconds or a'),
         ({"terminationGrace": float("inf")}, "terminationGrace: got Infinity, want seconds >= 0"),
-        ({"overrides": [{"match": {"share": "120%"}}]}, 'match.share: got "120%", want a share'),
-        ({"overrides": [{"match": {"share": 20}}]}, "match.share: got 20, want a share from 0%"),
-        ({"overrides": [{"match": {"share": True}}]}, "match.share: got true, want a share"),
+        (
+            {"overrides": [{"match": {"share": "120%"}}]},
+            'match.share: got "120%", want a percentage',
+        ),
+        (
+            {"overrides": [{"match": {"share": 20}}]},
+            "match.share: got 20, want a percentage from 0%",
+        ),
+        ({"overrides": [{"match": {"share": True}}]}, "match.share: got true, want a percentage"),
         ({"share": "20%"}, 'profile.share: unknown key "share"'),
         ({"gap": float("nan")}, "profile.gap: got NaN, want seconds >= 0"),
         ({"neverStart": 1}, "profile.neverStart: got 1, want true or false"),
@@ -152,7 +158,7 @@ def test_later_overrides_win_and_null_takes_an_exit_away() -> None:
         ({"overrides": [{"match": {"idx": 1}}]}, 'overrides[0].match.idx: unknown key "idx"'),
         ({"overrides": [{"match": {}, "gap": 1}]}, 'overrides[0].gap: unknown key "gap"'),
         ({"overrides": [{"match": {"index": [0]}}]}, "match.index[0]: got 0, want a whole"),
-        ({"overrides": [{"match": {"labels": {"a": 1}}}]}, "labels.a: got 1, want a text"),
+        ({"overrides": [{"match": {"labels": {"a": 1}}}]}, "labels.a: got 1, want a string"),
         ([], "profile: got [], want a mapping"),
     ],
 )
@@ -275,7 +281,7 @@ def test_shares_are_percentages_or_parts(text: str, value: str) -> None:
 
 @pytest.mark.parametrize("text", ["", "%", "-5%", "101%", "2", "20%%", "a%", "1e-3", ".", "٣%"])
 def test_what_is_no_share(text: str) -> None:
-    with pytest.raises(ValueError, match="want a share from 0% to 100%, such as 20%"):
+    with pytest.raises(ValueError, match="want a percentage from 0% to 100%, such as 20%"):
         parse_share(text)
 
 

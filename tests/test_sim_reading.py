@@ -26,7 +26,7 @@ def lines(cluster: Cluster) -> list[str]:
 
 def test_bursts_share_a_line() -> None:
     assert lines(run(objects=[replica_set(3)]).cluster) == [
-        "00:00.0  ReplicaSet/web: created by user, wants 3",
+        "00:00.0  ReplicaSet/web: created by user, replicas 3",
         "00:00.0  ReplicaSet/web: 3 pods created by replicaset-controller",
         "00:00.0  ReplicaSet/web: 3 pods scheduled",
         "00:00.0  ReplicaSet/web: status: replicas 3, ready 0, available 0",
@@ -60,7 +60,7 @@ def test_the_life_of_a_bare_pod() -> None:
         "00:02.0  Pod/lone: ready",
         "00:05.0  Pod/lone: being deleted (user)",
         "00:06.0  Pod/lone: Failed",
-        "00:06.0  Pod/lone: gone",
+        "00:06.0  Pod/lone: removed",
     ]
 
 
@@ -92,14 +92,15 @@ def test_what_people_and_the_server_do_is_told() -> None:
     )
     for text in (
         "ReplicaSet/web: adopts Pod/lone",
-        'replicaset-controller: create pods refused, 403: pods "web-..." is forbidden: exceeded',
+        'replicaset-controller: create pods rejected with 403: pods "web-..." is forbidden: '
+        "exceeded",
         "ReplicaSet/web: condition ReplicaFailure is True (FailedCreate)",
         "00:04.0  ReplicaSet/web: user sets spec.replicas 2 -> 1",
         "00:06.0  Pod/lone: user sets metadata.labels.app web -> x",
         "ReplicaSet/web: releases Pod/lone",
         "00:08.0  Node/node-1: no longer ready",
-        "00:09.0  ReplicaSet/web: deletion requested by user, waits for foregroundDeletion",
-        "ReplicaSet/web: gone (generic-garbage-collector)",
+        "00:09.0  ReplicaSet/web: deletion requested by user, waiting for foregroundDeletion",
+        "ReplicaSet/web: removed (generic-garbage-collector)",
     ):
         assert text in told, text
     assert "kube-apiserver" not in told and "Node/node-2" not in told
@@ -346,11 +347,11 @@ def test_why_a_pod_was_the_victim() -> None:
     told = str(cluster.explain(f"pod/{victim}"))
     assert told.startswith(f"Pod/{victim}\n")
     assert "created by replicaset-controller for ReplicaSet/web, in a batch of" in told
-    assert "put on node-2 by the scheduler" in told
-    assert re.search(r"00:08\.0  chosen as a victim for web: .*not ready", told), told
+    assert "assigned to node-2 by the scheduler" in told
+    assert re.search(r"00:08\.0  selected for deletion by web: .*not ready", told), told
     assert "being deleted (replicaset-controller)" in told
     survivor = cluster.objects(Pod)[0].metadata.name
-    assert "victim" not in str(cluster.explain(f"pod/{survivor}"))
+    assert "selected for deletion" not in str(cluster.explain(f"pod/{survivor}"))
 
 
 def test_why_a_key_came_back_and_what_limited_a_batch() -> None:
@@ -368,13 +369,13 @@ def test_why_a_key_came_back_and_what_limited_a_batch() -> None:
     told = str(cluster.explain("rs/web"))
     for text in (
         "sync by worker",
-        "woken by 1 x ADDED replicasets",
+        "triggered by 1 x ADDED replicasets",
         "batch: 1 of 4 at once",
         "1 failed",
         "sync failed: pods",
-        "comes again in 0.005 s, because it failed",
-        "comes again in 0.01 s, because it failed",
-        "woken by the retry",
+        "requeued with a delay of 0.005 s because the sync failed",
+        "requeued with a delay of 0.01 s because the sync failed",
+        "triggered by a retry",
         "condition ReplicaFailure is True (FailedCreate)",
     ):
         assert text in told, text
@@ -383,7 +384,7 @@ def test_why_a_key_came_back_and_what_limited_a_batch() -> None:
 def test_why_a_set_looks_again_later() -> None:
     told = str(run(objects=[replica_set(1, minReadySeconds=5)]).cluster.explain("rs/web"))
     assert "requeue: the next pod is available in" in told
-    assert "a check planned" in told
+    assert "a requeue scheduled" in told
 
 
 def test_an_adopted_pod_and_a_collected_one() -> None:
@@ -397,7 +398,7 @@ def test_an_adopted_pod_and_a_collected_one() -> None:
 
 
 def test_nothing_is_known_of_nothing() -> None:
-    assert str(Cluster().explain("pod/x")) == "Pod/x: the trace says nothing about it"
+    assert str(Cluster().explain("pod/x")) == "Pod/x: not found in the trace"
 
 
 def test_what_is_wanted_is_told_before_annotations() -> None:

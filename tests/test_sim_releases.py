@@ -88,9 +88,7 @@ def test_today_one_field_is_dropped_and_before_1_25_nobody_knows() -> None:
     assert dropping.types == {StatefulSet}, "maxUnavailable, whose gate is off"
     assert others == [*admission_of(FeatureGates.for_release("1.24"))]
     assert not api_note("1.25")
-    assert api_note("1.24") == (
-        "only the controllers follow release 1.24; the API is that of 1.36",
-    )
+    assert api_note("1.24") == ("only the controllers emulate 1.24; the API server emulates 1.36",)
 
 
 INGRESS: dict[str, Any] = {

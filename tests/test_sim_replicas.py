@@ -263,9 +263,11 @@ def test_without_leader_election_everybody_acts_at_once() -> None:
 def test_a_manager_that_is_not_there(act: str) -> None:
     found = replicas(2)
     found.cluster.run_for(1)
-    with pytest.raises(ValueError, match=r"no manager kcm-9 runs; there are kcm-1, kcm-2"):
+    with pytest.raises(
+        ValueError, match=r"manager kcm-9 is not running; running managers: kcm-1, kcm-2"
+    ):
         getattr(found, act)("kcm-9")
-    with pytest.raises(ValueError, match="kcm-1 runs already"):
+    with pytest.raises(ValueError, match="kcm-1 is already running"):
         found.start("kcm-1")
     with pytest.raises(ValueError, match="kcm-1 is not frozen"):
         found.thaw("kcm-1")

@@ -68,7 +68,7 @@ def test_what_is_finished_stays_so(tmp_path: Path) -> None:
     kinds = (Pod, ReplicaSet, Deployment)
     after = {obj.metadata.name for kind in kinds for obj in run.cluster.objects(kind)}
     assert after == before - ended  # no second rollout, and no other pods
-    assert run.scenario.notes == ("left out: 4 pods that have ended",)
+    assert run.scenario.notes == ("skipped 4 finished pods",)
 
 
 def test_a_job_goes_on_where_it_was(tmp_path: Path) -> None:
@@ -166,9 +166,9 @@ def stuck(profile: dict[str, Any], state: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("profile", "state", "told"),
     [
-        ({"neverStart": True}, {"reason": "ImagePullBackOff"}, "was in ImagePullBackOff, and pods"),
-        ({"neverReady": True}, {"reason": "CrashLoopBackOff"}, "was in CrashLoopBackOff, and pods"),
-        ({"neverReady": True}, {}, "was not ready when the rollout's deadline was over, and pods"),
+        ({"neverStart": True}, {"reason": "ImagePullBackOff"}, "was in ImagePullBackOff, so all"),
+        ({"neverReady": True}, {"reason": "CrashLoopBackOff"}, "was in CrashLoopBackOff, so all"),
+        ({"neverReady": True}, {}, "was not ready when the progress deadline expired, so all pods"),
     ],
 )
 def test_a_rollout_that_hangs_goes_on_hanging(
@@ -198,11 +198,13 @@ def test_a_job_that_fails_goes_on_failing(tmp_path: Path) -> None:
     run = again(tmp_path, {"apiVersion": "v1", "kind": "List", "items": items})
     (job,) = run.cluster.objects(Job)
     assert is_job_finished(job) and (job.status.succeeded, job.status.failed) == (0, 4)
-    assert "failed with exit code 3, so the next ones do" in " ".join(run.scenario.notes)
+    assert "failed with exit code 3, so new pods are assumed to fail too" in " ".join(
+        run.scenario.notes
+    )
 
 
 def test_a_deployment_without_its_pods_asks_for_them(tmp_path: Path) -> None:
     export = stuck({"neverReady": True}, {})
     export["items"] = [item for item in export["items"] if item["kind"] == "Deployment"]
     (line,) = again(tmp_path, export).scenario.notes
-    assert line.startswith("Deployment/web had timed out in its cluster; its pods would show why")
+    assert line.startswith("Deployment/web had exceeded its progress deadline; to see why, export")

@@ -140,7 +140,7 @@ def test_an_answer_has_verdict_pictures_and_timeline() -> None:
     found = ask(MANIFEST, "--set-image=shop:2", more="--nodes 4 --start '2s..3s'")
     assert found["verdicts"][0][0].startswith("Deployment/shop finished in")
     assert found["pictures"][0]["heading"] == "Availability"
-    assert found["timeline"][0] == ["00:00.0", "Deployment/shop: created by user, wants 10"]
+    assert found["timeline"][0] == ["00:00.0", "Deployment/shop: created by user, replicas 10"]
     command = "kcm-lite simulate manifest.yaml --set-image=shop:2 --nodes 4 --start 2s..3s"
     assert found["command"] == command
 
@@ -149,7 +149,7 @@ def test_an_answer_has_verdict_pictures_and_timeline() -> None:
     ("manifest", "options", "more", "problem"),
     [
         ("a: [", [], "", "manifest.yaml: document 1, line 2: did not find expected node content"),
-        ("", [], "", "manifest.yaml: nothing to simulate in it"),
+        ("", [], "", "manifest.yaml: no manifests or scenario found"),
         (MANIFEST, ["--scale=-1"], "", 'argument --scale: got "-1", want a whole number >= 0'),
         (MANIFEST, [], "--nodes '5", "More options: No closing quotation"),
         (MANIFEST, [], "nowhere.yaml", "nowhere.yaml: No such file or directory"),

@@ -68,7 +68,7 @@ def test_the_readout_is_short_and_says_what_was_expected() -> None:
     lines = case_readout(RUN).splitlines()
     assert lines[:3] == ["A title (release 1.36)", "", "A lesson."]
     assert any(line.startswith("FAILED expect[1]") for line in lines)
-    assert lines[-1] == "1 of 2 expectations held"
+    assert lines[-1] == "1 of 2 assertions passed"
     assert all(len(line) <= WIDTH for line in lines)
     left_out = [line for line in lines if line.endswith("more lines ...")]
     assert len(left_out) == 1 and lines.index(left_out[0]) == 4 + LINES // 2

@@ -67,7 +67,7 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
     says(page.locator(".kcm-verdict"), "Deployment/pasted finished")
     page.wait_for_function(DRAWN)
     page.get_by_role("heading", name="Availability").wait_for()
-    says(page.locator(".kcm-timeline"), "created by user, wants 4")
+    says(page.locator(".kcm-timeline"), "created by user, replicas 4")
     says(page.locator(".kcm-answer"), "kcm-lite simulate manifest.yaml")
 
     page.get_by_label("Your manifest").fill(MANIFEST.replace("4", "'<img src=x onerror=alert(1)>'"))

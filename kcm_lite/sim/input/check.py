@@ -154,8 +154,8 @@ def choice(*allowed: str) -> Check:
         if value not in allowed:
             hint = nearest(value, allowed) if isinstance(value, str) else ""
             message = f"got {show(value)}, want one of {', '.join(allowed)}{hint}"
-            if hint and len(allowed) > 20:  # a long list would bury the suggestion
-                message = f"unknown value {show(value)}{hint}"
+            if hint and len(allowed) > 20:  # put the suggestion before a long list
+                message = f"unknown value {show(value)}{hint}; allowed: {', '.join(allowed)}"
             problems.append(Problem(path, message))
             return allowed[0]
         return str(value)
