@@ -298,7 +298,7 @@ def test_files_of_those_who_ask_must_be_readable(tmp_path: Path, flag: str, text
     assert answer(["--secure-port=0", f"--{flag}=/nowhere"], now=NOW).config is not None
     empty = tmp_path / "empty"
     empty.touch()
-    with pytest.raises(InvalidOptions, match=r"it is empty|missing content for CA"):
+    with pytest.raises(InvalidOptions, match=r"file is empty|missing content for CA"):
         answer(["--secure-port=10257", f"--{flag}={empty}"], now=NOW)
 
 

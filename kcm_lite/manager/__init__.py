@@ -1,4 +1,4 @@
-"""The kube-controller-manager around the controllers: flags, options, gates, start, endpoints.
+"""The controller manager process: flags, options, feature gates, startup and HTTPS endpoints.
 
 ``start`` builds and runs the controllers; the simulation and the command line use it.
 """

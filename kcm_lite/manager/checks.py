@@ -1,4 +1,4 @@
-"""What upstream checks, in its order and with its words.
+"""Option validation, with upstream's error messages in upstream's order.
 
 See: chapter *Options to config*; upstream ``Validate`` of the option groups,
 ``component-base/compatibility``, ``component-base/logs/api/v1``.
@@ -37,10 +37,10 @@ from kcm_lite.manager.validation import (
 
 
 def validate(options: KubeControllerManagerOptions, names: Names) -> None:
-    """Find everything that is wrong.
+    """Validate the options and report all errors together.
 
     Raises:
-        InvalidOptions: Something is; each problem once, in upstream's order.
+        InvalidOptions: Validation failed. Each problem is listed once, in upstream's order.
     """
     problems: list[Problem] = []
     try:
@@ -54,7 +54,7 @@ def validate(options: KubeControllerManagerOptions, names: Names) -> None:
 
 
 def leases_lock(values: Values, names: Names) -> Iterator[Problem]:
-    """Only leases are used as locks today."""
+    """Require the ``leases`` lock type when leader election is enabled."""
     flag = "leader-elect-resource-lock"
     if values["leader-elect"] and values[flag] != "leases":
         yield Problem('resourceLock value must be "leases"', flag)
@@ -62,15 +62,18 @@ def leases_lock(values: Values, names: Names) -> Iterator[Problem]:
 
 SIGNERS = {
     "kubelet-serving": "cluster-signing-kubelet-serving",
-    "kubelet-client": "cluster-signing-kube-apiserver-client",  # upstream's labels, one off
+    "kubelet-client": "cluster-signing-kube-apiserver-client",  # mislabelled upstream too
     "kube-apiserver-client": "cluster-signing-kube-apiserver",
     "legacy-unknown": "cluster-signing-legacy-unknown",
 }
-"""The signers with files of their own, and what messages call them."""
+"""The signers that have their own file flags, mapped to their names in error messages."""
 
 
 def signing_files_pair_up(values: Values, names: Names) -> Iterator[Problem]:
-    """A signer has a certificate and a key, or neither; one for all excludes those for one."""
+    """Require each signer to have both a certificate and a key, or neither.
+
+    The default signing files cannot be combined with per-signer files.
+    """
 
     def given(signer: str) -> list[str]:
         flags = (f"cluster-signing-{signer}{kind}-file" for kind in ("cert", "key"))
@@ -87,7 +90,7 @@ def signing_files_pair_up(values: Values, names: Names) -> Iterator[Problem]:
 
 
 def manifest_is_readable(values: Values, names: Names) -> Iterator[Problem]:
-    """The file of allowed labels can be read."""
+    """Check that the ``--allow-metric-labels-manifest`` file is readable."""
     flag = "allow-metric-labels-manifest"
     try:
         Path(values[flag]).read_bytes() if values[flag] else None
@@ -97,7 +100,7 @@ def manifest_is_readable(values: Values, names: Names) -> Iterator[Problem]:
 
 
 def os_error(error: OSError) -> str:
-    """Return an error of the file system as Go prints it."""
+    """Format a file system error as Go does."""
     verb = "read" if isinstance(error, IsADirectoryError) else "open"
     return f"{verb} {error.filename}: {(error.strerror or '').lower()}"
 
@@ -164,14 +167,14 @@ CHECKS: tuple[Check, ...] = (
            "built-in cloud providers are disabled. The ipam {v} is not available"),
 )
 # fmt: on
-"""What upstream checks, in its order. Other numbers it takes as they are, negative ones too."""
+"""Upstream's checks, in order. Other numeric flags accept any value, even a negative one."""
 
 
 def check_logs(options: KubeControllerManagerOptions, gates: FeatureGates) -> None:
-    """Check the options of the log, which is set up before anything else.
+    """Validate the logging options, which are applied before all other options.
 
     Raises:
-        InvalidOptions: Something is wrong with them.
+        InvalidOptions: A logging option is invalid.
     """
     logs, problems = options.logs, []
     if logs.flush_frequency <= 0:
@@ -195,17 +198,17 @@ def check_logs(options: KubeControllerManagerOptions, gates: FeatureGates) -> No
         raise InvalidOptions(problems)
 
 
-# ---- releases and gates
+# ---- versions and feature gates
 
 FLOOR: Release = (1, 33)
-"""The oldest release that v1.36 may be told to behave as."""
+"""The oldest release that v1.36 can emulate."""
 
 
 def feature_gates(options: KubeControllerManagerOptions) -> FeatureGates:
-    """Return the gates that the options ask for.
+    """Build the feature gates from the options.
 
     Raises:
-        InvalidOptions: A version cannot be read, or a gate cannot be set.
+        InvalidOptions: A version cannot be parsed, or a feature gate cannot be set.
     """
     wanted, flag = options.component_globals, "emulated-version"
     release, minimum = TODAY, (TODAY[0], TODAY[1] - 1)
@@ -229,7 +232,7 @@ def feature_gates(options: KubeControllerManagerOptions) -> FeatureGates:
 
 
 def _version(entries: list[str]) -> Release | None:
-    """Read ``[kube=]1.35``; there may be one."""
+    """Parse a version such as ``[kube=]1.35``. At most one entry is allowed."""
     found: list[tuple[int, ...]] = []
     for entry in entries:
         component, _, text = entry.rpartition("=")
@@ -251,7 +254,7 @@ def _kube(component: str) -> None:
 
 
 def release_is_near(gates: FeatureGates) -> Iterator[Problem]:
-    """The release to behave as is at most three back, and so is the oldest neighbour."""
+    """Check that the emulated and minimum compatibility versions are at most three releases old."""
     release, minimum, floor = gates.release, gates.minimum, text_of(FLOOR)
     if not FLOOR <= release <= TODAY:
         text = f"emulation version {text_of(release)} is not between [{floor}, {text_of(TODAY)}.0]"

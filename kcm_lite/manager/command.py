@@ -1,4 +1,4 @@
-"""The command: from arguments to a completed config, in upstream's order.
+"""Turn command-line arguments into a completed config, following upstream's steps.
 
 See: chapter *Options to config*; upstream ``NewControllerManagerCommand``.
 """
@@ -22,7 +22,7 @@ from kcm_lite.manager.validation import InvalidOptions, Problem
 
 @dataclass(frozen=True)
 class Answer:
-    """What the command does: print some lines, or run."""
+    """The result of parsing the command line: lines to print, or a config to run with."""
 
     lines: Sequence[str] = ()
     config: CompletedConfig | None = None
@@ -36,18 +36,21 @@ def answer(
     usage: Sequence[str] = (),
     more: Mapping[str, Flag] | None = None,
 ) -> Answer:
-    """Read the arguments: flags, then other words, versions and gates, logs, the rest.
+    """Parse and validate the command line.
+
+    Flags are checked first, then positional arguments, versions and feature gates, logging options,
+    and finally all other options.
 
     Args:
-        args: What follows the command's name.
-        now: From when a new certificate holds.
-        columns: The terminal's width; 0: unknown.
-        usage: What the help begins with.
-        more: Flags of the caller's own, which the help does not list.
+        args: The arguments after the command name.
+        now: The current time, used for the validity period of a generated certificate.
+        columns: The terminal width, or 0 if unknown.
+        usage: Lines to print at the top of the help.
+        more: Additional flags defined by the caller. The help does not list them.
 
     Raises:
-        FlagError: A flag cannot be read.
-        InvalidOptions: Something else is wrong. Nothing has been started.
+        FlagError: A flag cannot be parsed.
+        InvalidOptions: The options are invalid. Nothing has been started.
     """
     options = new_options()
     flags = flags_of(options)
@@ -68,13 +71,13 @@ def answer(
 
 
 def _told(problem: Problem, flag: Flag) -> Problem:
-    """Return a problem with what the command line says for its flag."""
+    """Attach the flag's command-line value to a problem."""
     given = flag.given if flag.setting.kind.join else flag.given[-1:]
     return replace(problem, value=",".join(given) or flag.default)
 
 
 def _version(options: KubeControllerManagerOptions) -> str:
-    """Return the release that this manager follows, or that it was told to report."""
+    """Return the ``--version`` output: the implemented release, unless the flag overrides it."""
     wanted, release = options.global_flags.version, f"v{text_of(TODAY)}"
     if wanted == "raw":
         major, minor = TODAY
@@ -83,7 +86,7 @@ def _version(options: KubeControllerManagerOptions) -> str:
 
 
 def _names() -> dict[str, str]:
-    """Return what the help adds: the controllers, and the gates that can be set."""
+    """Return the lists of controllers and configurable feature gates to append to the help."""
     off = ", ".join(disabled_by_default(new_controller_descriptors()))
     controllers = f". All controllers: {', '.join(known_names().known)}. Disabled-by-default: {off}"
     gates = ", ".join(open_gates(FeatureGates()))

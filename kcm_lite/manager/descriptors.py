@@ -1,8 +1,11 @@
-"""The controllers of v1.36, one a line, in the order of upstream's ``NewControllerDescriptors``.
+"""The controllers of v1.36, in the order of upstream's ``NewControllerDescriptors``.
 
-A line is a name, an older name, marks and required gates. ``-``: there is no older name; ``+``: the
-controller is younger than 1.22. Marks: ``off`` (disabled by default), ``cloud`` (a cloud's loop),
-``special`` (built before all others). See: chapter *Names and gates*.
+Each line gives a controller's name, its legacy alias, any attributes and the feature gates that it
+requires. In the alias column, ``-`` means no alias, and a ``+`` prefix means that the controller
+was added after 1.22. The attributes are ``off`` (disabled by default), ``cloud`` (a cloud provider
+controller) and ``special`` (built before all others).
+
+See: chapter *Controller selection and feature gates*.
 """
 
 TABLE = """\

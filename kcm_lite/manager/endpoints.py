@@ -1,8 +1,8 @@
-"""What a manager says of itself over HTTPS: health, metrics, config.
+"""The controller manager's HTTPS endpoints: ``/healthz``, ``/metrics`` and ``/configz``.
 
-Authentication and authorization are simplified: a bearer token that the process itself knows stands
-for a user who may get everything; without one, only the paths that are open to everybody. Upstream
-asks the API server (TokenReview, SubjectAccessReview).
+Authentication and authorization are simplified. A single bearer token, checked in process, grants
+access to every path; anonymous requests can access only the always-allowed paths. Upstream
+delegates both checks to the API server with TokenReview and SubjectAccessReview.
 See: k8s.io/apiserver ``pkg/server/healthz``, ``pkg/endpoints/filters``; k8s.io/component-base
 ``configz``.
 """
@@ -37,17 +37,17 @@ Check = Callable[[], None]
 
 @dataclass
 class Endpoints:
-    """What there is to tell.
+    """The data sources and access rules for the HTTPS endpoints.
 
     Attributes:
-        checks: The health checks by name; each raises if something is wrong. More may come later.
+        checks: Health checks by name. A failing check raises. Checks can be added later.
         config: The component config.
         metrics: Returns the metrics in Prometheus' text format.
-        token: Whoever sends it may get everything; empty: nobody may.
-        open_paths: What everybody may get; a star at the end stands for anything.
-        debug_handlers: Returns those of the controllers, by name.
-        tasks: Returns the tasks of the manager.
-        reading: Held while an answer is made, so that nothing changes meanwhile.
+        token: The bearer token that grants full access. If empty, no token is accepted.
+        open_paths: Paths that allow anonymous access. A trailing ``*`` matches any suffix.
+        debug_handlers: Returns the debug handlers, keyed by controller name.
+        tasks: Returns the manager's asyncio tasks.
+        reading: A lock that keeps the state from changing while a response is built.
     """
 
     config: KubeControllerManagerConfiguration
@@ -62,7 +62,7 @@ class Endpoints:
 
 @dataclass(frozen=True)
 class Answer:
-    """An HTTP answer."""
+    """An HTTP response."""
 
     code: int
     body: str
@@ -70,11 +70,11 @@ class Answer:
 
 
 def answer(endpoints: Endpoints, target: str, authorization: str = "") -> Answer:
-    """Answer a GET.
+    """Handle a GET request.
 
     Args:
-        target: Path and query.
-        authorization: The header of that name.
+        target: The request path and query string.
+        authorization: The value of the ``Authorization`` header.
     """
     url = urlsplit(target)
     scheme, _, token = authorization.partition(" ")
@@ -117,7 +117,7 @@ PROFILES = ("/debug/pprof/", "/debug/pprof/goroutine")
 
 
 def debug(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Answer:
-    """Answer what only people ask who look for a fault."""
+    """Handle a request for a path under ``/debug/``."""
     if path == PROFILES[0]:
         return Answer(200, "\n".join(["goroutine", ""]))
     if path == PROFILES[1]:
@@ -129,13 +129,13 @@ def debug(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> An
 
 
 def dump(tasks: Iterable[asyncio.Task[Any]]) -> str:
-    """Return what every task waits for: upstream dumps its goroutines."""
+    """Return the stack of every task, the equivalent of upstream's goroutine dump."""
     lines = [f"task {task.get_name()}\n{''.join(waits_in(task))}" for task in tasks]
     return "\n".join([f"goroutine profile: total {len(lines)}", *lines])
 
 
 def waits_in(task: asyncio.Task[Any]) -> Iterator[str]:
-    """Yield where a task stands, from the innermost call to the first."""
+    """Yield a task's stack frames, innermost first."""
     frames: list[str] = []
     coro: Any = task.get_coro()
     while (frame := getattr(coro, "cr_frame", None)) is not None:
@@ -146,7 +146,7 @@ def waits_in(task: asyncio.Task[Any]) -> Iterator[str]:
 
 
 def _status(code: int, reason: str, message: str) -> Answer:
-    """Return a refusal as the API writes it."""
+    """Return an error response whose body is a Kubernetes Status object."""
     status = {
         "kind": "Status",
         "apiVersion": "v1",
@@ -160,7 +160,10 @@ def _status(code: int, reason: str, message: str) -> Answer:
 
 
 def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> Answer:
-    """Ask all checks; say ``ok``, or which of them failed, but not to everybody why."""
+    """Run the health checks and report ``ok`` or the failed checks.
+
+    The reasons for failures are withheld, because this endpoint allows anonymous access.
+    """
     lines, failed = [], False
     for name, check in checks.items():
         if name in exclude:
@@ -169,7 +172,7 @@ def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> A
         try:
             check()
             lines.append(f"[+]{name} ok")
-        except Exception:  # whatever it is, it is not healthy
+        except Exception:  # any exception means that the check failed
             failed = True
             lines.append(f"[-]{name} failed: reason withheld")
     unknown = [f'"{name}"' for name in exclude if name not in checks]
@@ -183,20 +186,20 @@ def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> A
 
 
 def one_check(checks: Mapping[str, Check], name: str) -> Answer:
-    """Ask one check, and say what is wrong."""
+    """Run one health check and report the reason if it fails."""
     if name not in checks:
         return NOT_FOUND
     try:
         checks[name]()
-    except Exception as error:  # as above
+    except Exception as error:  # any exception means that the check failed
         return Answer(500, f"internal server error: {error}\n")
     return Answer(200, "ok")
 
 
 def external(config: KubeControllerManagerConfiguration) -> dict[str, Any]:
-    """Return the versioned form of the config, as Go writes it.
+    """Return the versioned config, serialized as Go would serialize it.
 
-    Its fields have their Go names, but for three groups that all components share.
+    Fields use their Go names, except in the three groups that all components share.
     """
     generic = config.generic
     parts = {
@@ -212,7 +215,7 @@ def external(config: KubeControllerManagerConfiguration) -> dict[str, Any]:
 
 
 def shared(group: Group) -> dict[str, Any]:
-    """Return a group of settings whose fields have names for JSON."""
+    """Serialize a shared settings group with camelCase JSON field names."""
     return {_camel(s.name): to_wire(s, getattr(group, s.name)) for s in group.settings()}
 
 
@@ -222,20 +225,20 @@ def _camel(name: str) -> str:
 
 
 def _number(text: str) -> float:
-    """Read a number; a whole one has no fraction in Go."""
+    """Parse a number, dropping a zero fraction as Go's JSON encoder does."""
     number = float(text)
     return int(number) if number.is_integer() else number
 
 
 class Server:
-    """An HTTPS server in a thread of its own.
+    """An HTTPS server that runs in its own thread.
 
     Args:
-        endpoints: What it tells.
-        secure: Its certificate, its address and port.
+        endpoints: The endpoints to serve.
+        secure: The serving certificate, bind address and port.
 
     Raises:
-        OSError: The port is taken, or the address is none of this machine.
+        OSError: The port is in use, or the address does not belong to this host.
     """
 
     def __init__(self, endpoints: Endpoints, secure: SecureServingInfo) -> None:
@@ -243,7 +246,7 @@ class Server:
         self._server = ThreadingHTTPServer(where, _handler(endpoints))
         self._server.daemon_threads = True
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        with tempfile.NamedTemporaryFile() as pair:  # ssl reads files only
+        with tempfile.NamedTemporaryFile() as pair:  # ssl can load certificates only from files
             pair.write(secure.certificate + secure.key)
             pair.flush()
             context.load_cert_chain(pair.name)
@@ -257,7 +260,7 @@ class Server:
 
     @property
     def port(self) -> int:
-        """The port that it listens on."""
+        """The port that the server listens on."""
         return int(self._server.server_address[1])
 
     def close(self) -> None:
@@ -286,6 +289,6 @@ def _handler(endpoints: Endpoints) -> type[BaseHTTPRequestHandler]:
         do_HEAD = do_GET
 
         def log_message(self, format: str, *args: Any) -> None:
-            """Say nothing: the log is the trace."""
+            """Suppress the access log, because the manager logs through the trace."""
 
     return Handler

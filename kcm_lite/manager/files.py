@@ -1,7 +1,8 @@
-"""What options name, and a run needs: certificates, kubeconfigs, the plan of a leader migration.
+"""Load the files that options refer to: certificates, kubeconfigs and leader migration config.
 
-Whatever is wrong with a file is `InvalidOptions`, with the flag that names it. See: chapter
-*Options to config*; upstream ``client-go/util/cert``, ``client-go/tools/clientcmd``,
+Any problem with a file raises `InvalidOptions`, which identifies the flag.
+
+See: chapter *Options to config*; upstream ``client-go/util/cert``, ``client-go/tools/clientcmd``,
 ``controller-manager/pkg/leadermigration/config``.
 """
 
@@ -40,7 +41,7 @@ def refuse(message: str, flag: str) -> NoReturn:
 
 
 def read(path: str, flag: str) -> bytes:
-    """Read a file that a flag names."""
+    """Read the file specified by a flag."""
     try:
         return Path(path).read_bytes()
     except OSError as error:
@@ -48,7 +49,7 @@ def read(path: str, flag: str) -> bytes:
 
 
 def read_document(path: str, flag: str, problem: str) -> Mapping[str, Any]:
-    """Read the first YAML document of a file that a flag names."""
+    """Read the first YAML document in the file specified by a flag."""
     try:
         return load_documents(Path(path).read_text("utf-8"), path)[0].raw
     except OSError as error:
@@ -56,18 +57,19 @@ def read_document(path: str, flag: str, problem: str) -> Mapping[str, Any]:
     except (ManifestError, UnicodeDecodeError) as error:
         refuse(f"{problem}: {error}", flag)
     except IndexError:
-        refuse(f"{problem}: it is empty", flag)
+        refuse(f"{problem}: the file is empty", flag)
 
 
 # ---- certificates
 
 
 def serving_certificate(serving: SecureServingOptions, now: datetime) -> tuple[bytes, bytes]:
-    """Return certificate and key in PEM form: from files, or new and kept in memory.
+    """Load or generate the serving certificate and key, and return both in PEM format.
 
     Args:
-        serving: Its files, or its directory, or neither.
-        now: From when a new certificate holds.
+        serving: The serving options. If they specify neither files nor a certificate directory, the
+            generated pair is kept only in memory.
+        now: The current time, used for the validity period of a generated certificate.
     """
     if serving.min_tls_version not in ("", *(f"VersionTLS1{minor}" for minor in range(4))):
         refuse(f"unknown tls version {quote(serving.min_tls_version)}", "tls-min-version")
@@ -93,7 +95,7 @@ def serving_certificate(serving: SecureServingOptions, now: datetime) -> tuple[b
             file.touch(0o600 if file.suffix == ".key" else 0o644)
             file.write_bytes(content)
     except ImportError:
-        text = f"they need the tls extra: {install_hint('tls')}, or give --tls-cert-file and"
+        text = f"they need the tls extra: {install_hint('tls')}, or pass --tls-cert-file and"
         refuse(f"{problem}: {text} --tls-private-key-file, or --secure-port=0", "secure-port")
     except OSError as error:
         refuse(f"{problem}: {os_error(error)}", "cert-dir")
@@ -103,13 +105,14 @@ def serving_certificate(serving: SecureServingOptions, now: datetime) -> tuple[b
 def self_signed(
     host: str, addresses: list[str], now: datetime, *, elliptic: bool = False
 ) -> tuple[bytes, bytes]:
-    """Return a certificate, followed by the one that signed it, and its key, in PEM form.
+    """Generate a certificate chain (leaf, then self-signed CA) and its key, in PEM format.
 
     Args:
-        host: The name it is for.
-        addresses: Addresses it is for, too.
-        now: It holds from an hour before, for a year.
-        elliptic: With a key on a curve, which costs a server a tenth of the time; upstream has RSA.
+        host: The DNS name to issue the certificate for.
+        addresses: IP addresses to add as subject alternative names.
+        now: The current time. The certificate is valid for one year, starting an hour earlier.
+        elliptic: Use an elliptic curve key, which takes the server a tenth of the time. Upstream
+            uses RSA.
 
     Raises:
         ImportError: The ``tls`` extra is not installed.
@@ -171,7 +174,7 @@ def self_signed(
 
 
 def server_address(master: str, kubeconfig: str) -> str:
-    """Return the server that the flags name; empty: none, so it is the one in this process."""
+    """Return the API server URL from the flags, or an empty string for the in-process server."""
     host = _server_of(kubeconfig, "kubeconfig") if kubeconfig else ""
     if master:
         host = master if "://" in master else f"http://{master}"
@@ -199,7 +202,10 @@ def _server_of(path: str, flag: str, prefix: str = "") -> str:
 def check_delegation(
     authentication: DelegatingAuthenticationOptions, authorization: DelegatingAuthorizationOptions
 ) -> None:
-    """Refuse files of these options that cannot be read; nothing here uses what is in them."""
+    """Check that the authentication and authorization files are readable.
+
+    Their contents are not otherwise used.
+    """
     for what, group in (("authentication", authentication), ("authorization", authorization)):
         if path := group.remote_kubeconfig_file:
             prefix = f"failed to get delegated {what} kubeconfig: "
@@ -219,14 +225,17 @@ Name = Annotated[str, msgspec.Meta(min_length=1)]
 
 
 class ControllerLeader(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """Which component runs a controller while controllers move; ``*``: whoever has the lease."""
+    """The component that runs a controller during leader migration.
+
+    ``*`` means whichever component holds the lease.
+    """
 
     name: Name
     component: Name
 
 
 class LeaderMigration(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """How controllers move from one manager to another, under a lease of their own."""
+    """The configuration for migrating controllers between managers under a separate lease."""
 
     leader_name: Name
     resource_lock: Literal["leases", "endpoints"]
@@ -245,7 +254,10 @@ DEFAULT_MIGRATION = LeaderMigration(
 
 
 def read_leader_migration(path: str) -> LeaderMigration:
-    """Read the plan of a leader migration; without a file, it is upstream's for the cloud loops."""
+    """Read a leader migration config.
+
+    If the path is empty, return upstream's default, which covers the cloud provider controllers.
+    """
     if not path:
         return DEFAULT_MIGRATION
     flag = "leader-migration-config"

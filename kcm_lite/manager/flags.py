@@ -1,5 +1,6 @@
-"""Flags: how a command line is read and explained, as ``spf13/pflag`` does.
+"""Command-line flag parsing and help output, modelled on ``spf13/pflag``.
 
+>>> from kcm_lite.manager.options import new_options
 >>> options = new_options()
 >>> parse(flags_of(options), ["--concurrent-replicaset-syncs=3"])
 []
@@ -25,8 +26,8 @@ class Flag:
     """A flag, bound to the field that it sets.
 
     Attributes:
-        default: The value before the command line was read.
-        given: What the command line says, as often as it does.
+        default: The value before the command line was parsed.
+        given: The values from the command line, one per occurrence of the flag.
     """
 
     group: Group
@@ -36,14 +37,14 @@ class Flag:
 
     @property
     def value(self) -> Any:
-        """The field's present value."""
+        """The field's current value."""
         return getattr(self.group, self.setting.name)
 
     def set(self, text: str) -> None:
-        """Set the field; a list that is given twice grows.
+        """Parse a value and set the field. Repeating a list flag appends to the list.
 
         Raises:
-            ValueError: The text is not such a value.
+            ValueError: The string is not a valid value for this flag.
         """
         kind, value = self.setting.kind, self.setting.kind.parse(text)
         if self.given and kind.join:
@@ -53,7 +54,7 @@ class Flag:
 
 
 def flags_of(options: Group) -> dict[str, Flag]:
-    """Return the flags of a group by name; their defaults are the present values."""
+    """Return a group's flags by name, using the current values as their defaults."""
     return {
         setting.flag: Flag(group, setting, setting.kind.format(getattr(group, setting.name)))
         for group, setting in options.walk()
@@ -62,10 +63,10 @@ def flags_of(options: Group) -> dict[str, Flag]:
 
 
 class FlagError(ValueError):
-    """The command line cannot be read.
+    """The command line cannot be parsed.
 
     Attributes:
-        hint: What was perhaps meant; empty if nothing is near.
+        hint: A "did you mean" suggestion, or an empty string if there is no close match.
     """
 
     def __init__(self, message: str, hint: str = "") -> None:
@@ -74,24 +75,26 @@ class FlagError(ValueError):
 
 
 def nearest(word: str, words: Sequence[str], prefix: str = "") -> str:
-    """Return ``did you mean X?`` for the most similar of some words, or nothing."""
+    """Return ``did you mean X?`` for the closest match in ``words``, or an empty string."""
     close = difflib.get_close_matches(word.lower(), words, n=1, cutoff=0.6)
     return f"did you mean {prefix}{close[0]}?" if close else ""
 
 
 def parse(flags: Mapping[str, Flag], args: Sequence[str], *, normalize: bool = False) -> list[str]:
-    """Set the fields that the command line names.
+    """Parse the command line and set the fields that its flags are bound to.
 
     Args:
         flags: The flags by name.
         args: The command line, such as ``["--v=2", "--kube-api-qps", "50"]``.
-        normalize: Take ``_`` in names for ``-``, as the command does and a bare flag set does not.
+        normalize: Treat ``_`` in flag names as ``-``. Upstream's command does this, but a plain
+            flag set does not.
 
     Returns:
-        The arguments that are no flags.
+        The positional arguments.
 
     Raises:
-        FlagError: A flag is unknown, has no value or a bad one; what came before it is set.
+        FlagError: A flag is unknown, or its value is missing or invalid. Earlier flags have already
+            been applied.
     """
     names = {(name.replace("_", "-") if normalize else name): f for name, f in flags.items()}
     shorts = {flag.setting.short: flag for flag in flags.values() if flag.setting.short}
@@ -123,7 +126,7 @@ def _parse_long(names: Mapping[str, Flag], arg: str, rest: list[str], normalize:
 
 
 def _parse_short(shorts: Mapping[str, Flag], letters: str, rest: list[str]) -> None:
-    """Read ``-v=2``, ``-v2``, ``-v 2`` and several letters in one word."""
+    """Parse shorthand flags: ``-v=2``, ``-v2``, ``-v 2``, or several combined in one argument."""
     while letters:
         flag, where = shorts.get(letters[0]), f"'{letters[0]}' in -{letters}"
         if flag is None:
@@ -159,7 +162,7 @@ def _set(flag: Flag, text: str, name: str) -> None:
 # ---- help
 
 LONG_NAMES = {"bool": "", "stringSlice": "strings", "float64": "float"}
-"""How the help calls a type, where it is not pflag's own word."""
+"""Type names shown in the help, where they differ from pflag's type names."""
 
 ZERO = {"", "0", "0s", "false"}
 
@@ -167,12 +170,12 @@ ZERO = {"", "0", "0s", "false"}
 def help_lines(
     flags: Mapping[str, Flag], columns: int = 0, more: Mapping[str, str] | None = None
 ) -> list[str]:
-    """Return the help: a section after the other, the flags by name.
+    """Return the help text, with flags grouped by section and sorted by name.
 
     Args:
         flags: The flags by name.
-        columns: The terminal's width; 0: unknown, nothing is wrapped.
-        more: What is to be added to the meaning of some flags, by name.
+        columns: The terminal width. Use 0 if it is unknown, which disables wrapping.
+        more: Text to append to flag descriptions, keyed by flag name.
     """
     wrapper = textwrap.TextWrapper(
         columns, initial_indent=" " * 16, subsequent_indent=" " * 16, break_on_hyphens=False

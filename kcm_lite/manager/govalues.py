@@ -1,6 +1,8 @@
-"""The values of flags: read and written as Go's ``strconv``, ``time`` and ``pflag`` do.
+"""Parse and format flag values as Go's ``strconv``, ``time`` and ``pflag`` packages do.
 
-Errors are ``ValueError`` with Go's words. See: chapter *Options to config*, *A row of the table*.
+Invalid values raise ``ValueError`` with Go's error message.
+
+See: chapter *Options to config*, *Declare each setting once*.
 """
 
 from __future__ import annotations
@@ -21,14 +23,14 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Kind(Generic[T]):
-    """A type of flag.
+    """The type of a flag's value.
 
     Attributes:
-        name: How pflag calls it.
-        parse: Reads a value.
-        format: Writes one, as the help does.
-        join: What a flag that is given again makes of the value before; None: it replaces it.
-        bare: The value of a flag that is given without one; empty: it needs one.
+        name: The type's name in pflag.
+        parse: Parses a value.
+        format: Formats a value for the help.
+        join: Combines the values of a repeated flag. If None, the last value wins.
+        bare: The value to use when the flag has no argument. If empty, an argument is required.
     """
 
     name: str
@@ -48,7 +50,7 @@ _INTEGER = re.compile(
 
 
 def parse_int(text: str, bits: int = 32) -> int:
-    """Read ``12``, ``0x1f``, ``017``, ``1_000``: Go's ``ParseInt`` with base 0."""
+    """Parse ``12``, ``0x1f``, ``017`` or ``1_000``, like Go's ``ParseInt`` with base 0."""
     if not _INTEGER.fullmatch(text):
         raise _syntax("ParseInt", text)
     value = int(re.sub(r"^([+-]?0)_?(?=[0-7])", r"\1o", text), 0)
@@ -58,7 +60,7 @@ def parse_int(text: str, bits: int = 32) -> int:
 
 
 def parse_level(text: str) -> int:
-    """Read a level of the log: Go's ``ParseUint`` with 31 bits."""
+    """Parse a log verbosity level, like Go's ``ParseUint`` with a bit size of 31."""
     if not re.fullmatch("[0-9]+", text, re.A):
         raise _syntax("ParseUint", text)
     if len(text.lstrip("0")) > 10 or int(text) >= 1 << 31:
@@ -70,7 +72,7 @@ _FLOAT = re.compile(r"[+-]?((\d+\.?\d*|\.\d+)(e[+-]?\d+)?|inf(inity)?)|nan", re.
 
 
 def parse_float(text: str, single: bool = False) -> float:
-    """Read a number; a ``single`` one must fit into 32 bits."""
+    """Parse a floating-point number. If ``single`` is true, it must fit in 32 bits."""
     if not _FLOAT.fullmatch(text):
         raise _syntax("ParseFloat", text)
     value = float(text)
@@ -84,7 +86,7 @@ def parse_float(text: str, single: bool = False) -> float:
 
 
 def parse_ip(text: str) -> str:
-    """Read an address of either family; nothing means any address."""
+    """Parse an IPv4 or IPv6 address. An empty string means ``0.0.0.0``."""
     if not text:
         return "0.0.0.0"
     try:
@@ -97,7 +99,7 @@ _FIELD = re.compile(r'(?:"((?:[^"]|"")*)"|([^",\n]*))(,|$|\r?\n)')
 
 
 def parse_csv(text: str) -> list[str]:
-    """Read a line of values with commas between; ``"a,b"`` is one value."""
+    """Parse a line of comma-separated values. A quoted ``"a,b"`` is a single value."""
     out: list[str] = []
     at, comma = 0, bool(text)
     while comma:
@@ -114,7 +116,7 @@ def parse_csv(text: str) -> list[str]:
 
 
 class NamedCertKey(NamedTuple):
-    """A certificate's file, its key's, and the server names that it is for."""
+    """A certificate file, its key file, and the server names to use them for."""
 
     cert_file: str
     key_file: str
@@ -125,7 +127,7 @@ class NamedCertKey(NamedTuple):
 
 
 def parse_named_cert_key(text: str) -> list[NamedCertKey]:
-    """Read ``CERT,KEY`` or ``CERT,KEY:NAME,...``."""
+    """Parse ``CERT,KEY`` or ``CERT,KEY:NAME,...``."""
     pair, colon, rest = text.partition(":")
     if colon and not rest.strip():
         raise ValueError("empty names list is not allowed")
@@ -137,7 +139,7 @@ def parse_named_cert_key(text: str) -> list[NamedCertKey]:
 
 
 def parse_pairs(text: str) -> dict[str, str]:
-    """Read ``KEY=VALUE`` pairs with commas between."""
+    """Parse comma-separated ``KEY=VALUE`` pairs."""
     pairs = [text]
     if "=" in text:
         pairs = parse_csv(text) if text.count("=") > 1 else [text.strip('"')]
@@ -148,13 +150,13 @@ def parse_pairs(text: str) -> dict[str, str]:
 
 
 def parse_components(text: str) -> list[tuple[str, str]]:
-    """Read ``COMPONENT:VALUE`` pairs; without a component, its name is empty."""
+    """Parse ``COMPONENT:VALUE`` pairs. An omitted component becomes an empty string."""
     pairs = [part.partition(":") for part in text.split(",") if part]
     return [(a.strip(), b.strip()) if colon else ("", a.strip()) for a, colon, b in pairs]
 
 
 def parse_vmodule(text: str) -> dict[str, int]:
-    """Read ``PATTERN=LEVEL`` pairs: how much to log, by source file."""
+    """Parse ``PATTERN=LEVEL`` pairs, which set the log verbosity per source file."""
     out = {}
     for part in filter(None, text.split(",")):
         pattern, _, level = part.partition("=")
@@ -168,7 +170,7 @@ def parse_vmodule(text: str) -> dict[str, int]:
 
 
 def parse_version_flag(text: str) -> str:
-    """Read ``true``, ``false``, ``raw``, or a version to report."""
+    """Parse ``true``, ``false``, ``raw``, or a version to report."""
     return text if text == "raw" or text.startswith("v") else str(parse_bool(text)).lower()
 
 

@@ -1,8 +1,10 @@
-"""The one table of settings: every flag of kube-controller-manager v1.36, by group.
+"""Every flag of kube-controller-manager v1.36, declared in groups of settings.
 
-A row is the field's name, its flag, its default and what it means. A group's section is where
-``--help`` shows its flags. Rows without a flag are set by the program. The order of the groups is
-that of upstream's ``ApplyTo`` and ``Validate``. See: chapter *Options to config*, *One table*.
+Each setting has a field name, a flag, a default and help text. A group's ``section`` is the heading
+under which ``--help`` lists its flags. Settings without a flag are set in code. The groups follow
+the order of upstream's ``ApplyTo`` and ``Validate``.
+
+See: chapter *Options to config*, *Declare each setting once*.
 """
 
 from __future__ import annotations
@@ -27,17 +29,17 @@ components = partial(Setting, go.COMPONENTS)
 # fmt: off
 
 class DebuggingConfiguration(Group, section="debugging"):
-    """What the debug endpoints show."""
+    """Profiling settings for the debug endpoints."""
     enable_profiling = boolean("profiling", True, "Expose pprof handlers on the debug endpoint")
     enable_contention_profiling = boolean("contention-profiling", False, "Turn on lock contention profiles when profiling is on")
 
 class LeaderMigrationOptions(Group, section="leader-migration"):
-    """How controllers move between managers."""
+    """Options for migrating controllers between controller managers."""
     enabled = boolean("enable-leader-migration", False, "Allow controllers to move between managers under a migration lock")
     controller_migration_config = string("leader-migration-config", "", "Leader migration config file; leave empty to use the built-in config")
 
 class ClientConnectionConfiguration(Group, section="generic"):
-    """How requests go to the API server."""
+    """Settings for the connection to the API server."""
     kubeconfig = string("kubeconfig", "", "Kubeconfig with server and credentials", section="misc")
     accept_content_types = string("", "")
     content_type = string("kube-api-content-type", "application/vnd.kubernetes.protobuf", "Media type of API requests")
@@ -45,17 +47,17 @@ class ClientConnectionConfiguration(Group, section="generic"):
     burst = int32("kube-api-burst", 30, "Maximum burst of requests to the API server")
 
 class LeaderElectionConfiguration(Group, section="generic"):
-    """Which of several managers acts."""
-    leader_elect = boolean("leader-elect", True, "Only act while holding the leader lease")
+    """Leader election settings."""
+    leader_elect = boolean("leader-elect", True, "Run controllers only while holding the leader lease")
     lease_duration = duration("leader-elect-lease-duration", 15.0, "How long a lease stays valid without renewal")
     renew_deadline = duration("leader-elect-renew-deadline", 10.0, "How long the leader tries to renew its lease before stepping down")
     retry_period = duration("leader-elect-retry-period", 2.0, "Delay between attempts to acquire or renew the lease")
-    resource_lock = string("leader-elect-resource-lock", "leases", "Kind of lock object")
-    resource_name = string("leader-elect-resource-name", "", "Name of the lock object")
-    resource_namespace = string("leader-elect-resource-namespace", "", "Namespace of the lock object")
+    resource_lock = string("leader-elect-resource-lock", "leases", "Resource type of the leader election lock")
+    resource_name = string("leader-elect-resource-name", "", "Name of the leader election lock")
+    resource_namespace = string("leader-elect-resource-namespace", "", "Namespace of the leader election lock")
 
 class GenericControllerManagerConfiguration(Group, section="generic"):
-    """What any controller manager has."""
+    """Settings common to all controller managers."""
     debugging: DebuggingConfiguration
     client_connection: ClientConnectionConfiguration
     leader_election: LeaderElectionConfiguration
@@ -65,12 +67,12 @@ class GenericControllerManagerConfiguration(Group, section="generic"):
     leader_migration_enabled = boolean("", False)
 
 class CloudProviderConfiguration(Group, section="generic"):
-    """Which cloud, and its file."""
+    """The cloud provider's name and config file."""
     name = string("cloud-provider", "", "Name of the cloud provider; must be empty or external")
     cloud_config_file = string("cloud-config", "", "Path to the cloud provider's config file")
 
 class KubeCloudSharedConfiguration(Group, section="generic"):
-    """What this manager and a cloud controller manager share."""
+    """Settings shared with cloud-controller-manager."""
     cloud_provider: CloudProviderConfiguration
     external_cloud_volume_plugin = string("external-cloud-volume-plugin", "", "In-tree volume plugin to load when the cloud provider is external")
     use_service_account_credentials = boolean("use-service-account-credentials", False, "Give each controller its own service account identity")
@@ -82,16 +84,16 @@ class KubeCloudSharedConfiguration(Group, section="generic"):
     allocate_node_cidrs = boolean("allocate-node-cidrs", False, "Allocate a pod CIDR for each node")
     cidr_allocator_type = string("cidr-allocator-type", "RangeAllocator", "Allocator to use for node CIDRs")
     configure_cloud_routes = boolean("configure-cloud-routes", True, "Create provider routes for node pod ranges")
-    node_sync_period = duration("node-sync-period", 0.0, "Deprecated and without effect", hidden=True)
+    node_sync_period = duration("node-sync-period", 0.0, "Deprecated; has no effect", hidden=True)
 
 class AttachDetachControllerConfiguration(Group, section="persistentvolume-attach-detach-controller"):
-    """Attaches volumes to nodes."""
+    """Settings for attaching volumes to nodes and detaching them."""
     disable_attach_detach_reconciler_sync = boolean("disable-attach-detach-reconcile-sync", False, "Disable reconciliation of volume attachments")
     reconciler_sync_loop_period = duration("attach-detach-reconcile-sync-period", MINUTE, "How often volume attachments are reconciled")
     disable_force_detach_on_timeout = boolean("disable-force-detach-on-timeout", False, "Never force-detach volumes after the unmount timeout")
 
 class CSRSigningControllerConfiguration(Group, section="certificatesigningrequest-signing-controller"):
-    """Signs certificates."""
+    """Settings for signing CertificateSigningRequests."""
     cluster_signing_cert_file = string("cluster-signing-cert-file", "", "CA certificate for signing all requests")
     cluster_signing_key_file = string("cluster-signing-key-file", "", "CA key for signing all requests")
     kubelet_serving_cert_file = string("cluster-signing-kubelet-serving-cert-file", "", "CA certificate for kubelet serving requests")
@@ -105,57 +107,57 @@ class CSRSigningControllerConfiguration(Group, section="certificatesigningreques
     cluster_signing_duration = duration("cluster-signing-duration", 8760 * HOUR, "Maximum lifetime of issued certificates")
 
 class DaemonSetControllerConfiguration(Group, section="daemonset-controller"):
-    """A pod on every node."""
+    """Settings for the DaemonSet controller."""
     concurrent_daemon_set_syncs = int32("concurrent-daemonset-syncs", 2, "Number of DaemonSet workers")
 
 class DeploymentControllerConfiguration(Group, section="deployment-controller"):
-    """Rolls out replica sets."""
-    concurrent_deployment_syncs = int32("concurrent-deployment-syncs", 5, "Number of deployment workers")
+    """Settings for the Deployment controller."""
+    concurrent_deployment_syncs = int32("concurrent-deployment-syncs", 5, "Number of Deployment workers")
 
 class DeviceTaintEvictionControllerConfiguration(Group, section="device-taint-eviction-controller"):
-    """Evicts pods from tainted devices."""
+    """Settings for evicting pods that use tainted devices."""
     concurrent_syncs = int32("concurrent-device-taint-eviction-syncs", 8, "Number of device taint eviction workers")
 
 class ResourceClaimControllerConfiguration(Group, section="resourceclaim-controller"):
-    """Makes claims from templates."""
+    """Settings for creating ResourceClaims from templates."""
     concurrent_syncs = int32("concurrent-resourceclaim-syncs", 50, "Number of resource claim workers")
 
 class StatefulSetControllerConfiguration(Group, section="statefulset-controller"):
-    """Pods with names and volumes of their own."""
+    """Settings for the StatefulSet controller."""
     concurrent_stateful_set_syncs = int32("concurrent-statefulset-syncs", 5, "Number of StatefulSet workers")
 
 class DeprecatedControllerConfiguration(Group, section="deprecated"):
-    """What is going away; at present nothing."""
+    """Deprecated settings. There are currently none."""
 
 class EndpointControllerConfiguration(Group, section="endpoints-controller"):
-    """The addresses behind a Service, old form."""
-    concurrent_endpoint_syncs = int32("concurrent-endpoint-syncs", 5, "Number of endpoints workers")
+    """Settings for the controller that maintains legacy Endpoints objects."""
+    concurrent_endpoint_syncs = int32("concurrent-endpoint-syncs", 5, "Number of Endpoints workers")
     endpoint_updates_batch_period = duration("endpoint-updates-batch-period", 0.0, "How long to batch Endpoints updates")
 
 class EndpointSliceControllerConfiguration(Group, section="endpointslice-controller"):
-    """The addresses behind a Service."""
+    """Settings for the EndpointSlice controller."""
     concurrent_service_endpoint_syncs = int32("concurrent-service-endpoint-syncs", 5, "Number of EndpointSlice workers (1-50)")
     max_endpoints_per_slice = int32("max-endpoints-per-slice", 100, "Maximum endpoints per EndpointSlice (1-1000)")
     endpoint_updates_batch_period = duration("endpointslice-updates-batch-period", 0.0, "How long to batch EndpointSlice updates")
 
 class EndpointSliceMirroringControllerConfiguration(Group, section="endpointslice-mirroring-controller"):
-    """Copies Endpoints made by hand."""
-    mirroring_concurrent_service_endpoint_syncs = int32("mirroring-concurrent-service-endpoint-syncs", 5, "Number of slice mirroring workers (1-50)")
+    """Settings for mirroring manually managed Endpoints to EndpointSlices."""
+    mirroring_concurrent_service_endpoint_syncs = int32("mirroring-concurrent-service-endpoint-syncs", 5, "Number of EndpointSlice mirroring workers (1-50)")
     mirroring_max_endpoints_per_subset = int32("mirroring-max-endpoints-per-subset", 1000, "Maximum endpoints mirrored per subset (1-1000)")
     mirroring_endpoint_updates_batch_period = duration("mirroring-endpointslice-updates-batch-period", 0.0, "How long to batch updates to mirrored EndpointSlices")
 
 class EphemeralVolumeControllerConfiguration(Group, section="ephemeral-volume-controller"):
-    """Volumes that live as long as a pod."""
+    """Settings for the ephemeral volume controller."""
     concurrent_ephemeral_volume_syncs = int32("concurrent-ephemeralvolume-syncs", 5, "Number of ephemeral volume workers")
 
 class GarbageCollectorControllerConfiguration(Group, section="garbage-collector-controller"):
-    """Deletes what its owner has left behind."""
+    """Settings for the garbage collector, which deletes objects whose owners no longer exist."""
     concurrent_gc_syncs = int32("concurrent-gc-syncs", 20, "Number of garbage collector workers")
     enable_garbage_collector = boolean("enable-garbage-collector", True, "Run the generic garbage collector; must match the API server")
     gc_ignored_resources = components("", [])
 
 class HPAControllerConfiguration(Group, section="horizontal-pod-autoscaler-controller"):
-    """Sets replicas by load."""
+    """Settings for the HorizontalPodAutoscaler (HPA) controller."""
     concurrent_horizontal_pod_autoscaler_syncs = int32("concurrent-horizontal-pod-autoscaler-syncs", 5, "Number of autoscaler workers")
     horizontal_pod_autoscaler_sync_period = duration("horizontal-pod-autoscaler-sync-period", 15.0, "Autoscaler evaluation interval")
     horizontal_pod_autoscaler_downscale_stabilization_window = duration("horizontal-pod-autoscaler-downscale-stabilization", 5 * MINUTE, "Stabilization window for scaling down")
@@ -164,32 +166,32 @@ class HPAControllerConfiguration(Group, section="horizontal-pod-autoscaler-contr
     horizontal_pod_autoscaler_initial_readiness_delay = duration("horizontal-pod-autoscaler-initial-readiness-delay", 30.0, "How long after a pod starts its readiness changes count as part of startup")
 
 class JobControllerConfiguration(Group, section="job-controller"):
-    """Runs pods to completion."""
-    concurrent_job_syncs = int32("concurrent-job-syncs", 5, "Number of job workers")
+    """Settings for the Job controller."""
+    concurrent_job_syncs = int32("concurrent-job-syncs", 5, "Number of Job workers")
 
 class CronJobControllerConfiguration(Group, section="cronjob-controller"):
-    """Makes Jobs by the clock."""
+    """Settings for the CronJob controller."""
     concurrent_cron_job_syncs = int32("concurrent-cron-job-syncs", 5, "Number of CronJob workers")
 
 class LegacySATokenCleanerConfiguration(Group, section="legacy-serviceaccount-token-cleaner-controller"):
-    """Removes old tokens nobody uses."""
+    """Settings for cleaning up unused legacy service account tokens."""
     clean_up_period = duration("legacy-service-account-token-clean-up-period", 8760 * HOUR, "Age after which unused old tokens are removed")
 
 class NamespaceControllerConfiguration(Group, section="namespace-controller"):
-    """Empties namespaces that are deleted."""
+    """Settings for the namespace controller, which empties terminating namespaces."""
     namespace_sync_period = duration("namespace-sync-period", 5 * MINUTE, "Namespace resync interval")
     concurrent_namespace_syncs = int32("concurrent-namespace-syncs", 10, "Number of namespace workers")
 
 class NodeIPAMControllerConfiguration(Group, section="node-ipam-controller"):
-    """Address ranges for nodes."""
-    service_cidr = string("service-cluster-ip-range", "", "Service address range(s), kept out of node ranges")
+    """Settings for allocating pod CIDRs to nodes."""
+    service_cidr = string("service-cluster-ip-range", "", "Service CIDRs, which are excluded from node CIDR allocation")
     secondary_service_cidr = string("", "")
-    node_cidr_mask_size = int32("node-cidr-mask-size", 0, "Prefix length per node, single stack")
+    node_cidr_mask_size = int32("node-cidr-mask-size", 0, "Pod CIDR prefix length per node in a single-stack cluster")
     node_cidr_mask_size_ipv4 = int32("node-cidr-mask-size-ipv4", 0, "IPv4 prefix length per node")
     node_cidr_mask_size_ipv6 = int32("node-cidr-mask-size-ipv6", 0, "IPv6 prefix length per node")
 
 class NodeLifecycleControllerConfiguration(Group, section="node-lifecycle-controller"):
-    """Notices nodes that have gone silent."""
+    """Settings for detecting unhealthy nodes and evicting their pods."""
     node_startup_grace_period = duration("node-startup-grace-period", MINUTE, "How long to wait for a new node's first heartbeat before marking it unhealthy")
     node_monitor_grace_period = duration("node-monitor-grace-period", 50.0, "How long a node can miss heartbeats before it is marked unhealthy")
     node_eviction_rate = float32("node-eviction-rate", 0.1, "Nodes per second to evict pods from in a healthy zone")
@@ -198,7 +200,7 @@ class NodeLifecycleControllerConfiguration(Group, section="node-lifecycle-contro
     unhealthy_zone_threshold = float32("unhealthy-zone-threshold", 0.55, "Fraction of unready nodes (at least 3) that makes a zone unhealthy")
 
 class PersistentVolumeBinderControllerConfiguration(Group, section="persistentvolume-binder-controller"):
-    """Binds claims to volumes."""
+    """Settings for binding PersistentVolumeClaims to PersistentVolumes."""
     pv_claim_binder_sync_period = duration("pvclaimbinder-sync-period", 15.0, "Volume binder resync interval")
     pod_template_file_path_nfs = string("pv-recycler-pod-template-filepath-nfs", "", "Pod template file for the NFS recycler")
     minimum_timeout_nfs = int32("pv-recycler-minimum-timeout-nfs", 300, "Minimum NFS recycler timeout in seconds")
@@ -211,42 +213,42 @@ class PersistentVolumeBinderControllerConfiguration(Group, section="persistentvo
     flex_volume_plugin_dir = string("flex-volume-plugin-dir", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec/", "Directory that contains FlexVolume plugins")
 
 class PodGCControllerConfiguration(Group, section="pod-garbage-collector-controller"):
-    """Deletes pods that nobody needs any more."""
+    """Settings for the pod garbage collector."""
     terminated_pod_gc_threshold = int32("terminated-pod-gc-threshold", 12_500, "Number of terminated pods to keep; 0 or less disables their garbage collection")
 
 class ReplicaSetControllerConfiguration(Group, section="replicaset-controller"):
-    """Keeps a number of pods running."""
+    """Settings for the ReplicaSet controller."""
     concurrent_rs_syncs = int32("concurrent-replicaset-syncs", 5, "Number of ReplicaSet workers")
 
 class ReplicationControllerConfiguration(Group, section="replicationcontroller-controller"):
-    """The same for the older kind."""
+    """Settings for syncing ReplicationControllers."""
     concurrent_rc_syncs = int32("concurrent_rc_syncs", 5, "Number of replication controller workers")
 
 class ResourceQuotaControllerConfiguration(Group, section="resourcequota-controller"):
-    """Counts what namespaces use."""
+    """Settings for the ResourceQuota controller."""
     resource_quota_sync_period = duration("resource-quota-sync-period", 5 * MINUTE, "Quota usage resync interval")
     concurrent_resource_quota_syncs = int32("concurrent-resource-quota-syncs", 5, "Number of quota workers")
 
 class SAControllerConfiguration(Group, section="serviceaccount-controller"):
-    """Service accounts and, with a key, tokens."""
+    """Settings for the service account controller and the token controller, which needs a key."""
     service_account_key_file = string("service-account-private-key-file", "", "Key that signs service account tokens")
     concurrent_sa_token_syncs = int32("concurrent-serviceaccount-token-syncs", 5, "Number of token workers")
-    root_ca_file = string("root-ca-file", "", "CA bundle put into token secrets and into every namespace")
+    root_ca_file = string("root-ca-file", "", "CA bundle to include in token Secrets and publish in every namespace")
 
 class ServiceControllerConfiguration(Group, section="service-lb-controller"):
-    """Load balancers of a cloud."""
+    """Settings for the controller that manages cloud load balancers."""
     concurrent_service_syncs = int32("concurrent-service-syncs", 1, "Number of load balancer service workers")
 
 class TTLAfterFinishedControllerConfiguration(Group, section="ttl-after-finished-controller"):
-    """Deletes Jobs some time after they end."""
+    """Settings for deleting finished Jobs after their TTL expires."""
     concurrent_ttl_syncs = int32("concurrent-ttl-after-finished-syncs", 5, "Number of finished-job TTL workers")
 
 class ValidatingAdmissionPolicyStatusControllerConfiguration(Group, section="validatingadmissionpolicy-status-controller"):
-    """Type-checks admission policies."""
+    """Settings for type-checking ValidatingAdmissionPolicies."""
     concurrent_policy_syncs = int32("concurrent-validating-admission-policy-status-syncs", 5, "Number of admission policy status workers")
 
 class KubeControllerManagerConfiguration(Group):
-    """The component config: everything that a controller reads, in the order of ``apply_to``."""
+    """The component config: all the settings that controllers read, in ``apply_to`` order."""
     generic: GenericControllerManagerConfiguration
     kube_cloud_shared: KubeCloudSharedConfiguration
     attach_detach_controller: AttachDetachControllerConfiguration
@@ -279,10 +281,10 @@ class KubeControllerManagerConfiguration(Group):
     ttl_after_finished_controller: TTLAfterFinishedControllerConfiguration
     validating_admission_policy_status_controller: ValidatingAdmissionPolicyStatusControllerConfiguration
 
-# ---- what only options have
+# ---- options that are not part of the component config
 
 class SecureServingOptions(Group, section="secure serving"):
-    """The HTTPS server."""
+    """Options for the HTTPS server."""
     bind_address = Setting(go.ADDRESS, "bind-address", "0.0.0.0", "Address to serve HTTPS on")
     bind_port = integer("secure-port", 443, "HTTPS port; 0 disables the server")
     disable_http2_serving = boolean("disable-http2-serving", False, "Serve HTTP/1.1 only")
@@ -291,7 +293,7 @@ class SecureServingOptions(Group, section="secure serving"):
     cert_file = string("tls-cert-file", "", "Serving certificate")
     key_file = string("tls-private-key-file", "", "Key of the serving certificate")
     cipher_suites = strings("tls-cipher-suites", [], "Allowed TLS 1.2 cipher suites")
-    curve_preferences = Setting(go.INT32S, "tls-curve-preferences", [], "Ordered key exchange curves")
+    curve_preferences = Setting(go.INT32S, "tls-curve-preferences", [], "Key exchange curves, in order of preference")
     min_tls_version = string("tls-min-version", "", "Oldest accepted TLS version")
     sni_cert_keys = Setting(go.CERTIFICATES, "tls-sni-cert-key", [], "Extra certificate/key pairs chosen by server name")
     http2_max_streams_per_connection = integer("http2-max-streams-per-connection", 0, "Stream limit per HTTP/2 connection; 0 = library default")
@@ -299,7 +301,7 @@ class SecureServingOptions(Group, section="secure serving"):
     permit_address_sharing = boolean("permit-address-sharing", False, "Set SO_REUSEADDR on the listener")
 
 class DelegatingAuthenticationOptions(Group, section="authentication"):
-    """Who may use the HTTPS server."""
+    """Options for authenticating requests to the HTTPS server."""
     remote_kubeconfig_file = string("authentication-kubeconfig", "", "Kubeconfig used for token reviews")
     remote_kubeconfig_file_optional = boolean("", False)
     cache_ttl = duration("authentication-token-webhook-cache-ttl", 10.0, "How long to cache token reviews")
@@ -314,7 +316,7 @@ class DelegatingAuthenticationOptions(Group, section="authentication"):
     tolerate_in_cluster_lookup_failure = boolean("authentication-tolerate-lookup-failure", False, "Start even if authentication settings cannot be read")
 
 class DelegatingAuthorizationOptions(Group, section="authorization"):
-    """What they may ask for."""
+    """Options for authorizing requests to the HTTPS server."""
     remote_kubeconfig_file = string("authorization-kubeconfig", "", "Kubeconfig used for access reviews")
     remote_kubeconfig_file_optional = boolean("", False)
     allow_cache_ttl = duration("authorization-webhook-cache-authorized-ttl", 10.0, "How long to cache decisions that allow access")
@@ -322,15 +324,15 @@ class DelegatingAuthorizationOptions(Group, section="authorization"):
     always_allow_paths = strings("authorization-always-allow-paths", ["/healthz", "/readyz", "/livez"], "HTTP paths that require no authorization")
 
 class MetricsOptions(Group, section="metrics"):
-    """What ``/metrics`` shows."""
+    """Options for the ``/metrics`` endpoint."""
     show_hidden_metrics_for_version = string("show-hidden-metrics-for-version", "", "Show metrics hidden since the previous minor release")
-    disabled_metrics = strings("disabled-metrics", [], "Metrics to switch off")
+    disabled_metrics = strings("disabled-metrics", [], "Metrics to disable")
     allow_list_mapping = Setting(go.PAIRS, "allow-metric-labels", {}, "Allowed label values per metric")
     allow_list_mapping_manifest = string("allow-metric-labels-manifest", "", "File that lists the allowed label values per metric")
 
 class LoggingOptions(Group, section="logs"):
-    """What is logged, and how."""
-    format = string("logging-format", "text", "Log encoding")
+    """Options for log verbosity and format."""
+    format = string("logging-format", "text", "Log format: text or json")
     flush_frequency = duration("log-flush-frequency", 5.0, "Maximum time between log flushes")
     verbosity = Setting(go.LEVEL, "v", 0, "Log verbosity", short="v")
     vmodule = Setting(go.VMODULE, "vmodule", {}, "Per-file verbosity")
@@ -338,18 +340,18 @@ class LoggingOptions(Group, section="logs"):
     info_buffer_size = Setting(go.QUANTITY, "log-text-info-buffer-size", Quantity(0), "Buffer size for info messages when log streams are split")
 
 class ComponentGlobalsOptions(Group, section="generic"):
-    """Which release to be."""
+    """Options for version emulation and feature gates."""
     emulated_version = strings("emulated-version", [], "Kubernetes version whose APIs and features to emulate")
     min_compatibility_version = strings("min-compatibility-version", [], "Oldest control plane version to stay compatible with")
-    feature_gates = components("feature-gates", [], "Switch feature gates on or off")
+    feature_gates = components("feature-gates", [], "Feature gates to enable or disable")
 
 class GlobalFlags(Group, section="global"):
-    """Flags of any command."""
+    """Flags common to all commands."""
     help = boolean("help", False, "Show help", short="h")
     version = Setting(go.VERSION, "version", "false", "Print version and exit (true, raw, or vX.Y.Z)")
 
 class KubeControllerManagerOptions(KubeControllerManagerConfiguration):
-    """Everything that a flag can set: the component config's own groups, and those above."""
+    """All command-line options: the component config plus serving, logging and other options."""
     leader_migration: LeaderMigrationOptions
     secure_serving: SecureServingOptions
     authentication: DelegatingAuthenticationOptions
@@ -362,8 +364,11 @@ class KubeControllerManagerOptions(KubeControllerManagerConfiguration):
     controller_shutdown_timeout = duration("controller-shutdown-timeout", 10.0, "How long to wait for controllers at exit", section="generic")
 
 class InsecureServingOptions(Group, section="insecure serving"):
-    """The HTTP server without authentication: gone since 1.24, refused before."""
-    bind_port = integer("port", 0, "The port to serve on; 1.22 takes 0 only")
+    """Options for the unauthenticated HTTP server.
+
+    They were removed in 1.24; before that, enabling the server was already an error.
+    """
+    bind_port = integer("port", 0, "The port to serve on; 1.22 accepts only 0")
 
 SECTIONS = (
     "debugging", "leader-migration", "generic", "service-lb-controller", "secure serving",
@@ -380,5 +385,5 @@ SECTIONS = (
     "serviceaccount-controller", "ttl-after-finished-controller",
     "validatingadmissionpolicy-status-controller", "metrics", "logs", "misc", "global",
 )
-"""The sections of ``--help``, in its order."""
+"""The sections of ``--help``, in display order."""
 # fmt: on

@@ -1,4 +1,4 @@
-"""Finds private keys and certificates in files, without a library that could use them.
+"""Find private keys and certificates in PEM files without a cryptography library.
 
 See: k8s.io/client-go ``util/keyutil``.
 """
@@ -14,10 +14,10 @@ NO_KEY = "data does not contain a valid RSA or ECDSA private key"
 
 
 def check_private_key(path: str, flag: str) -> list[bytes]:
-    """Return the private keys in a file that a flag names, in ASN.1; they may still be unusable.
+    """Return the DER-encoded private keys in a file, without checking that they are usable.
 
     Raises:
-        InvalidOptions: There are none in PEM form.
+        InvalidOptions: The file contains no PEM-encoded private key.
     """
     found = der_blocks(read(path, flag), b"(?:RSA |EC )?PRIVATE KEY")
     if not found:
@@ -26,13 +26,13 @@ def check_private_key(path: str, flag: str) -> list[bytes]:
 
 
 def der_blocks(text: bytes, kind: bytes) -> list[bytes]:
-    """Return what the PEM blocks of a kind, a regular expression, hold, if it is ASN.1."""
+    """Return the DER data of the PEM blocks whose type matches the regular expression ``kind``."""
     found = re.findall(rb"-----BEGIN (%b)-----(.*?)-----END \1-----" % kind, text, re.DOTALL)
     return [data for _, block in found if _is_der(data := _decoded(block))]
 
 
 def _decoded(block: bytes) -> bytes:
-    """Return the bytes that the text of a PEM block stands for; none if it cannot be read."""
+    """Decode the base64 body of a PEM block, or return empty bytes if it is invalid."""
     try:
         return base64.b64decode(b"".join(block.split()), validate=True)
     except ValueError:
@@ -40,7 +40,7 @@ def _decoded(block: bytes) -> bytes:
 
 
 def _is_der(data: bytes) -> bool:
-    """Whether this is a whole sequence of ASN.1."""
+    """Return whether the data is a complete ASN.1 sequence."""
     if len(data) < 2 or data[0] != 0x30:
         return False
     if data[1] < 0x80:

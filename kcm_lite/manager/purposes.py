@@ -1,4 +1,4 @@
-"""What each controller of v1.36 does, in one line, by the names of ``manager.descriptors``."""
+"""One-line descriptions of the v1.36 controllers listed in ``manager.descriptors``."""
 
 from __future__ import annotations
 
@@ -7,59 +7,59 @@ PURPOSES = {
     for name, _, text in (
         line.partition(" ")
         for line in """\
-serviceaccount-token-controller Puts tokens into Secrets made for service accounts.
+serviceaccount-token-controller Populates service account token Secrets.
 endpoints-controller Lists the addresses of a Service's ready pods in one Endpoints object.
-endpointslice-controller Lists a Service's addresses in slices of at most 100.
-endpointslice-mirroring-controller Copies Endpoints that people write by hand into slices.
-replicationcontroller-controller Keeps a number of pods alive, for the older kind of ReplicaSet.
-pod-garbage-collector-controller Deletes pods of lost nodes, and ended pods beyond a limit.
-resourcequota-controller Counts what a namespace uses, for its quotas.
-namespace-controller Empties a namespace that is being deleted, then lets it go.
-serviceaccount-controller Gives every namespace its service account "default".
-garbage-collector-controller Deletes objects whose owner is gone.
-daemonset-controller Keeps one pod on every node that fits.
+endpointslice-controller Lists a Service's endpoints in EndpointSlices of up to 100 entries.
+endpointslice-mirroring-controller Mirrors manually managed Endpoints to EndpointSlices.
+replicationcontroller-controller Maintains the replica count of legacy ReplicationControllers.
+pod-garbage-collector-controller Deletes pods on deleted nodes, and finished pods over a limit.
+resourcequota-controller Tracks each namespace's resource usage against its quotas.
+namespace-controller Deletes everything in a terminating namespace, then finalizes it.
+serviceaccount-controller Creates the "default" service account in every namespace.
+garbage-collector-controller Deletes objects whose owners no longer exist.
+daemonset-controller Runs one pod on every eligible node.
 job-controller Runs pods until enough of them have succeeded.
-podgroup-protection-controller Keeps a PodGroup while pods still belong to it.
-deployment-controller Rolls out a new template by sizing ReplicaSets.
-replicaset-controller Keeps a number of pods of one template alive.
-horizontal-pod-autoscaler-controller Scales workloads by their load.
-disruption-controller Calculates how many pods a disruption budget allows to evict.
-statefulset-controller Keeps numbered pods, each with its own volumes, in order.
+podgroup-protection-controller Blocks deletion of a PodGroup while pods still belong to it.
+deployment-controller Rolls out a new pod template by scaling ReplicaSets.
+replicaset-controller Maintains the desired number of identical pods.
+horizontal-pod-autoscaler-controller Scales workloads based on their metrics.
+disruption-controller Calculates how many evictions each PodDisruptionBudget allows.
+statefulset-controller Manages ordered pods with stable names and their own volumes.
 cronjob-controller Creates Jobs on a schedule.
 certificatesigningrequest-signing-controller Signs approved certificate requests.
-certificatesigningrequest-approving-controller Approves the certificate requests of kubelets.
+certificatesigningrequest-approving-controller Approves kubelet certificate requests.
 certificatesigningrequest-cleaner-controller Deletes old certificate requests.
-podcertificaterequest-cleaner-controller Deletes old certificate requests of pods.
-ttl-controller Tells kubelets how long to cache Secrets, by the size of the cluster.
-bootstrap-signer-controller Signs the cluster's public details for nodes that want to join.
-token-cleaner-controller Deletes expired tokens for joining.
-node-ipam-controller Gives each node a range of pod addresses.
-node-lifecycle-controller Marks nodes that have fallen silent, and taints them.
-service-lb-controller Asks a cloud for the load balancers of Services.
-node-route-controller Sets up a cloud's routes between nodes.
-cloud-node-lifecycle-controller Deletes nodes whose machine is gone from the cloud.
-persistentvolume-binder-controller Brings volume claims and volumes together.
+podcertificaterequest-cleaner-controller Deletes old PodCertificateRequests.
+ttl-controller Sets how long kubelets cache Secrets, based on cluster size.
+bootstrap-signer-controller Signs the cluster-info ConfigMap for nodes that join the cluster.
+token-cleaner-controller Deletes expired bootstrap tokens.
+node-ipam-controller Allocates a pod CIDR to each node.
+node-lifecycle-controller Detects and taints nodes that stop sending heartbeats.
+service-lb-controller Provisions cloud load balancers for Services.
+node-route-controller Configures cloud network routes between nodes.
+cloud-node-lifecycle-controller Deletes nodes whose cloud instance no longer exists.
+persistentvolume-binder-controller Binds PersistentVolumeClaims (PVCs) to volumes.
 persistentvolume-attach-detach-controller Attaches volumes to the nodes that need them.
-persistentvolume-expander-controller Enlarges volumes whose claims have grown.
-clusterrole-aggregation-controller Combines cluster roles into those that collect them.
-persistentvolumeclaim-protection-controller Keeps a volume claim while a pod uses it.
-persistentvolume-protection-controller Keeps a volume while it is bound to a claim.
-volumeattributesclass-protection-controller Keeps an attributes class while a volume uses it.
-ttl-after-finished-controller Deletes finished Jobs when their time to live is over.
-root-ca-certificate-publisher-controller Puts the cluster's root certificate into every namespace.
-kube-apiserver-serving-clustertrustbundle-publisher-controller Publishes the API server's roots.
-ephemeral-volume-controller Creates the claims of volumes that live as long as their pod.
-storageversion-garbage-collector-controller Deletes what API servers that are gone said of storage.
-resourceclaim-controller Creates and releases the device claims of pods.
-resourcepoolstatusrequest-controller Answers how many devices of a pool are free.
-device-taint-eviction-controller Evicts pods from devices that are tainted.
-legacy-serviceaccount-token-cleaner-controller Deletes old token Secrets that nobody uses.
-validatingadmissionpolicy-status-controller Checks the types in admission policies, and reports.
-taint-eviction-controller Evicts pods from nodes that are tainted NoExecute.
-service-cidr-controller Keeps the address ranges of Services while addresses are in use.
+persistentvolume-expander-controller Expands a volume when its PVC requests more storage.
+clusterrole-aggregation-controller Combines the rules of ClusterRoles into aggregated ClusterRoles.
+persistentvolumeclaim-protection-controller Blocks deletion of a PVC while a pod uses it.
+persistentvolume-protection-controller Blocks deletion of a volume while it is bound to a PVC.
+volumeattributesclass-protection-controller Blocks deletion of a VolumeAttributesClass in use.
+ttl-after-finished-controller Deletes finished Jobs when their TTL expires.
+root-ca-certificate-publisher-controller Publishes the root CA certificate in every namespace.
+kube-apiserver-serving-clustertrustbundle-publisher-controller Publishes the API server's CA bundle.
+ephemeral-volume-controller Creates PVCs for generic ephemeral volumes.
+storageversion-garbage-collector-controller Cleans up the storage versions of removed API servers.
+resourceclaim-controller Creates and releases ResourceClaims for pods that use devices.
+resourcepoolstatusrequest-controller Reports how many devices in a pool are available.
+device-taint-eviction-controller Evicts pods that use tainted devices.
+legacy-serviceaccount-token-cleaner-controller Deletes unused legacy token Secrets.
+validatingadmissionpolicy-status-controller Type-checks admission policies and reports the results.
+taint-eviction-controller Evicts pods that do not tolerate their node's NoExecute taints.
+service-cidr-controller Blocks deletion of a ServiceCIDR while its addresses are in use.
 storage-version-migrator-controller Rewrites stored objects in the current storage version.
-selinux-warning-controller Warns of pods that share a volume under different SELinux labels.
+selinux-warning-controller Warns when pods with conflicting SELinux labels share a volume.
 """.splitlines()
     )
 }
-"""Upstream's controllers; one that joined besides has none."""
+"""Descriptions by controller name. Custom controllers have no entry."""

@@ -1,4 +1,4 @@
-"""Which certificates prove who the API server is: those of a flag, or of the manager's own client.
+"""Load the API server's root CA bundle from ``--root-ca-file`` or the manager's client config.
 
 See: upstream ``cmd/kube-controller-manager/app/certificates.go``.
 """
@@ -11,10 +11,10 @@ from kcm_lite.manager.privatekey import der_blocks
 
 
 def read_root_ca(config: Config) -> bytes:
-    """Return the certificates in PEM form; empty: nobody knows any.
+    """Return the root CA certificates in PEM format, or empty bytes if none are configured.
 
     Raises:
-        InvalidOptions: The file that ``--root-ca-file`` names holds none.
+        InvalidOptions: The ``--root-ca-file`` file contains no certificates.
     """
     path, flag = config.component.sa_controller.root_ca_file, "root-ca-file"
     if not path:

@@ -1,4 +1,4 @@
-"""Signs the tokens of service accounts, with the key that a flag names.
+"""Sign service account tokens with the key in ``--service-account-private-key-file``.
 
 See: upstream ``pkg/serviceaccount/jwt.go``; RFC 7515 (JSON Web Signature), RFC 7518 (algorithms).
 """
@@ -21,10 +21,10 @@ FLAG = "service-account-private-key-file"
 
 
 def token_signer(config: Config) -> Sign | None:
-    """Return what signs tokens; None: no key is named.
+    """Return a function that signs tokens, or None if no key file is configured.
 
     Raises:
-        InvalidOptions: The file holds no key that can sign, or the ``tls`` extra is not installed.
+        InvalidOptions: The file has no usable signing key, or the ``tls`` extra is not installed.
     """
     path = config.component.sa_controller.service_account_key_file
     if not path:
@@ -39,7 +39,7 @@ def token_signer(config: Config) -> Sign | None:
 
 
 def _signer(blocks: list[bytes]) -> Sign:
-    """Return what signs with the first key that can be read, as upstream does."""
+    """Return a signer that uses the first readable key, as upstream does."""
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.serialization import (
         Encoding,
@@ -67,7 +67,7 @@ def _signer(blocks: list[bytes]) -> Sign:
 
 
 def _algorithm(key: Any) -> tuple[str, Callable[[bytes], bytes]]:
-    """Return what JSON Web Signatures of a private key are called, and what makes them."""
+    """Return the JSON Web Signature algorithm name and the signing function for a private key."""
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes
     from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
@@ -85,9 +85,9 @@ def _algorithm(key: Any) -> tuple[str, Callable[[bytes], bytes]]:
     if key.curve.name not in digests:
         raise ValueError("unknown private key curve, must be 256, 384, or 521")
     digest, size = digests[key.curve.name], (key.curve.key_size + 7) // 8
-    try:  # the same token in every run with the same seed
+    try:  # sign deterministically, so that the same seed produces the same token
         how = ec.ECDSA(digest, deterministic_signing=True)
-    except (TypeError, UnsupportedAlgorithm):  # older libraries draw a number
+    except (TypeError, UnsupportedAlgorithm):  # older library versions use a random nonce
         how = ec.ECDSA(digest)
 
     def signature(text: bytes) -> bytes:
