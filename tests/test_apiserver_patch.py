@@ -214,8 +214,8 @@ def test_strategic_merge(target: Any, patch: Any, result: Any) -> None:
         ({"$patch": "explode"}, "Unknown patch type: explode"),
         ({"$patch": "merge", "a": 1}, "Unknown patch type: merge"),
         ({"$retainKeys": ["a"], "b": 1}, "invalid patch format of retainKeys"),
-        ({"metadata": {"$deleteFromPrimitiveList/finalizers": "a"}}, "got str, want a list"),
-        ({"metadata": {"$setElementOrder/ownerReferences": None}}, "got NoneType, want a list"),
+        ({"metadata": {"$deleteFromPrimitiveList/finalizers": "a"}}, "expected a list, got str"),
+        ({"metadata": {"$setElementOrder/ownerReferences": None}}, "expected a list, got NoneType"),
         ({"metadata": {"ownerReferences": [{"uid": ["x"]}]}}, "declared merge key: uid"),
         ({"metadata": {"ownerReferences": [{"uid": "a", "$patch": "x"}]}}, "patch type: x"),
         (

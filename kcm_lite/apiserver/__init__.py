@@ -1,4 +1,4 @@
-"""The API server: store, verbs, admission, deletion, watches.
+"""The in-memory API server: storage, verbs, admission, deletion and watches.
 
-Clients reach it through a transport; only the simulation and tests build one.
+Clients connect through a transport. Only the simulator and tests create a server directly.
 """

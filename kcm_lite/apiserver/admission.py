@@ -2,8 +2,10 @@
 
 """Admission plugins: namespaces, limits, quotas, default tolerations.
 
-Each plugin is a row of `ADMISSION`. See: chapter *Admission and the wire*; upstream
-``k8s.io/apiserver/pkg/admission`` and ``plugin/pkg/admission``.
+`ADMISSION` lists the plugins.
+
+See: chapter *Admission and the wire*; upstream ``k8s.io/apiserver/pkg/admission`` and
+``plugin/pkg/admission``.
 """
 
 from __future__ import annotations
@@ -49,7 +51,7 @@ from kcm_lite.apiserver.store import commit, listing
 
 # %% book/04b_admission_and_the_wire.ipynb#72a46ee4
 def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
-    """Return the 403 of an admission plugin."""
+    """Return the 403 error for a request that an admission plugin rejects."""
     name = obj.metadata.name or obj.metadata.generate_name or "Unknown"
     message = f"{resource_of(obj).group_resource} {quote(name)} is forbidden: {why}"
     return Forbidden(message, causes=causes)
@@ -91,7 +93,7 @@ UNREACHABLE = replace(NOT_READY, key="node.kubernetes.io/unreachable")
 
 @by_identity
 def tolerant(spec: PodSpec) -> PodSpec:
-    """Return a spec that bears a node that is not ready or unreachable for 5 minutes."""
+    """Return a spec that tolerates a not-ready or unreachable node for 5 minutes."""
     missing = tuple(
         wanted
         for wanted in (NOT_READY, UNREACHABLE)
@@ -103,7 +105,7 @@ def tolerant(spec: PodSpec) -> PodSpec:
 
 
 def default_tolerations(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Let a pod stay 5 minutes on a node in trouble, unless it says for how long itself."""
+    """Add the 5-minute not-ready and unreachable tolerations, unless the pod sets its own."""
     assert isinstance(obj, Pod)
     spec = tolerant(obj.spec)
     return obj if spec is obj.spec else replace(obj, spec=spec)
@@ -112,21 +114,21 @@ def default_tolerations(reg: Registry, request: Request, obj: Object, old: Objec
 # %% book/04b_admission_and_the_wire.ipynb#d52f14c2
 @by_identity
 def prioritised(spec: PodSpec) -> PodSpec:
-    """Return a spec with the priority of a cluster that has no priority classes."""
+    """Return the spec with the default priority for a cluster without PriorityClasses."""
     if spec.priority is not None:
         return spec
     return replace(spec, priority=0, preemption_policy="PreemptLowerPriority")
 
 
 def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Give a pod its priority: 0."""
+    """Default a pod's priority to 0."""
     assert isinstance(obj, Pod)
     return replace(obj, spec=prioritised(obj.spec))
 
 
 # %% book/04b_admission_and_the_wire.ipynb#7be0d913
 def ranges_of(reg: Registry, pod: Pod) -> list[LimitRange]:
-    """Return the limits that hold in a pod's namespace."""
+    """Return the LimitRanges in a pod's namespace."""
     table = reg.store.tables[LimitRange]
     if not table.objects:
         return []
@@ -134,14 +136,14 @@ def ranges_of(reg: Registry, pod: Pod) -> list[LimitRange]:
 
 
 def default_resources(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Give containers the requests and limits that they leave out."""
+    """Apply LimitRange defaults to unset container requests and limits."""
     assert isinstance(obj, Pod)
     ranges = ranges_of(reg, obj)
     return with_defaults(obj, ranges) if ranges else obj
 
 
 def within_limits(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
-    """Refuse a pod whose requests or limits are out of bounds."""
+    """Reject a pod whose requests or limits violate a LimitRange."""
     assert isinstance(obj, Pod)
     if (ranges := ranges_of(reg, obj)) and (wrong := violations(obj, ranges)):
         raise forbidden(obj, wrong)
@@ -158,13 +160,14 @@ COUNTED = frozenset(
         "services",
     }
 )
-"""The kinds that a quota may also name without ``count/``."""
+"""The resources that a quota can limit without the ``count/`` prefix."""
 
 
 def usage_of(obj: Object, now: datetime) -> dict[str, int]:
-    """Return what an object uses of a quota: one of its kind, and one of ``pods`` while it lives.
+    """Return the object counts that an object adds to quota usage.
 
-    Events use nothing. ``now`` tells whether a pod has outlived its own deletion.
+    Each object counts toward ``count/<resource>``, and an active pod also counts toward ``pods``.
+    Events are not counted. ``now`` is used to detect pods that are stuck terminating.
     """
     resource = resource_of(obj)
     if isinstance(obj, Event):
@@ -179,7 +182,7 @@ def usage_of(obj: Object, now: datetime) -> dict[str, int]:
 
 
 def amounts_of(obj: Object, now: datetime) -> dict[str, Quantity]:
-    """Return all that an object uses of a quota; a pod that lives also CPU, memory and so on."""
+    """Return an object's total quota usage, including an active pod's compute resources."""
     used = {name: parse_quantity(count) for name, count in usage_of(obj, now).items()}
     if isinstance(obj, Pod) and "pods" in used:
         used.update(compute_usage(obj.spec))
@@ -187,7 +190,7 @@ def amounts_of(obj: Object, now: datetime) -> dict[str, Quantity]:
 
 
 def lives(pod: Pod, now: datetime) -> bool:
-    """Whether a pod counts: not ended, and not overdue in its deletion."""
+    """Return whether a pod counts toward quota: it is neither finished nor stuck terminating."""
     meta = pod.metadata
     if pod.status.phase in ("Failed", "Succeeded"):
         return False
@@ -199,13 +202,13 @@ def lives(pod: Pod, now: datetime) -> bool:
 
 # %% book/04b_admission_and_the_wire.ipynb#c2b6d3ce
 def countable() -> set[str]:
-    """Return what a quota can limit by number."""
+    """Return the resource names that an object count quota can limit."""
     counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
     return {"pods", "count/secrets", *COUNTED} | counts
 
 
 def usage_names(kind: type[Object]) -> Callable[[str], bool]:
-    """Return what tells whether a limit of some name is about objects of a kind."""
+    """Return a predicate that tests whether a quota resource name applies to a kind."""
     resource = BY_TYPE[kind]
     plain = {resource.plural, f"count/{resource.group_resource}"}
     return lambda name: (
@@ -214,7 +217,7 @@ def usage_names(kind: type[Object]) -> Callable[[str], bool]:
 
 
 def concerns(quota: ResourceQuota, obj: Object) -> bool:
-    """Whether a quota is about an object; one with scopes is about some pods or claims only."""
+    """Return whether a quota applies to an object. Scoped quotas match only pods and PVCs."""
     spec = quota.spec
     if isinstance(obj, PersistentVolumeClaim):
         return claim_in_scope(obj, spec)
@@ -222,20 +225,20 @@ def concerns(quota: ResourceQuota, obj: Object) -> bool:
 
 
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
-    """Count anew what a quota allows and what its namespace uses, on the server."""
+    """Recalculate a quota's status from the objects in the server's store."""
     kinds = (kind for kind in reg.store.tables.values() if kind.resource.namespaced)
     objects = (obj for kind in kinds for obj in listing(kind, quota.metadata.namespace))
     return counted(quota, objects, reg.clock.now())
 
 
 def counted(quota: ResourceQuota, objects: Iterable[Object], now: datetime) -> ResourceQuotaStatus:
-    """Return what a quota allows, and what these objects of its namespace use of it.
+    """Return a quota's hard limits and the total usage of the given objects.
 
-    Limits on kinds that do not exist here are left out, and so not enforced.
+    Limits on kinds that the simulator does not model are omitted, so they are not enforced.
     """
     spec, known = quota.spec, countable()
     used = {n: Quantity(0) for n in spec.hard if n in known or is_pod_resource(n) or kind_behind(n)}
-    alike: dict[object, list[Object]] = {}  # pods that share a spec use the same while they live
+    alike: dict[object, list[Object]] = {}  # active pods that share a spec have equal usage
     for obj in objects:
         if not (spec.scopes or spec.scope_selector) or concerns(quota, obj):
             sort = (id(obj.spec), lives(obj, now)) if isinstance(obj, Pod) else id(obj)
@@ -252,7 +255,7 @@ def counted(quota: ResourceQuota, objects: Iterable[Object], now: datetime) -> R
 
 # %% book/04b_admission_and_the_wire.ipynb#8a41c7d2
 def may_cost(obj: Object, old: Object | None) -> bool:
-    """Whether quotas look at a write: every create, and the updates that can use more."""
+    """Return whether a write needs a quota check: any create, or an update that can add usage."""
     if isinstance(obj, Pod) and isinstance(old, Pod):
         return changes_scope(old, obj)
     return old is None or isinstance(obj, Service | PersistentVolumeClaim)
@@ -261,7 +264,7 @@ def may_cost(obj: Object, old: Object | None) -> bool:
 def charge(
     quota: ResourceQuota, obj: Object, old: Object | None, now: datetime
 ) -> dict[str, Quantity]:
-    """Return what a write adds to a quota; an update pays only for what has grown."""
+    """Return the usage that a write adds to a quota. Updates are charged only for increases."""
     paid = amounts_of(old, now) if old is not None and concerns(quota, old) else {}
     more = {n: q - paid[n] if n in paid else q for n, q in amounts_of(obj, now).items()}
     return {name: amount for name, amount in more.items() if amount > Quantity(0)}
@@ -269,7 +272,7 @@ def charge(
 
 # %% book/04b_admission_and_the_wire.ipynb#0f890331
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
-    """Refuse what goes over a quota; book what does not, before the object is stored."""
+    """Reject a write that exceeds a quota, or record its usage before the object is stored."""
     table, namespace = reg.store.tables[ResourceQuota], obj.metadata.namespace
     if not table.objects or not namespace or not may_cost(obj, old):
         return
@@ -293,10 +296,10 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
 def total_of(
     obj: Object, quota: ResourceQuota, asked: Mapping[str, Quantity], names: Sequence[str]
 ) -> dict[str, Quantity]:
-    """Return what would be used of a quota with ``asked`` added.
+    """Return the quota's usage after adding the requested amounts in ``asked``.
 
     Raises:
-        Forbidden: It is more than allowed, or what is used is not known yet.
+        Forbidden: The quota would be exceeded, or its usage has not been calculated yet.
     """
     name, hard, used = quota.metadata.name, quota.status.hard, quota.status.used
     about = sorted({*names, *filter(usage_names(type(obj)), hard)})
@@ -319,7 +322,7 @@ def _listed(names: Iterable[str], amounts: Mapping[str, object]) -> str:
 
 # %% book/04b_admission_and_the_wire.ipynb#034bfc27
 def book(reg: Registry, found: ResourceQuota, total: Mapping[str, Quantity]) -> None:
-    """Write into a quota's status what is used now."""
+    """Record the new usage in a quota's status."""
     used = {**found.status.used, **{name: str(amount) for name, amount in total.items()}}
     raised = replace(found, status=replace(found.status, used=used))
     table, meta = reg.store.tables[ResourceQuota], found.metadata
@@ -341,7 +344,7 @@ ANY = frozenset({"", "binding", "eviction"})
 PODS: frozenset[type[Object]] = frozenset({Pod})
 CLAIMS: frozenset[type[Object]] = frozenset({PersistentVolumeClaim})
 SERVICES: frozenset[type[Object]] = frozenset({Service})
-# The plugins of the API server, in their order. A plugin that joins adds a row.
+# The admission plugins, in the order that they run. Add new plugins here.
 ADMISSION: tuple[Plugin, ...] = (
     Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=live_namespace),
     Plugin("LimitRanger", CREATE, PODS, admit=default_resources, check=within_limits),

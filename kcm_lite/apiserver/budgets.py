@@ -1,7 +1,7 @@
-"""Whether a pod may be evicted: what the eviction subresource asks of disruption budgets.
+"""PodDisruptionBudget (PDB) checks for the eviction subresource.
 
-The controller computes how many evictions a budget allows. The server takes one off for each, so
-that a hundred requests in one instant cannot all read the same number.
+The disruption controller computes how many evictions a PDB allows. The API server decrements that
+number on each eviction, so that concurrent requests cannot exceed the budget.
 See: upstream ``pkg/registry/core/pod/storage/eviction.go``.
 """
 
@@ -25,14 +25,14 @@ from kcm_lite.apiserver.store import commit, listing
 
 VIOLATED = "Cannot evict pod as it would violate the pod's disruption budget."
 FREE = ("Pending", "Succeeded", "Failed")
-"""Pods in these phases serve nobody."""
+"""Pods in these phases serve no traffic, so they can be evicted without checking a PDB."""
 
 MOST_UNSEEN = 2000
-"""So many evictions may be granted that the controller has not seen yet."""
+"""The limit on granted evictions that the disruption controller has not yet observed."""
 
 
 def budgets_of(reg: Registry, pod: Pod) -> list[PodDisruptionBudget]:
-    """Return the budgets that a pod counts for."""
+    """Return the PDBs that select a pod."""
     meta, out = pod.metadata, []
     for pdb in listing(reg.store.tables[PodDisruptionBudget], meta.namespace):
         assert isinstance(pdb, PodDisruptionBudget)
@@ -46,13 +46,13 @@ def budgets_of(reg: Registry, pod: Pod) -> list[PodDisruptionBudget]:
 
 
 def ask_budget(reg: Registry, request: Request, pod: Pod) -> None:
-    """Take an eviction off the pod's budget, if it has one.
+    """Charge an eviction to the pod's PDB, if it has one.
 
-    A pod that has ended, has not begun or is being deleted needs no permission.
+    Pending, finished and terminating pods skip this check.
 
     Raises:
-        TooManyRequests: The budget allows no eviction now.
-        InternalError: The pod has several budgets.
+        TooManyRequests: The PDB currently allows no disruptions.
+        InternalError: More than one PDB selects the pod.
     """
     if pod.status.phase in FREE or pod.metadata.deletion_timestamp is not None:
         return
@@ -68,7 +68,7 @@ def ask_budget(reg: Registry, request: Request, pod: Pod) -> None:
 
 
 def is_spare(pod: Pod, pdb: PodDisruptionBudget) -> bool:
-    """Whether a pod is not ready anyway, so that nothing is lost with it."""
+    """Return whether a pod is unready and can be evicted without charging its PDB."""
     if any(c.type == "Ready" and c.status == "True" for c in pod.status.conditions):
         return False
     status = pdb.status
@@ -80,7 +80,7 @@ def is_spare(pod: Pod, pdb: PodDisruptionBudget) -> bool:
 def check_and_decrement(
     reg: Registry, request: Request, name: str, pdb: PodDisruptionBudget
 ) -> None:
-    """Take note of an eviction in the status of its budget."""
+    """Check that the PDB allows an eviction, and record the eviction in its status."""
     meta, status = pdb.metadata, pdb.status
     if status.observed_generation < meta.generation:
         text = f"The disruption budget {meta.name} is still being processed by the server."
@@ -112,13 +112,13 @@ def check_and_decrement(
 
 
 def refused(why: str, retry_after: int = 0) -> TooManyRequests:
-    """Return the 429 of an eviction."""
+    """Return the 429 error for a rejected eviction."""
     cause = Cause(reason="DisruptionBudget", message=why)
     return TooManyRequests(VIOLATED, causes=(cause,), retry_after=retry_after)
 
 
 def why_none(name: str, status: PodDisruptionBudgetStatus) -> str:
-    """Say why a budget allows no eviction."""
+    """Explain why a PDB allows no evictions."""
     condition = disruption_condition(status)
     said = condition is not None and condition.status == "False" and condition.message
     budget = f"The disruption budget {name}"

@@ -1,4 +1,4 @@
-"""Definitions of custom resources at work: each makes a kind that this one server has.
+"""Serve CustomResourceDefinitions (CRDs). Each CRD registers a kind on its own server only.
 
 See: k8s.io/apiextensions-apiserver ``pkg/controller`` (status, establish, finalizer).
 """
@@ -33,10 +33,10 @@ def _conditions(definition: OpenObject) -> Any:
 
 
 class Extensions:
-    """The custom resources of a server.
+    """The custom resources registered with one API server.
 
     Attributes:
-        by_name: The kind that each definition makes, with the definition's spec.
+        by_name: The resource and spec of each CRD, keyed by CRD name.
     """
 
     def __init__(self, server: APIServer) -> None:
@@ -59,7 +59,7 @@ class Extensions:
             return
         if before is None or before[1] != spec:
             made = resource_of_definition(spec)
-            if before is not None:  # the objects that are there keep their class
+            if before is not None:  # existing objects keep their Python class
                 made = replace(made, type=before[0].type)
                 self._change(before[0], made)
             self.server.kinds.add(made)
@@ -68,14 +68,17 @@ class Extensions:
             self.server.registry.clock.call_soon(self._establish, name)
 
     def _change(self, old: Resource, new: Resource) -> None:
-        """Let a kind follow another definition."""
+        """Update a registered kind after its CRD changes."""
         self.server.kinds.remove(old)
         BY_TYPE[new.type] = new
         self.server.store.tables[new.type].resource = new
         STRATEGIES[new.type] = strategy_of(new)
 
     def delete(self, request: Request) -> Object:
-        """Begin to delete a definition: its objects go first, in the next instant."""
+        """Mark a CRD for deletion.
+
+        Its custom resources are then deleted asynchronously, followed by the CRD itself.
+        """
         return self._delete(self.server.registry, request)
 
     def _delete(self, reg: Registry, request: Request) -> Object:
@@ -100,7 +103,7 @@ class Extensions:
         return new
 
     def _clean_up(self, name: str) -> None:
-        """Delete the objects of a definition that is being deleted, then the definition."""
+        """Delete a terminating CRD's custom resources, then the CRD itself."""
         table = self.server.store.tables[DEFINITIONS.type]
         if (obj := table.objects.get(name)) is None:
             return
@@ -111,9 +114,9 @@ class Extensions:
         self.server.update(replace(obj, metadata=replace(meta, finalizers=left)), agent=AGENT)
 
     def _empty(self, resource: Resource) -> None:
-        """Delete all objects of a kind; finalizers of their own no longer hold them."""
+        """Delete all objects of a kind, ignoring their finalizers."""
         reg, table = self.server.registry, self.server.store.tables[resource.type]
-        # Not through an update, which would reject an object that no longer fits its schema.
+        # Bypass update, which would reject an object that no longer matches its schema.
         for key, obj in list(table.objects.items()):
             meta = obj.metadata
             request = Request(verb="delete", type=type(obj), namespace=meta.namespace, agent=AGENT)
@@ -126,7 +129,7 @@ class Extensions:
         return {**head, "reason": reason, "message": message}
 
     def _establish(self, name: str) -> None:
-        """Say that the names are accepted, and the kind is served."""
+        """Set the CRD's NamesAccepted and Established conditions."""
         table = self.server.store.tables[DEFINITIONS.type]
         obj = table.objects.get(name)
         if obj is None or FINALIZER in obj.metadata.finalizers:

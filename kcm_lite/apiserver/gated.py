@@ -1,7 +1,9 @@
-"""Fields behind feature gates: a server whose gate is off drops them, and says nothing.
+"""Feature-gated fields, which the API server silently drops when their gate is disabled.
+
+Only fields that affect a simulation are covered.
 
 See: kubernetes ``pkg/registry/batch/job`` (``PrepareForCreate``) and ``pkg/api/pod``
-(``dropDisabledFields``). Here are the fields that a simulation obeys.
+(``dropDisabledFields``).
 """
 
 from __future__ import annotations
@@ -60,7 +62,7 @@ GATED: Mapping[type[msgspec.Struct], Mapping[str, str]] = {
     StatefulSetSpec: {"persistent_volume_claim_retention_policy": "1.27"},
     PodDisruptionBudgetSpec: {"unhealthy_pod_eviction_policy": "1.27"},
 }
-"""The gate of each field, or the release that switched it on if v1.36 has forgotten the gate."""
+"""Each field's feature gate, or the release that enabled it if v1.36 no longer has the gate."""
 
 WORKLOADS = (
     CronJob,
@@ -82,7 +84,7 @@ HOLDERS: Mapping[type[msgspec.Struct], tuple[type[Object], ...]] = {
     StatefulSetSpec: (StatefulSet,),
     PodDisruptionBudgetSpec: (PodDisruptionBudget,),
 }
-"""The kinds that hold such fields."""
+"""The kinds that contain each struct with gated fields."""
 
 PARTS: Mapping[type[msgspec.Struct], tuple[str, ...]] = {
     **dict.fromkeys(WORKLOADS, ("spec",)),
@@ -101,16 +103,16 @@ PARTS: Mapping[type[msgspec.Struct], tuple[str, ...]] = {
     PodTemplateSpec: ("spec",),
     PodSpec: ("containers", "init_containers"),
 }
-"""Where such fields can be."""
+"""The fields to descend into when looking for gated fields."""
 
 DEFAULT_BACKOFF_LIMIT, NO_LIMIT = 6, 2**31 - 1
 
 
 def disabled_fields(is_on: Callable[[str], bool]) -> Plugin | None:
-    """Return the plugin that drops what is switched off; None if nothing is.
+    """Return an admission plugin that drops disabled fields, or None if all are enabled.
 
     Args:
-        is_on: Says whether a gate is on, or whether a release has been reached.
+        is_on: Takes a feature gate or release, and returns whether its features are enabled.
     """
     off = {
         struct: [name for name, source in fields.items() if not is_on(source)]
@@ -126,7 +128,7 @@ def disabled_fields(is_on: Callable[[str], bool]) -> Plugin | None:
 
 
 def _without(part: S, off: Mapping[type[msgspec.Struct], list[str]]) -> S:
-    """Return a part of an object without the fields that are off; itself if it has none."""
+    """Return a struct without its disabled fields, or the same instance if none are set."""
     kind, changes = type(part), dict[str, Any]()
     blank = kind()
     for name in off.get(kind, ()):
@@ -152,10 +154,10 @@ def _is(a: object, b: object) -> bool:
 
 
 def _without_indexes(spec: JobSpec, changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what else changes when indexes have no limits of their own."""
+    """Return the other Job spec changes required when ``backoffLimitPerIndex`` is disabled."""
     out: dict[str, Any] = {}
     if "backoff_limit_per_index" in changes and spec.backoff_limit == NO_LIMIT:
-        out["backoff_limit"] = DEFAULT_BACKOFF_LIMIT  # the other one was filled in for the indexes
+        out["backoff_limit"] = DEFAULT_BACKOFF_LIMIT  # undo the default for per-index limits
     policy = changes.get("pod_failure_policy", spec.pod_failure_policy)
     if policy is not None:
         rules = tuple(rule for rule in policy.rules if rule.action != "FailIndex")

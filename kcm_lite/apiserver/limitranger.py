@@ -1,4 +1,4 @@
-"""What LimitRanges add to the containers of a new pod, and what they refuse.
+"""LimitRange admission: apply default requests and limits to new pods, and enforce the bounds.
 
 See: upstream ``plugin/pkg/admission/limitranger``.
 """
@@ -21,13 +21,13 @@ from kcm_lite.api.scheduling.resources import (
 )
 
 ANNOTATION = "kubernetes.io/limit-ranger"
-"""Where a pod says what was added to it."""
+"""The pod annotation that records which defaults were applied."""
 
 Amounts = Mapping[str, str | int | float]
 
 
 def with_defaults(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
-    """Return a pod whose containers have the requests and limits that they left out."""
+    """Return the pod with LimitRange defaults for any unset requests and limits."""
     for found in ranges:
         requests: dict[str, Any] = {}
         limits: dict[str, Any] = {}
@@ -47,7 +47,7 @@ def with_defaults(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
 def _filled(
     spec: PodSpec, requests: tuple[tuple[str, Any], ...], limits: tuple[tuple[str, Any], ...]
 ) -> tuple[PodSpec, str]:
-    """Return a spec with the defaults filled in, and a note that says which; pods share it."""
+    """Return the defaulted spec and its annotation value, cached so that pods share them."""
     notes: list[str] = []
     asked, capped = dict(requests), dict(limits)
     containers = tuple(_fill(c, asked, capped, "container", notes) for c in spec.containers)
@@ -74,7 +74,7 @@ def _fill(
 
 
 def violations(pod: Pod, ranges: Sequence[LimitRange]) -> str:
-    """Return what is wrong with a pod by the first range that it breaks, or nothing."""
+    """Return the error for the first LimitRange that a pod violates, or an empty string."""
     for found in ranges:
         if wrong := list(dict.fromkeys(_violations(pod, found))):
             return wrong[0] if len(wrong) == 1 else f"[{', '.join(wrong)}]"
@@ -134,5 +134,5 @@ def _apart(
     elif not limit:
         yield f"{head}, but no limit is specified or limit is 0"
     elif limit.nanos * 10**9 > ratio.nanos * request.nanos:
-        provided = Decimal(limit.nanos) / request.nanos  # a quantity can exceed a float
+        provided = Decimal(limit.nanos) / request.nanos  # a quantity can overflow a float
         yield f"{head}, but provided ratio is {provided:.6f}"

@@ -1,4 +1,4 @@
-"""What services and claims use of a quota beside their number: ports, balancers, storage.
+"""Quota usage of Services and PersistentVolumeClaims (PVCs): node ports, load balancers, storage.
 
 See: upstream ``pkg/quota/v1/evaluator/core``, services.go and persistent_volume_claims.go.
 """
@@ -13,10 +13,10 @@ from kcm_lite.api.services import Service
 NODE_PORTS, LOAD_BALANCERS = "services.nodeports", "services.loadbalancers"
 STORAGE, CLAIMS = "requests.storage", "persistentvolumeclaims"
 OF_CLASS = ".storageclass.storage.k8s.io/"
-"""Stands between the name of a storage class and what is limited of it."""
+"""The separator between the storage class and the resource in a quota resource name."""
 
 OLD_CLASS = "volume.beta.kubernetes.io/storage-class"
-"""An annotation that names the storage class of a claim, and overrules the field."""
+"""The legacy annotation for a PVC's storage class. It overrides ``storageClassName``."""
 
 KIND_OF: dict[str, type[Object]] = {
     NODE_PORTS: Service,
@@ -26,14 +26,17 @@ KIND_OF: dict[str, type[Object]] = {
 
 
 def kind_behind(name: str) -> type[Object] | None:
-    """Return whose use a limit of this name is about, if it is one of those here."""
+    """Return the kind that consumes a quota resource, or None if this module does not track it."""
     if name.endswith((OF_CLASS + STORAGE, OF_CLASS + CLAIMS)):
         return PersistentVolumeClaim
     return KIND_OF.get(name)
 
 
 def special_usage(obj: Object) -> dict[str, Quantity]:
-    """Return what a service or a claim uses beside its number; nothing for other kinds."""
+    """Return the quota usage of a Service or PVC, excluding its object count.
+
+    The result is empty for other kinds.
+    """
     if isinstance(obj, Service):
         return _of_service(obj)
     return _of_claim(obj) if isinstance(obj, PersistentVolumeClaim) else {}
@@ -64,7 +67,7 @@ def _of_claim(claim: PersistentVolumeClaim) -> dict[str, Quantity]:
 
 
 def _allocated(claim: PersistentVolumeClaim) -> Quantity:
-    """Return how much a claim was given; nothing has checked this field, so nonsense is 0."""
+    """Return a PVC's allocated storage. The field is not validated, so bad values count as 0."""
     try:
         return parse_quantity(str(claim.status.extra["allocatedResources"]["storage"]))
     except (KeyError, TypeError, ValueError):

@@ -23,7 +23,7 @@ from kcm_lite.apiserver.store import Table
 
 # %% book/04b_admission_and_the_wire.ipynb#ff88f2fe
 def merge_patch(target: Any, patch: Any) -> Any:
-    """Return ``target`` changed by a merge patch: null removes, maps merge, the rest replaces."""
+    """Apply a merge patch: null deletes a key, maps are merged, and other values are replaced."""
     if not isinstance(patch, Mapping):
         return patch
     merged = dict(target) if isinstance(target, Mapping) else {}
@@ -62,7 +62,7 @@ MERGE_KEYS: dict[str, str] = {
     "volumeMounts": "mountPath",
     "volumes": "name",
 }
-"""The lists that merge, and the field that identifies an item (empty: the item itself).
+"""The merge key of each mergeable list. An empty key means that items are compared by value.
 
 All other lists are replaced as a whole. See the ``patchMergeKey`` tags of ``k8s.io/api``.
 """
@@ -75,12 +75,12 @@ def merge_key(path: str) -> str | None:
 
 # %% book/04b_admission_and_the_wire.ipynb#5f1d0c3a
 def is_directive(value: Any) -> bool:
-    """Whether a value of a patch says what to do instead of what should be there."""
+    """Return whether a patch value contains a ``$patch`` directive."""
     return isinstance(value, Mapping) and "$patch" in value
 
 
 def plain(value: Any) -> Any:
-    """Return what a patch brings where nothing was: its value without nulls and directives."""
+    """Strip nulls and directives from a patch value that has no existing value to merge with."""
     if isinstance(value, Mapping):
         kept = {k: v for k, v in value.items() if v is not None and not k.startswith("$")}
         return {k: plain(v) for k, v in kept.items() if not is_directive(v)}
@@ -90,7 +90,7 @@ def plain(value: Any) -> Any:
 
 
 def retained(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
-    """Return ``target`` without what the patch's ``$retainKeys`` leaves out."""
+    """Return ``target`` with only the keys in the patch's ``$retainKeys``, if it has any."""
     keys = patch.get("$retainKeys")
     if keys is None:
         return dict(target)
@@ -102,10 +102,10 @@ def retained(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
 
 # %% book/04b_admission_and_the_wire.ipynb#0de8bd97
 def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str = "") -> Any:
-    """Return ``target`` changed by a strategic merge patch; ``at`` is the field that holds it.
+    """Apply a strategic merge patch. ``at`` is the name of the field that contains ``target``.
 
     Raises:
-        BadRequest: A directive or an item of a list makes no sense.
+        BadRequest: A directive or list item is invalid.
     """
     match patch.get("$patch"):
         case None:
@@ -132,7 +132,7 @@ def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str
         directive, _, field = key.partition("/")
         if directive in ("$deleteFromPrimitiveList", "$setElementOrder") and field in merged:
             if not isinstance(value, list | tuple):
-                raise BadRequest(f"{key}: got {type(value).__name__}, want a list")
+                raise BadRequest(f"{key}: expected a list, got {type(value).__name__}")
             if directive == "$setElementOrder":
                 path, items = f"{at}.{field}", merged[field]
                 live = before_patch(target.get(field, ()), items, path)
@@ -144,7 +144,7 @@ def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str
 
 # %% book/04b_admission_and_the_wire.ipynb#a8258525
 def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[Any]:
-    """Return a list changed by the list of a strategic merge patch."""
+    """Apply a list from a strategic merge patch to the target list."""
     key, field = merge_key(path), path.rpartition(".")[2]
     if key is None or any(is_directive(i) and i["$patch"] == "replace" for i in patch):
         return [item for item in patch if not is_directive(item)]
@@ -169,7 +169,7 @@ def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[
 
 
 def identity(item: Any, key: str) -> str | int | float | None:
-    """Return what tells an item of a merged list from the others, or None if nothing does."""
+    """Return the value of a list item's merge key, or None if it has none."""
     if key:
         item = item.get(key) if isinstance(item, Mapping) else None
     return item if isinstance(item, str | int | float) else None
@@ -179,10 +179,11 @@ def identity(item: Any, key: str) -> str | int | float | None:
 def ordered(
     items: Sequence[Any], order: Sequence[Any], path: str, live: Sequence[Any] | None = None
 ) -> list[Any]:
-    """Return the items of a merged list in the order that a patch wants.
+    """Sort a merged list into the order that the patch specifies.
 
-    Those that ``order`` names stand as it names them, the others as in ``live``, the list before
-    the patch. Between the two, ``live`` decides; what it does not know comes first.
+    Items listed in ``order`` follow that order. The rest keep their order from ``live``, the list
+    before the patch. The two groups are interleaved by their positions in ``live``, with new items
+    first.
     """
     key = merge_key(path) or ""
     wanted, before = rank(order, key), rank(items if live is None else live, key)
@@ -200,9 +201,9 @@ def ordered(
 
 
 def before_patch(live: Sequence[Any], merged: Sequence[Any], path: str) -> list[Any]:
-    """Return the list that decides between the items of a patch and the others.
+    """Return the reference order for interleaving patched and unpatched items.
 
-    It is ``live``, but new items count as if they had stood at its end, as many as were deleted.
+    This is ``live`` without the deleted items, padded with new items up to its original length.
     """
     key = merge_key(path)
     if not key:
@@ -213,7 +214,7 @@ def before_patch(live: Sequence[Any], merged: Sequence[Any], path: str) -> list[
 
 
 def rank(items: Sequence[Any], key: str) -> dict[str | int | float | None, int]:
-    """Return the place of each item of a list, by what tells it from the others."""
+    """Map each item's merge key value to its position in the list."""
     places: dict[str | int | float | None, int] = {}
     for item in items:
         places.setdefault(identity(item, key), len(places))
@@ -222,14 +223,14 @@ def rank(items: Sequence[Any], key: str) -> dict[str | int | float | None, int]:
 
 # %% book/04b_admission_and_the_wire.ipynb#2a4c96a3
 class JSONPatchError(ValueError):
-    """An operation of a JSON patch cannot be done."""
+    """A JSON patch operation cannot be applied."""
 
 
 def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
-    """Return a document changed by a JSON patch: add, remove, replace, move, copy, test.
+    """Apply a JSON patch. The operations are add, remove, replace, move, copy and test.
 
-    A field that is not there counts as null, as it does for Kubernetes: the API leaves out what
-    is zero, and a patch may test and replace that, too.
+    As in Kubernetes, a missing field is treated as null. The API omits zero values, and a patch
+    must still be able to test and replace them.
     """
     copied = 0
     for step in operations:
@@ -259,19 +260,19 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
 
 # %% book/04b_admission_and_the_wire.ipynb#97fce4b7
 def pointer(text: Any) -> list[str]:
-    """Return the parts of a JSON pointer."""
+    """Split a JSON pointer into unescaped segments."""
     if not isinstance(text, str) or (text and text[0] != "/"):
-        raise JSONPatchError(f"no JSON pointer: {text!r}")
+        raise JSONPatchError(f"invalid JSON pointer: {text!r}")
     return [part.replace("~1", "/").replace("~0", "~") for part in text.split("/")[1:]]
 
 
 def place(items: Sequence[Any], part: str, *, end: bool) -> int:
-    """Return the index that a pointer's part means in a list; ``-1`` is the last place.
+    """Convert a JSON pointer segment to a list index. ``-1`` is the last position.
 
     Args:
         items: The list.
-        part: A number, or ``-`` for the place behind the last item.
-        end: Whether that place counts, because something is to be put there.
+        part: A number, or ``-`` for the position after the last item.
+        end: Whether the position after the last item is valid, as it is for an insertion.
     """
     places = len(items) + end
     index = len(items) if part == "-" else int(part) if INDEX.fullmatch(part) else places
@@ -284,7 +285,7 @@ INDEX = re.compile(r"-?\d{1,9}", re.ASCII)
 
 
 def look(document: Any, path: Sequence[str]) -> Any:
-    """Return what is at a path; None if only its last field is missing."""
+    """Return the value at a path, or None if only the final field is missing."""
     for i, part in enumerate(path, 1):
         if isinstance(document, Mapping) and (part in document or i == len(path)):
             document = document.get(part)
@@ -297,7 +298,10 @@ def look(document: Any, path: Sequence[str]) -> Any:
 
 # %% book/04b_admission_and_the_wire.ipynb#8ca4a1a7
 def put(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
-    """Return a copy of the document with ``value`` at a path; lists make room if ``insert``."""
+    """Return a copy of the document with ``value`` at a path.
+
+    If ``insert`` is true, a list item is inserted instead of replaced.
+    """
     if not path:
         return value
     part, rest = path[0], path[1:]
@@ -317,7 +321,7 @@ def put(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
 
 
 def cut(document: Any, path: Sequence[str]) -> Any:
-    """Return a copy of the document without what is at a path."""
+    """Return a copy of the document with the value at a path removed."""
     if not path:
         raise JSONPatchError("the whole document cannot be removed")
     part, rest = path[0], path[1:]
@@ -337,12 +341,12 @@ def cut(document: Any, path: Sequence[str]) -> Any:
 
 # %% book/04b_admission_and_the_wire.ipynb#ed55af0d
 def patch(reg: Registry, table: Table, request: Request) -> Object:
-    """Change parts of an object, or of its status.
+    """Patch an object or its status.
 
     Raises:
-        NotFound: There is none of that name.
-        Conflict: The patch names a version that is not the stored one.
-        BadRequest, Invalid: The patch makes no sense, or its result is wrong.
+        NotFound: The object does not exist.
+        Conflict: The patch's ``resourceVersion`` does not match the stored object.
+        BadRequest, Invalid: The patch is malformed, or the patched object is invalid.
     """
     old = find(table, request.namespace, request.name)
     new = patched(old, request.patch_type, request.body)
@@ -351,11 +355,11 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
 
 
 def patched(old: Object, patch_type: str, body: Any) -> Any:
-    """Return the object that a patch makes of ``old``.
+    """Return the result of applying a patch to ``old``.
 
     Raises:
-        BadRequest: It cannot be read.
-        Invalid: It cannot be done, or a value does not fit its field.
+        BadRequest: The patch is malformed.
+        Invalid: The patch cannot be applied, or a value is invalid for its field.
     """
     if patch_type not in PATCHES:
         raise BadRequest(f"unknown patch type: {patch_type!r}")
@@ -379,7 +383,7 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
 
 # %% book/04b_admission_and_the_wire.ipynb#57a702d5
 def part(old: Object, key: str, apply: Apply, change: Mapping[str, Any]) -> Any:
-    """Return one part of an object (metadata, spec, status) changed; the same one if equal."""
+    """Patch an object's metadata, spec or status, reusing the instance if nothing changes."""
     was = getattr(old, key)
     try:
         new = convert(apply(to_wire(was), change, key), type(was))
@@ -389,14 +393,14 @@ def part(old: Object, key: str, apply: Apply, change: Mapping[str, Any]) -> Any:
 
 
 def well_formed(patch_type: str, body: Any) -> bool:
-    """Whether a patch is a list of operations (json) or a map (the others)."""
+    """Return whether the body is a list of operations (JSON patch) or a map (other types)."""
     if patch_type != "json":
         return isinstance(body, Mapping)
     return isinstance(body, list | tuple) and all(isinstance(step, Mapping) for step in body)
 
 
 Apply = Callable[[Any, Any, str], Any]
-# How each type of patch changes a target, which is found at a field.
+# The function for each patch type. It takes the target, the patch and the enclosing field's name.
 PATCHES: dict[str, Apply] = {
     "merge": lambda target, change, at: merge_patch(target, change),
     "strategic": strategic_merge,

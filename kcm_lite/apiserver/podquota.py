@@ -1,4 +1,4 @@
-"""What a pod uses of a quota's CPU, memory and other resources, and which quotas are about it.
+"""ResourceQuota usage of pods (CPU, memory and other resources), and quota scope matching.
 
 See: upstream ``pkg/quota/v1/evaluator/core/pods.go``.
 """
@@ -25,14 +25,14 @@ from kcm_lite.api.scheduling.resources import (
 MANDATORY = frozenset(
     f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in FIRST[:2]
 )
-"""A quota on one of these refuses pods whose containers do not say how much they take."""
+"""If a quota limits one of these resources, every container must specify a value for it."""
 
 _COMPUTE = frozenset(f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in FIRST)
 _CLASS = "PriorityClass"
 
 
 def is_pod_resource(name: str) -> bool:
-    """Report whether a limit of this name is about what pods ask for."""
+    """Return whether a quota resource name refers to pod requests or limits."""
     return (
         name in _COMPUTE
         or name.startswith(("hugepages-", "requests.hugepages-"))
@@ -42,7 +42,7 @@ def is_pod_resource(name: str) -> bool:
 
 @by_identity
 def compute_usage(spec: PodSpec) -> Quantities:
-    """Return what a pod that lives uses, by the names that quotas have for it."""
+    """Return an active pod's usage, keyed by quota resource name."""
     return _named(pod_requests(spec), pod_limits(spec))
 
 
@@ -57,11 +57,13 @@ def _named(requests: Quantities, limits: Quantities) -> dict[str, Quantity]:
 
 
 def unstated(spec: PodSpec, limited: Iterable[str]) -> str:
-    """Return what a pod fails to say although a quota limits it, in upstream's words, or nothing.
+    """Return upstream's error for missing requests or limits that a quota requires.
+
+    Return an empty string if none are missing.
 
     Args:
-        spec: The pod's.
-        limited: The names that the quota limits.
+        spec: The pod spec.
+        limited: The resource names that the quota limits.
     """
     needed = sorted(MANDATORY.intersection(limited))
     if not needed or has_pod_level(spec):
@@ -81,17 +83,20 @@ def _stated(container: Container) -> Mapping[str, Quantity]:
 
 
 def in_scope(pod: Pod, quota: ResourceQuotaSpec) -> bool:
-    """Report whether a pod is of the sort that a quota is about; without scopes every one is."""
+    """Return whether a pod matches a quota's scopes. An unscoped quota matches every pod."""
     return all(_matches(pod, scope) for scope in _scopes(quota))
 
 
 def changes_scope(old: Pod, new: Pod) -> bool:
-    """Report whether an update moves a pod to other quotas; only a first deadline can."""
+    """Return whether an update changes a pod's quota scopes.
+
+    This happens only when ``activeDeadlineSeconds`` is first set.
+    """
     return _ends(old.spec) != _ends(new.spec)
 
 
 def claim_in_scope(claim: PersistentVolumeClaim, quota: ResourceQuotaSpec) -> bool:
-    """Report whether a claim has, or is getting, an attributes class that a quota is about."""
+    """Return whether a PVC's current or target VolumeAttributesClass matches a quota's scopes."""
     status = claim.status.extra
     change = status.get("modifyVolumeStatus")
     named = (
@@ -136,7 +141,7 @@ def _ends(spec: PodSpec) -> bool:
 
 
 def _looks_elsewhere(spec: PodSpec) -> bool:
-    """Whether a pod's affinity asks about pods of other namespaces."""
+    """Return whether a pod has cross-namespace affinity or anti-affinity terms."""
     for kind in ("podAffinity", "podAntiAffinity"):
         rules = (spec.affinity or {}).get(kind) or {}
         hard = rules.get("requiredDuringSchedulingIgnoredDuringExecution") or ()

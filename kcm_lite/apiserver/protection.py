@@ -1,4 +1,4 @@
-"""Claims to storage get the finalizer that keeps them while a pod uses them.
+"""Add the finalizer that protects a PersistentVolumeClaim from deletion while a pod uses it.
 
 See: kubernetes ``plugin/pkg/admission/storage/storageobjectinuseprotection``.
 """
@@ -12,7 +12,7 @@ from kcm_lite.apiserver.registry import Registry
 
 
 def protected(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Give a new claim its finalizer."""
+    """Add the protection finalizer to a new PersistentVolumeClaim."""
     meta = obj.metadata
     if PROTECTION in meta.finalizers:
         return obj

@@ -1,4 +1,4 @@
-"""Writes that are no part of the story: the trace does not have them, chance is as without them."""
+"""Internal writes that are omitted from the trace and do not affect the run's random sequence."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kcm_lite.apiserver.server import APIServer
 
 @contextmanager
 def quiet(server: APIServer) -> Iterator[None]:
-    """Record nothing meanwhile, and draw uids and names from elsewhere."""
+    """Suspend tracing, and use a separate random generator for UIDs and generated names."""
     reg = server.registry
     trace, rng = reg.trace, reg.rng
     reg.trace, reg.rng = None, random.Random(f"quiet/{server.store.revision}")

@@ -1,4 +1,4 @@
-"""The scale of a custom resource: its definition says where the numbers are."""
+"""The scale subresource for custom resources, using the field paths declared in the CRD."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def _scaling(obj: OpenObject) -> Scaling:
 
 
 def scale_of_custom(obj: OpenObject) -> Scale:
-    """Return the scale of a custom resource."""
+    """Return the Scale object for a custom resource."""
     paths, meta = _scaling(obj), obj.metadata
     return Scale(
         metadata=ObjectMeta(
@@ -39,7 +39,7 @@ def scale_of_custom(obj: OpenObject) -> Scale:
 
 
 def with_replicas(obj: OpenObject, replicas: int) -> OpenObject:
-    """Return a custom resource that asks for another number."""
+    """Return a copy of a custom resource with a new desired replica count."""
     steps = _scaling(obj).wanted.split(".")
     return replace(obj, extra=_put(obj.extra, steps, replicas))
 

@@ -1,7 +1,8 @@
-"""Services get an address of the cluster, and ports on its nodes if they ask for them.
+"""Allocate cluster IPs and node ports for Services.
 
-Upstream draws them by chance, so they rarely are what a later service asks for. Here the name
-takes the place of chance: they are spread as widely, and the same in every run.
+Upstream allocates them randomly, so they rarely collide with a value that a later Service requests.
+kcm-lite hashes the Service's name instead, which spreads the values just as widely but gives the
+same result in every run.
 
 See: kubernetes ``pkg/registry/core/service/storage/alloc.go``.
 """
@@ -23,11 +24,11 @@ from kcm_lite.apiserver.registry import Registry, invalid
 
 NETWORK = IPv4Network("10.96.0.0/12")
 FIRST_ADDRESS, FIRST_PORT = 256, 30_086
-"""What comes before is left to those who choose an address or a port themselves."""
+"""The start of the dynamic ranges. Lower values are left for explicit requests."""
 
 
 def reserve(reg: Registry, objects: Iterable[object]) -> None:
-    """Keep free the addresses and node ports that the services among these objects ask for."""
+    """Reserve the cluster IPs and node ports that any Services in ``objects`` request."""
     for obj in objects:
         if isinstance(obj, Service):
             reg.reserved.add(obj.spec.cluster_ip)
@@ -35,7 +36,7 @@ def reserve(reg: Registry, objects: Iterable[object]) -> None:
 
 
 def addressed(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Give a service a free address and node ports; what it has already it keeps."""
+    """Allocate a Service's cluster IP and node ports, keeping any existing allocations."""
     assert isinstance(obj, Service)
     spec = obj.spec
     if spec.type == "ExternalName":
@@ -56,7 +57,7 @@ def addressed(reg: Registry, request: Request, obj: Object, old: Object | None) 
 
 
 def _candidates(service: Service, numbers: range) -> Iterator[int]:
-    """Return all numbers, beginning with the one that the name of a service leads to."""
+    """Iterate over the whole range, starting at an offset derived from the Service's name."""
     first = crc32(object_key(service).encode(errors="replace")) % len(numbers)
     return chain(numbers[first:], numbers[:first])
 
@@ -64,7 +65,7 @@ def _candidates(service: Service, numbers: range) -> Iterator[int]:
 def _address(
     reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
 ) -> str:
-    """Return the address that a service had, or asks for, or else a free one."""
+    """Return the Service's existing or requested cluster IP, or allocate a free one."""
     spec, name = service.spec, service.metadata.name
     address, taken = spec.cluster_ip or before.cluster_ip, {other.cluster_ip for other in others}
     if not address:
@@ -84,7 +85,7 @@ def _address(
 def _on_nodes(
     reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
 ) -> tuple[ServicePort, ...]:
-    """Return the ports, each with the node port that it asks for, or had, or else a free one."""
+    """Give each port its requested node port, its existing one, or a newly allocated one."""
     spec, taken = service.spec, {p.node_port for other in others for p in other.ports} - {0}
     for i, port in enumerate(spec.ports):
         if port.node_port in taken:
@@ -99,7 +100,8 @@ def _on_nodes(
     taken.update(p.node_port for p in ports)
     wide = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
     numbers = chain((n for n in wide if n not in reg.reserved), NODE_PORTS)
-    shared = {p.port: p.node_port for p in reversed(ports) if p.node_port}  # by TCP and UDP
+    # TCP and UDP entries with the same port number share a node port.
+    shared = {p.port: p.node_port for p in reversed(ports) if p.node_port}
     for port in ports:
         if port.port not in shared:
             free = next((number for number in numbers if number not in taken), None)

@@ -49,13 +49,13 @@ from kcm_lite.apiserver.store import Table, commit
 
 # %% book/04b_admission_and_the_wire.ipynb#855360f5
 def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
-    """Return the scale of an object."""
+    """Handle a GET request for the scale subresource."""
     return scale_of(find(table, request.namespace, request.name))
 
 
 # %% book/04b_admission_and_the_wire.ipynb#f5d714d5
 def scale_of(obj: Any) -> Scale:
-    """Return the scale of a workload, or of a custom resource that has one."""
+    """Return the Scale object for a workload or a scalable custom resource."""
     if isinstance(obj, OpenObject):
         return scale_of_custom(obj)
     meta, selector = obj.metadata, obj.spec.selector
@@ -79,7 +79,7 @@ def scale_of(obj: Any) -> Scale:
 
 # %% book/04b_admission_and_the_wire.ipynb#e9993606
 def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
-    """Set the replicas of an object by its scale: by an update or a patch of it."""
+    """Set an object's replica count by updating or patching its scale subresource."""
     old: Any = find(table, request.namespace, request.name)
     if request.verb == "patch":
         scale = patched(scale_of(old), request.patch_type, request.body)
@@ -106,7 +106,7 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
 
 # %% book/04b_admission_and_the_wire.ipynb#1f707f80
 def with_condition(pod: Pod, condition: Condition) -> Pod:
-    """Return a pod with a condition set; an unchanged status keeps its time of transition."""
+    """Set a pod condition, keeping its ``lastTransitionTime`` if its status is unchanged."""
     conditions = list(pod.status.conditions)
     for i, before in enumerate(conditions):
         if before.type == condition.type:
@@ -121,7 +121,7 @@ def with_condition(pod: Pod, condition: Condition) -> Pod:
 
 
 def admitted(reg: Registry, request: Request, pod: Object) -> None:
-    """Ask the admission plugins about a subresource that is created."""
+    """Run the admission plugins for a create request on a subresource."""
     admit, check = chain(reg, "create", request.type, request.subresource)
     for ask in admit + check:
         ask(reg, request, pod, None)
@@ -129,10 +129,10 @@ def admitted(reg: Registry, request: Request, pod: Object) -> None:
 
 # %% book/04b_admission_and_the_wire.ipynb#afd270ab
 def bind(reg: Registry, table: Table, request: Request) -> None:
-    """Put a pod on a node: once, and only while it is not being deleted.
+    """Bind an unscheduled pod to a node.
 
     Raises:
-        Conflict: It has a node already, is being deleted, or is not the pod that was meant.
+        Conflict: The pod is already bound, is terminating, or has a different UID.
     """
     binding: Binding = request.body
     name, target = request.name, binding.target
@@ -157,19 +157,19 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
 # %% book/04b_admission_and_the_wire.ipynb#a3a83c90
 @by_identity
 def scheduled(status: PodStatus, now: datetime) -> PodStatus:
-    """Return the status of a pod that has got a node; new pods of one second share it."""
+    """Return the status of a newly bound pod. Pods bound in the same second share the result."""
     condition = Condition(type="PodScheduled", status="True", last_transition_time=now)
     return with_condition(Pod(status=replace(status, nominated_node_name="")), condition).status
 
 
 @by_identity
 def placed(spec: PodSpec, node: str) -> PodSpec:
-    """Return a spec with a node; pods of one template on one node share it."""
+    """Set ``nodeName`` in a spec. Pods with the same template and node share the result."""
     return replace(spec, node_name=node)
 
 
 def unbindable(pod: Pod, uid: str) -> str:
-    """Return why a pod cannot get a node, or nothing."""
+    """Return the reason that a pod cannot be bound, or an empty string if it can."""
     meta = pod.metadata
     if uid and uid != meta.uid:
         return f"Precondition failed: UID in precondition: {uid}, UID in object meta: {meta.uid}"
@@ -184,12 +184,12 @@ def unbindable(pod: Pod, uid: str) -> str:
 
 # %% book/04b_admission_and_the_wire.ipynb#64c0bb96
 def evict(reg: Registry, table: Table, request: Request) -> Object:
-    """Delete a pod as the Eviction API does, with a condition that says why.
+    """Evict a pod: add the DisruptionTarget condition, then delete the pod.
 
-    The options of the delete are the request's.
+    The deletion uses the delete options from the request.
 
     Raises:
-        TooManyRequests: A disruption budget forbids it now.
+        TooManyRequests: A PodDisruptionBudget currently blocks the eviction.
     """
     pod = find(table, request.namespace, request.name)
     assert isinstance(pod, Pod)
@@ -211,7 +211,7 @@ def evict(reg: Registry, table: Table, request: Request) -> Object:
     return delete(reg, table, replace(request, options=replace(options, preconditions=None)))
 
 
-# What each verb does to a subresource other than status.
+# Handlers by verb and subresource. The status subresource is handled separately.
 SUBRESOURCES: dict[tuple[str, str], Callable[[Registry, Table, Request], Any]] = {
     ("get", "scale"): get_scale,
     ("update", "scale"): write_scale,

@@ -27,18 +27,18 @@ from kcm_lite.trace import Delivery, Trace
 
 # %% book/04b_admission_and_the_wire.ipynb#665d5390
 BOOKMARK_SECONDS = 60.0
-"""How often a watcher that asks for bookmarks gets one."""
+"""Seconds between bookmarks for watches that request them."""
 
 SAME_BOOKMARKS = 15
-"""So many of them may say the same; then they pause until something changes."""
+"""After this many repeats of the same bookmark, bookmarks pause until the store changes."""
 
 
 class Latency(msgspec.Struct, frozen=True):
-    """How long things take on the wire, in seconds.
+    """Simulated network latency, in seconds.
 
     Attributes:
-        call: A request and its answer; the server acts when half of it has passed.
-        watch: From a change to the watcher's learning of it.
+        call: The round-trip time of a request. The server handles it at the halfway point.
+        watch: The delay between committing a change and delivering its watch event.
     """
 
     call: float = 0.010
@@ -48,12 +48,12 @@ class Latency(msgspec.Struct, frozen=True):
 # %% book/04b_admission_and_the_wire.ipynb#4d222223
 @dataclass(slots=True, eq=False)
 class Watch:
-    """An open watch: batches of events, each what was committed in one instant.
+    """An open watch. Events committed at the same instant are delivered as one batch.
 
     Attributes:
-        filling: The batch that arrives at ``due``.
+        filling: The batch being collected, which will arrive at time ``due``.
         ready: The batches that have arrived.
-        ended: What `next` raises when there is no more.
+        ended: The exception that `next` raises once all batches have been consumed.
     """
 
     transport: InMemoryTransport
@@ -66,12 +66,12 @@ class Watch:
     cancel: Callable[[], None] | None = None
 
     async def next(self) -> list[WatchEvent]:
-        """Wait for events and return them, oldest first, at least one.
+        """Wait for at least one event, and return the next batch, oldest event first.
 
         Raises:
-            StatusError: The watch could not begin: `Expired` if the server no longer knows what
-                to send.
-            WatchClosed: It is over.
+            StatusError: The watch could not start. `Expired` means that the server no longer has
+                the requested history.
+            WatchClosed: The watch has closed.
         """
         while not self.ready:
             if self.ended is not None:
@@ -81,7 +81,7 @@ class Watch:
         return self.ready.popleft()
 
     def stop(self) -> None:
-        """Let go of it: what is on its way is lost. A second stop does nothing."""
+        """Stop the watch and discard undelivered events. This method is idempotent."""
         self.ready.clear()
         end(self, WatchClosed())
 
@@ -128,7 +128,7 @@ def hand_over(watch: Watch, batch: list[WatchEvent], late: float = 0.0) -> None:
 
 # %% book/04b_admission_and_the_wire.ipynb#fa85b1dc
 def end(watch: Watch, error: Exception) -> None:
-    """End a watch: what has arrived is still handed out, then ``error`` is raised."""
+    """Close a watch. ``next`` returns any buffered batches, then raises ``error``."""
     if watch.cancel is not None:
         watch.cancel()
     watch.ended = watch.ended or error
@@ -136,13 +136,13 @@ def end(watch: Watch, error: Exception) -> None:
 
 
 def wake(watch: Watch) -> None:
-    """Let a waiting ``next`` go on."""
+    """Unblock a pending call to ``next``."""
     if watch.waiter is not None and not watch.waiter.done():
         watch.waiter.set_result(None)
 
 
 def note(watch: Watch, trace: Trace, batch: list[WatchEvent], lag: float) -> None:
-    """Record what arrives, and how long it took."""
+    """Record each delivered event and its watch lag in the trace."""
     now = watch.transport.clock.time()
     name = resource_of(batch[0].object).name
     for event in batch:
@@ -152,7 +152,7 @@ def note(watch: Watch, trace: Trace, batch: list[WatchEvent], lag: float) -> Non
 
 # %% book/04b_admission_and_the_wire.ipynb#c34d5939
 def serve(transport: InMemoryTransport, request: Request, reply: Future[Any]) -> None:
-    """Let the server act on a request, and send its answer on the way back."""
+    """Handle a request on the server and schedule delivery of the response."""
     answer, error = None, None
     try:
         answer = transport.server.handle(request)
@@ -162,7 +162,7 @@ def serve(transport: InMemoryTransport, request: Request, reply: Future[Any]) ->
 
 
 def settle(reply: Future[Any], answer: Any, error: Exception | None) -> None:
-    """Hand an answer or a refusal to the caller, unless the caller has gone."""
+    """Deliver a response or an error, unless the caller has cancelled the request."""
     if reply.done():
         return
     if error is None:
@@ -172,7 +172,11 @@ def settle(reply: Future[Any], answer: Any, error: Exception | None) -> None:
 
 
 async def send_bookmarks(transport: InMemoryTransport) -> None:
-    """Send bookmarks for ever; the loop keeps no clock from settling, and a quiet year is free."""
+    """Send periodic bookmarks in the background.
+
+    This loop does not keep a simulation running. It pauses while the store is idle, so long idle
+    periods cost nothing to simulate.
+    """
     clock, store = transport.clock, transport.server.store
     start, wait, same, last = clock.time(), BOOKMARK_SECONDS, 0, -1
     while True:
@@ -184,21 +188,21 @@ async def send_bookmarks(transport: InMemoryTransport) -> None:
             changed: Future[None] = get_running_loop().create_future()
             store.on_change = partial(settle, changed, None, None)
             await changed
-            wait -= round((clock.time() - start) % BOOKMARK_SECONDS, 9)  # as if it had gone on
+            wait -= round((clock.time() - start) % BOOKMARK_SECONDS, 9)  # keep the schedule
 
 
 # %% book/04b_admission_and_the_wire.ipynb#ba2c5e2c
 class InMemoryTransport:
-    """The way to an API server in the same process; implements the client's ``Transport``.
+    """A ``Transport`` that connects a client to an API server in the same process.
 
-    Whatever has the same two methods can stand in front of it, to lose, delay or refuse. A worse
-    wire overrides ``deliver``.
+    To drop, delay or reject requests, wrap it in an object with the same ``call`` and ``watch``
+    methods. To simulate unreliable watches, override ``deliver``.
 
     Args:
-        server: Where the requests go.
-        clock: Whose time passes.
-        latency: How much of it.
-        trace: Where deliveries are recorded, if it wants detail.
+        server: The API server that handles the requests.
+        clock: The clock used to simulate latency.
+        latency: The request and watch latencies.
+        trace: Records watch event deliveries if its ``detail`` setting is enabled.
     """
 
     def __init__(
@@ -214,21 +218,21 @@ class InMemoryTransport:
         self._bookmarking = False
 
     async def call(self, request: Request) -> Any:
-        """Send a request: half of the latency passes before the server acts, half after.
+        """Send a request. The request and the response each take half of the round-trip time.
 
         Raises:
-            StatusError: The server refused.
+            StatusError: The server rejected the request.
         """
         reply: Future[Any] = get_running_loop().create_future()
         self.clock.call_later(self.latency.call / 2, serve, self, request, reply)
         return await reply
 
     def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
-        """Begin a watch; the server hears of it half a call later.
+        """Start a watch. The request reaches the server after half of the round-trip time.
 
         Args:
-            type: Which objects.
-            client: Who watches.
+            type: The type of object to watch.
+            client: The name of the watching client.
             more: The arguments of `kcm_lite.apiserver.store.subscribe`.
         """
         watch = Watch(self, client)
@@ -240,5 +244,5 @@ class InMemoryTransport:
         return watch
 
     def deliver(self, watch: Watch, batch: list[WatchEvent]) -> None:
-        """Hand over a batch that has arrived: at once."""
+        """Pass a batch that has arrived to the watcher, with no further delay."""
         hand_over(watch, batch)
