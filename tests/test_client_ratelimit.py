@@ -141,7 +141,7 @@ def test_a_bucket_that_holds_nothing(burst: int) -> None:
     clock = VirtualClock()
     bucket = TokenBucket(10, burst, clock)
     assert (bucket.reserve(), bucket.try_accept()) == (NEVER, False)
-    with pytest.raises(ValueError, match="never lets anything through"):
+    with pytest.raises(ValueError, match="can never supply a token"):
         clock.run(bucket.wait())
 
 

@@ -1,4 +1,4 @@
-"""What a controller reads and writes with: informers, queues, events, leader election.
+"""Client libraries for controllers: informers, work queues, events and leader election.
 
-Controllers of your own can be built on it alone.
+This subpackage provides everything that you need to write your own controller.
 """

@@ -1,6 +1,6 @@
 # Generated from book/05_informers.ipynb by tools/tangle.py; edit it there.
 
-"""The informer cache: objects by key and by index, read without asking the server.
+"""The informer cache: look up objects by key or index without calling the API server.
 
 >>> from kcm_lite.api.core import Pod
 >>> from kcm_lite.api.meta import ObjectMeta
@@ -53,15 +53,15 @@ def last_state(obj: T | Tombstone[T]) -> T:
 
 # %% book/05_informers.ipynb#1f3d7698
 Objects = list[T]
-"""A list of objects; in classes that have a method ``list``, the type needs another name."""
+"""An alias of ``list[T]`` for classes whose ``list`` method shadows the built-in type."""
 
 
 class Store(Generic[T]):
-    """Objects by key.
+    """An in-memory map from keys to objects.
 
     Attributes:
-        items: The objects. Read only.
-        resource_version: The version of the server's state that this is a copy of.
+        items: The cached objects. Do not modify this mapping.
+        resource_version: The ``resourceVersion`` that the cache has caught up to.
     """
 
     __slots__ = ("items", "resource_version")
@@ -87,33 +87,33 @@ class Store(Generic[T]):
 
 # %% book/05_informers.ipynb#3b3f69bd
 IndexFunc = Callable[[Any], tuple[str, ...]]
-"""Gives the values under which an object is to be found; none is fine."""
+"""A function that returns zero or more index values for an object."""
 
 NAMESPACE_INDEX = "namespace"
 CONTROLLER_UID_INDEX = "controllerUID"
 
 
 def index_by_namespace(obj: Object) -> tuple[str, ...]:
-    """Index under the namespace."""
+    """Index an object by namespace."""
     return (obj.metadata.namespace,)
 
 
 def index_by_controller_uid(obj: Object) -> tuple[str, ...]:
-    """Index under the UID of the controller; an orphan is not in this index."""
+    """Index an object by its controlling owner's UID. Orphans are not indexed."""
     ref = controller_of(obj)
     return () if ref is None else (ref.uid,)
 
 
 # %% book/05_informers.ipynb#890cce4c
 class Index(Generic[T]):
-    """Objects grouped by what a function says of them.
+    """Objects grouped by the values that an index function returns.
 
-    It holds the objects themselves, so that a look-up costs one copy of a group.
+    The index stores objects as well as keys, so a lookup only has to copy one group.
 
     Attributes:
-        function: Gives an object's values.
-        groups: Per value, the objects that have it, by key.
-        values: Per key, the values under which the object is found.
+        function: Returns an object's index values.
+        groups: Maps each index value to the matching objects, by key.
+        values: Maps each key to its object's index values.
     """
 
     __slots__ = ("function", "groups", "values")
@@ -126,7 +126,7 @@ class Index(Generic[T]):
             self.put(key, obj)
 
     def put(self, key: str, obj: T) -> None:
-        """Let ``obj`` take the place of what has this key: in the same groups, as a rule."""
+        """Add or replace an object, regrouping it only if its index values have changed."""
         values, groups = self.function(obj), self.groups
         if self.values.get(key) != values:
             self.remove(key)
@@ -137,7 +137,7 @@ class Index(Generic[T]):
             groups[value][key] = obj
 
     def remove(self, key: str) -> None:
-        """Take out what has this key, if anything; a group that is empty then goes as well."""
+        """Remove a key if it is present, and delete any groups that become empty."""
         for value in self.values.pop(key, ()):
             group = self.groups.get(value, {})
             group.pop(key, None)
@@ -147,7 +147,7 @@ class Index(Generic[T]):
 
 # %% book/05_informers.ipynb#b8cadbfc
 class IndexedStore(Store[T]):
-    """A store with any number of indexes; every write changes those that were ever asked."""
+    """A store with indexes. Each index is built on first use, then updated on every write."""
 
     __slots__ = ("functions", "indices")
 
@@ -157,7 +157,7 @@ class IndexedStore(Store[T]):
         self.indices: dict[str, Index[T]] = {}
 
     def put(self, key: str, obj: T) -> T | None:
-        """Store ``obj`` under ``key``, which must be its own, and return what was there."""
+        """Store ``obj`` and return the previous object, if any. ``key`` must be its key."""
         old = self.items.get(key)
         self.items[key] = obj
         if self.indices:
@@ -166,7 +166,7 @@ class IndexedStore(Store[T]):
         return old
 
     def remove(self, key: str) -> T | None:
-        """Take the object with this key out and return it; None if it was not here."""
+        """Remove and return the object with this key, or return None if there is none."""
         old = self.items.pop(key, None)
         if old is not None:
             for index in self.indices.values():
@@ -174,7 +174,7 @@ class IndexedStore(Store[T]):
         return old
 
     def by_index(self, name: str, value: str) -> Objects[T]:
-        """Return the objects that the index ``name`` has under ``value``.
+        """Return the objects that match ``value`` in the index ``name``.
 
         Raises:
             KeyError: There is no such index.
@@ -190,7 +190,7 @@ class IndexedStore(Store[T]):
 
 # %% book/05_informers.ipynb#0e23f521
 class Indexer(IndexedStore[T]):
-    """What an informer fills and a controller reads (``cache.Indexer``)."""
+    """The cache that an informer populates and controllers read (``cache.Indexer``)."""
 
     __slots__ = ()
 
@@ -200,26 +200,26 @@ class Indexer(IndexedStore[T]):
             self.add_indexer(name, function)
 
     def add_indexer(self, name: str, function: IndexFunc) -> None:
-        """Add an index; adding the same one again changes nothing.
+        """Add an index. Adding the same index again has no effect.
 
         Raises:
-            ValueError: Another function has this name.
+            ValueError: An index with this name already uses a different function.
         """
         if self.functions.setdefault(name, function) is not function:
             raise ValueError(f"indexer conflict: {name}")
 
     def add(self, obj: T) -> None:
-        """Store an object, be it new or changed."""
+        """Add or update an object."""
         self.put(object_key(obj), obj)
 
     update = add
 
     def delete(self, obj: T | Tombstone[T]) -> None:
-        """Take an object out."""
+        """Remove an object from the cache."""
         self.remove(key_of(obj))
 
     def replace(self, items: Iterable[T], resource_version: str = "") -> None:
-        """Hold exactly ``items`` from now on."""
+        """Replace the contents of the cache with ``items``."""
         self.items = {object_key(obj): obj for obj in items}
         self.resource_version = resource_version
         for name, old in self.indices.items():
@@ -228,11 +228,11 @@ class Indexer(IndexedStore[T]):
 
 # %% book/05_informers.ipynb#9770b8c6
 class Lister(Generic[T]):
-    """The only way in which a controller reads: from the cache, never from the server.
+    """A controller's read-only view of an informer cache. It never calls the API server.
 
     Args:
         indexer: The cache.
-        kind: The type of its objects, for messages.
+        kind: The type of the cached objects, used in error messages.
     """
 
     __slots__ = ("_indexer", "_kind")
@@ -242,10 +242,10 @@ class Lister(Generic[T]):
         self._kind = kind
 
     def get(self, namespace: str, name: str) -> T:
-        """Return the object as the cache has it.
+        """Return the cached object, which may be stale.
 
         Raises:
-            NotFound: The cache does not have it, whatever the server may have.
+            NotFound: The object is not in the cache, although it may exist on the server.
         """
         found = self._indexer.get(f"{namespace}/{name}" if namespace else name)
         if found is None:
@@ -255,7 +255,7 @@ class Lister(Generic[T]):
         return found
 
     def list(self, namespace: str = "", selector: Selector | None = None) -> list[T]:
-        """Return the objects whose labels match, of one namespace or, if it is empty, of all."""
+        """List the objects that match a label selector. An empty namespace means all."""
         if not namespace:
             found = self._indexer.list()
         elif NAMESPACE_INDEX in self._indexer.functions:
@@ -266,7 +266,7 @@ class Lister(Generic[T]):
             return found
         matching, labels, matches = [], None, False
         for obj in found:
-            if obj.metadata.labels is not labels:  # pods of one template share them
+            if obj.metadata.labels is not labels:  # pods from one template share a label map
                 labels = obj.metadata.labels
                 matches = selector.matches(labels)
             if matches:

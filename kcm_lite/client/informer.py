@@ -1,6 +1,6 @@
 # Generated from book/05_informers.ipynb by tools/tangle.py; edit it there.
 
-"""One cache and one watch per kind, shared by every controller that wants to know.
+"""Shared informers: one cache and one watch per kind, shared by all controllers.
 
 See: chapter *Informers*; client-go ``tools/cache/shared_informer.go``.
 """
@@ -40,11 +40,11 @@ T = TypeVar("T", bound=Object)
 
 # %% book/05_informers.ipynb#934bcda4
 class Cache(Generic[T]):
-    """The half of a shared informer that controllers read.
+    """The read side of a shared informer.
 
     Attributes:
         kind: The type of the objects.
-        indexer: The objects. Read them; only the informer writes.
+        indexer: The cached objects. Only the informer may modify this cache.
         processor: The subscribers.
     """
 
@@ -55,12 +55,12 @@ class Cache(Generic[T]):
 
     @property
     def has_synced(self) -> bool:
-        """Whether the first list has arrived and every handler knows it."""
+        """Whether the initial list has been cached and delivered to every handler."""
         return self.processor.synced.is_set()
 
     @property
     def last_resource_version(self) -> str:
-        """The version of the last change that the cache has; empty before the first list."""
+        """The last ``resourceVersion`` that the cache observed; empty before the initial list."""
         return self.indexer.resource_version
 
     def lister(self) -> Lister[T]:
@@ -68,10 +68,10 @@ class Cache(Generic[T]):
         return Lister(self.indexer, self.kind)
 
     def add_indexers(self, indexers: Mapping[str, IndexFunc]) -> None:
-        """Add indexes, whether or not the cache is filled already.
+        """Add indexes. This also works after the cache has synced.
 
         Raises:
-            ValueError: A name is taken by another function.
+            ValueError: An index with the same name already uses a different function.
         """
         for name, function in indexers.items():
             self.indexer.add_indexer(name, function)
@@ -80,14 +80,16 @@ class Cache(Generic[T]):
 # %% book/05_informers.ipynb#ffaf7817
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Options:
-    """How an informer works.
+    """Informer settings.
 
     Attributes:
-        resync: Seconds between two resyncs for handlers that do not say; 0: no resyncs at all.
-        in_order: Hand on changes in their order (today), not object by object (1.22).
-        watch_list: Begin with a streamed list (today), not a plain one (1.22).
-        name: For the trace.
-        trace: Where interruptions are noted.
+        resync: The default resync period in seconds, or 0 to disable resyncs for all handlers.
+        in_order: Deliver events in order, as v1.36 does, instead of grouped by object, as 1.22
+            does.
+        watch_list: Start with a streaming list, as v1.36 does, instead of a regular list, as 1.22
+            does.
+        name: The informer's name in the trace.
+        trace: Records list and watch failures.
     """
 
     resync: float = 0.0
@@ -99,13 +101,13 @@ class Options:
 
 # %% book/05_informers.ipynb#0407b051
 class SharedInformer(Cache[T]):
-    """A cache of one kind, kept equal to the server by one watch for all its subscribers.
+    """A cache of one kind, kept in sync by a single watch that all subscribers share.
 
     Args:
         source: What to list and watch.
         kind: The type of the objects.
-        clock, rng: For delays and resyncs.
-        options: How to work.
+        clock, rng: Used for backoff and resyncs.
+        options: The informer's settings.
     """
 
     def __init__(
@@ -129,12 +131,12 @@ class SharedInformer(Cache[T]):
         owner: str = "",
         needs: Indexer[Any] | None = None,
     ) -> Registration[T]:
-        """Subscribe (see `Registration`); a late subscriber first gets everything in the cache.
+        """Register event handlers (see `Registration`), and replay the cached objects as adds.
 
         Args:
-            resync: Seconds between two resyncs; None: as the informer has it.
-            owner: Tell only of objects that a controller of this kind owns, and of orphans.
-            needs: Tell only while this cache holds something.
+            resync: The resync period in seconds, or None for the informer's default.
+            owner: Deliver only orphans and objects controlled by an owner of this kind.
+            needs: Deliver events only while this other cache is not empty.
         """
         return subscribe(self, (on_add, on_update, on_delete), resync, owner, needs)
 
@@ -147,7 +149,7 @@ def subscribe(
     owner: str = "",
     needs: Indexer[Any] | None = None,
 ) -> Registration[T]:
-    """Add a subscriber, and tell it of what the cache has already."""
+    """Add a subscriber, and send it an add notification for each cached object."""
     processor, now = informer.processor, informer.clock.time()
     period = resync_period(informer, informer.resync if resync is None else resync)
     due = now + period
@@ -159,10 +161,11 @@ def subscribe(
 
 
 def resync_period(informer: SharedInformer[T], wanted: float) -> float:
-    """Return the seconds between resyncs that a handler gets.
+    """Return a handler's effective resync period in seconds.
 
-    At least 1 s. Before the start the informer follows its most eager handler; after the start
-    none gets more than the informer looks. An informer without resyncs has none for anybody.
+    The minimum is 1 s. Until the informer starts, its check period drops to the shortest period
+    that any handler requests. After that, a new handler cannot resync more often than the informer
+    checks. If the informer has resyncs disabled, no handler gets them.
     """
     if wanted <= 0 or informer.check <= 0:
         return 0.0
@@ -174,7 +177,7 @@ def resync_period(informer: SharedInformer[T], wanted: float) -> float:
 
 # %% book/05_informers.ipynb#e5a1355a
 def start(informer: SharedInformer[T]) -> None:
-    """Begin to list and watch; a second start does nothing."""
+    """Start listing and watching, unless the informer has already started."""
     if not informer.tasks:
         spawn = informer.clock.spawn
         informer.tasks.append(spawn(informer.reflector.run(), name=f"reflector {informer.name}"))
@@ -183,7 +186,7 @@ def start(informer: SharedInformer[T]) -> None:
 
 
 async def remind(informer: SharedInformer[T]) -> None:
-    """Every ``check`` seconds, tell the subscribers that are due of every object once more."""
+    """Every ``check`` seconds, replay the cache to the subscribers that are due for a resync."""
     while True:
         await informer.clock.sleep(informer.check, background=True)
         now = informer.clock.time()
@@ -199,17 +202,17 @@ async def remind(informer: SharedInformer[T]) -> None:
 
 # %% book/05_informers.ipynb#44a607ad
 class ListWatch(Generic[T]):
-    """The objects of one type, as a client gets them."""
+    """Lists and watches one type of object through a client."""
 
     def __init__(self, client: Client, kind: type[T]) -> None:
         self._client, self._kind = client, kind
 
     async def list(self) -> ObjectList[T]:
-        """Return all objects, and the version at which that was the state."""
+        """Return all objects and the ``resourceVersion`` of the list."""
         return await self._client.list(self._kind)
 
     def watch(self, resource_version: str, *, send_initial_events: bool = False) -> Watch:
-        """Watch what changes after ``resource_version``."""
+        """Watch for changes after ``resource_version``."""
         return self._client.watch(
             self._kind, resource_version=resource_version, send_initial_events=send_initial_events
         )
@@ -217,11 +220,12 @@ class ListWatch(Generic[T]):
 
 # %% book/05_informers.ipynb#00637caa
 class SharedInformerFactory:
-    """One informer per kind, however many controllers ask.
+    """Creates one informer per kind and shares it among controllers.
 
     Args:
-        client: Whose requests fill the caches.
-        clock, rng: For delays and resyncs; the default rng is the factory's own, of fixed seed.
+        client: The client that the informers use to list and watch.
+        clock, rng: Used for backoff and resyncs. By default, ``rng`` is a new generator with a
+            fixed seed.
         options: The fields of `Options`.
     """
 
@@ -233,7 +237,7 @@ class SharedInformerFactory:
         self.informers: dict[type[Object], SharedInformer[Any]] = {}
 
     def informer(self, kind: type[T]) -> SharedInformer[T]:
-        """Return the informer of this kind; the first to ask makes it."""
+        """Return the informer for a kind, creating it on first use."""
         if kind not in self.informers:
             source = ListWatch(self.client, kind)
             informer = SharedInformer(source, kind, self.clock, self.rng, self.options)
@@ -241,17 +245,17 @@ class SharedInformerFactory:
         return self.informers[kind]
 
     def start(self) -> None:
-        """Start the informers that were asked for and do not run yet."""
+        """Start all requested informers that have not started yet."""
         for informer in self.informers.values():
             start(informer)
 
     async def wait_for_cache_sync(self) -> None:
-        """Wait until every cache holds its first list."""
+        """Wait until every cache has synced its initial list."""
         for informer in [*self.informers.values()]:
             await informer.processor.synced.wait()
 
     def stop(self) -> None:
-        """End the watches; the caches stay as they are."""
+        """Stop the watches. The caches keep their contents."""
         for informer in self.informers.values():
             for task in informer.tasks:
                 task.cancel()

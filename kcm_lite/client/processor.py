@@ -1,6 +1,6 @@
 # Generated from book/05_informers.ipynb by tools/tangle.py; edit it there.
 
-"""The subscribers of an informer, and the queue that fills its cache and tells them.
+"""An informer's event handlers, and the FIFO that updates its cache and notifies them.
 
 See: chapter *Informers*; client-go ``sharedProcessor`` and ``the_real_fifo.go``.
 """
@@ -30,17 +30,17 @@ class Registration(Generic[T]):
     """One subscriber of a shared informer.
 
     Attributes:
-        on_add: Called with an object that is new to the cache, and whether it was in the first
-            list (as opposed to: created now).
-        on_update: Called with the object before and after. Both are the same at a resync;
-            their UIDs differ if a deletion and a new creation in between were missed.
-        on_delete: Called with the object's last state; with a tombstone if that is not certain.
-        resync: Seconds between two resyncs; 0: none.
+        on_add: Called with an object that was added to the cache, and a flag that is true if the
+            object came from the initial list.
+        on_update: Called with the old and new objects, which are identical during a resync. Their
+            UIDs differ if the informer missed a deletion and re-creation.
+        on_delete: Called with the object's final state, or a tombstone if that state is unknown.
+        resync: The resync period in seconds, or 0 to disable resyncs.
         due: When the next resync is due.
-        synced: Set when the first list was handed on.
-        syncing: Whether updates that change no version are for this subscriber.
-        owner: Kind of controller whose objects it wants to hear of, besides orphans; empty: all.
-        needs: A cache without which the news mean nothing to it: it is told while that holds any.
+        synced: Set once the initial list has been delivered.
+        syncing: Whether this subscriber receives updates with an unchanged ``resourceVersion``.
+        owner: If set, deliver only orphans and objects controlled by an owner of this kind.
+        needs: If set, deliver events only while this other cache is not empty.
     """
 
     on_add: OnAdd[T] | None
@@ -54,7 +54,7 @@ class Registration(Generic[T]):
     needs: Indexer[Any] | None = None
 
     def has_synced(self) -> bool:
-        """Whether this subscriber has heard of everything in the first list."""
+        """Return whether this subscriber has received the entire initial list."""
         return self.synced.is_set()
 
 
@@ -65,8 +65,9 @@ Registrations = tuple[Registration[T], ...]
 class SharedProcessor(Generic[T]):
     """The subscribers of one informer (``sharedProcessor``).
 
-    Handlers are called in the order of registration, in the instant in which a batch arrives.
-    They must only take note and return. One that raises ends the run, as a panic does upstream.
+    Handlers run in registration order as soon as a batch arrives. They should only record the
+    event, for example by enqueuing a key, and return. An exception in a handler aborts the run, as
+    a panic does upstream.
     """
 
     def __init__(self) -> None:
@@ -75,13 +76,13 @@ class SharedProcessor(Generic[T]):
 
 
 def owner_kind(obj: Object) -> str:
-    """Return the kind of an object's controller; without one nothing."""
+    """Return the kind of an object's controlling owner, or an empty string for an orphan."""
     ref = controller_of(obj)
     return "" if ref is None else ref.kind
 
 
 def concerned(registrations: Registrations[T], owner: str) -> list[Registration[T]]:
-    """Return the subscribers to whom an object matters that a controller of this kind owns."""
+    """Return the subscribers to notify about an object controlled by the kind ``owner``."""
     return [
         each
         for each in registrations
@@ -91,25 +92,28 @@ def concerned(registrations: Registrations[T], owner: str) -> list[Registration[
 
 
 def tell_added(registrations: Registrations[T], obj: T, initial: bool) -> None:
-    """Tell of an object that is new to the cache."""
+    """Notify subscribers that an object was added to the cache."""
     for registration in concerned(registrations, owner_kind(obj)):
         if registration.on_add is not None:
             registration.on_add(obj, initial)
 
 
 def tell_updated(registrations: Registrations[T], old: T, new: T) -> None:
-    """Tell of a change; if the version is the same, only those who want resyncs."""
+    """Notify subscribers of an update.
+
+    If the ``resourceVersion`` is unchanged, notify only those that are resyncing.
+    """
     changed = old.metadata.resource_version != new.metadata.resource_version
     kind = owner_kind(new)
     if old.metadata.owner_references is not new.metadata.owner_references:
-        kind = kind if kind == owner_kind(old) else ""  # both owners must hear of it
+        kind = kind if kind == owner_kind(old) else ""  # notify both owners' controllers
     for registration in concerned(registrations, kind):
         if registration.on_update is not None and (changed or registration.syncing):
             registration.on_update(old, new)
 
 
 def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None:
-    """Tell of a deletion."""
+    """Notify subscribers of a deletion."""
     for registration in concerned(registrations, owner_kind(last_state(obj))):
         if registration.on_delete is not None:
             registration.on_delete(obj)
@@ -117,7 +121,7 @@ def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None
 
 # %% book/05_informers.ipynb#a7d1e4c0
 class Audience(Generic[T]):
-    """The subscribers of a batch, chosen once for all pods of an owner that come in a row."""
+    """Selects a batch's subscribers, reusing them for consecutive objects with the same owner."""
 
     __slots__ = ("_chosen", "_of", "_owners", "_processor")
 
@@ -128,7 +132,7 @@ class Audience(Generic[T]):
         self._chosen: list[Registration[T]] = []
 
     def tell(self, old: T | None, new: T) -> None:
-        """Tell of a new or changed object, as `tell_added` and `tell_updated` do."""
+        """Notify subscribers of an add or update, like `tell_added` and `tell_updated`."""
         meta, everybody = new.metadata, self._processor.registrations
         owners = meta.owner_references
         if owners is not self._owners or everybody is not self._of:

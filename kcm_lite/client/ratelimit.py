@@ -28,16 +28,16 @@ T_contra = TypeVar("T_contra", contravariant=True)
 
 
 class RateLimiter(Protocol[T_contra]):
-    """Decides how long a key waits before it is tried again."""
+    """Decides how long to wait before retrying a key."""
 
     def when(self, item: T_contra) -> float:
         """Count a failure of ``item`` and return its delay in seconds."""
 
     def forget(self, item: T_contra) -> None:
-        """Forget the failures of ``item``."""
+        """Reset the failure count of ``item``."""
 
     def num_requeues(self, item: T_contra) -> int:
-        """How many failures of ``item`` are remembered."""
+        """Return the failure count of ``item``."""
 
 
 # %% book/06_work_queue.ipynb#3b97d0da
@@ -50,11 +50,11 @@ class _PerItem(Generic[T]):
         self._failures: dict[T, int] = {}
 
     def forget(self, item: T) -> None:
-        """Forget the failures of ``item``."""
+        """Reset the failure count of ``item``."""
         self._failures.pop(item, None)
 
     def num_requeues(self, item: T) -> int:
-        """How many failures of ``item`` are remembered."""
+        """Return the failure count of ``item``."""
         return self._failures.get(item, 0)
 
     def _count(self, item: T) -> int:
@@ -68,7 +68,7 @@ LONGEST = 2**63 - 1
 
 
 class ItemExponentialFailureRateLimiter(_PerItem[T]):
-    """Doubles a key's delay with each of its failures.
+    """Per-key exponential backoff: the delay doubles after each failure.
 
     Args:
         base: Delay after the first failure, in seconds.
@@ -82,7 +82,7 @@ class ItemExponentialFailureRateLimiter(_PerItem[T]):
         self._base, self._maximum = round(base * SECOND), round(maximum * SECOND)
 
     def when(self, item: T) -> float:
-        """Count a failure of ``item`` and return ``base * 2**(failures before)``, in seconds."""
+        """Count a failure and return ``base * 2**previous_failures`` seconds, up to the cap."""
         failures = self._count(item)
         delay = self._base * (2.0 ** (failures - 1) if failures <= 1024 else inf)
         if delay > float(LONGEST):
@@ -100,9 +100,9 @@ class ItemFastSlowRateLimiter(_PerItem[T]):
     """Gives a key a fixed number of quick retries, then slow ones.
 
     Args:
-        fast: Delay of the first ``max_fast`` failures, in seconds.
-        slow: Delay of all later ones, in seconds.
-        max_fast: How many failures are quick.
+        fast: Delay after each of the first ``max_fast`` failures, in seconds.
+        slow: Delay after each later failure, in seconds.
+        max_fast: The number of fast retries.
     """
 
     __slots__ = ("_fast", "_max_fast", "_slow")
@@ -118,7 +118,7 @@ class ItemFastSlowRateLimiter(_PerItem[T]):
 
 # %% book/06_work_queue.ipynb#5741700d
 class MaxOfRateLimiter(Generic[T]):
-    """Asks several limiters and takes the longest delay."""
+    """Combines several limiters by using the longest delay."""
 
     __slots__ = ("_limiters",)
 
@@ -135,12 +135,12 @@ class MaxOfRateLimiter(Generic[T]):
         return longest
 
     def forget(self, item: T) -> None:
-        """Tell every limiter to forget ``item``."""
+        """Reset ``item`` in every limiter."""
         for limiter in self._limiters:
             limiter.forget(item)
 
     def num_requeues(self, item: T) -> int:
-        """The most failures that any limiter remembers."""
+        """Return the highest failure count among the limiters."""
         return max((limiter.num_requeues(item) for limiter in self._limiters), default=0)
 
 
@@ -150,7 +150,7 @@ class TokenBucket:
 
     Args:
         qps: Tokens added per second. Infinity disables the limit.
-        burst: The most tokens that the bucket holds. It starts full.
+        burst: The bucket's capacity in tokens. It starts full.
     """
 
     __slots__ = ("_clock", "_last", "_tokens", "burst", "qps")
@@ -164,7 +164,7 @@ class TokenBucket:
         return _take(self, LONGEST) / SECOND
 
     def try_accept(self) -> bool:
-        """Take a token if there is one now."""
+        """Take a token if one is available immediately, and return whether it was taken."""
         return _take(self, 0) == 0
 
     async def wait(self) -> None:
@@ -174,7 +174,7 @@ class TokenBucket:
             ValueError: The bucket can never supply a token.
         """
         if self.burst < 1 and self.qps != inf:
-            raise ValueError(f"a token bucket of burst {self.burst} never lets anything through")
+            raise ValueError(f"a token bucket with burst {self.burst} can never supply a token")
         delay = self.reserve()
         if delay:
             await self._clock.sleep(delay)
@@ -182,7 +182,10 @@ class TokenBucket:
 
 # %% book/06_work_queue.ipynb#427b2dde
 def _take(bucket: TokenBucket, patience: int) -> int:
-    """Take one token if it comes within ``patience``; nanoseconds until then, else ``LONGEST``."""
+    """Reserve a token and return the wait in nanoseconds.
+
+    If the wait would exceed ``patience``, reserve nothing and return ``LONGEST``.
+    """
     if bucket.qps == inf:
         return 0
     now = round(bucket._clock.time() * SECOND)
@@ -198,7 +201,7 @@ def _take(bucket: TokenBucket, patience: int) -> int:
 
 
 def _time_for(tokens: float, qps: float) -> int:
-    """Nanoseconds in which ``tokens`` fall at ``qps``."""
+    """Return the nanoseconds needed to accumulate ``tokens`` at the rate ``qps``."""
     if qps <= 0:
         return LONGEST
     duration = tokens / qps * SECOND
@@ -207,7 +210,7 @@ def _time_for(tokens: float, qps: float) -> int:
 
 # %% book/06_work_queue.ipynb#79e3fd2c
 class BucketRateLimiter(Generic[T]):
-    """Limits all keys together, with one token bucket; it knows no key by name."""
+    """Limits the overall retry rate with one token bucket. It keeps no per-key state."""
 
     __slots__ = ("_bucket",)
 
@@ -215,24 +218,24 @@ class BucketRateLimiter(Generic[T]):
         self._bucket = TokenBucket(qps, burst, clock)
 
     def when(self, item: T) -> float:
-        """Return the seconds until the next token is there, and take it."""
+        """Reserve a token, and return the seconds until it is available."""
         return self._bucket.reserve()
 
     def forget(self, item: T) -> None:
-        """Do nothing: a token that was taken is gone."""
+        """Do nothing, because tokens are never returned to the bucket."""
 
     def num_requeues(self, item: T) -> int:
-        """Always 0."""
+        """Return 0, because this limiter does not count failures."""
         return 0
 
 
 def default_controller_rate_limiter(clock: Clock) -> RateLimiter[Hashable]:
-    """5 ms doubling to 1000 s a key; 10 retries a second, burst 100, for all keys together."""
+    """Combine per-key backoff (5 ms to 1000 s) with an overall limit (10 QPS, burst 100)."""
     return MaxOfRateLimiter(
         ItemExponentialFailureRateLimiter(0.005, 1000), BucketRateLimiter(10, 100, clock)
     )
 
 
 def default_item_based_rate_limiter() -> RateLimiter[Hashable]:
-    """1 ms doubling to 1000 s a key; no limit for all keys together."""
+    """Return per-key exponential backoff from 1 ms to 1000 s, with no overall limit."""
     return ItemExponentialFailureRateLimiter(0.001, 1000)

@@ -28,13 +28,13 @@ RESET_SECONDS = 120.0
 
 
 class Backoff:
-    """Delays that double from 0.8 s to 30 s, and begin again two minutes after they began.
+    """Exponential backoff that doubles from 0.8 s to 30 s and resets every two minutes.
 
-    Each is stretched by up to its own length, so that clients do not come back in step.
+    Each delay gets up to 100% jitter, so that clients do not all retry at the same time.
 
     Args:
-        clock: Tells when to begin again.
-        rng: Source of the stretch.
+        clock: Determines when to reset.
+        rng: The source of jitter.
     """
 
     __slots__ = ("_began", "_clock", "_next", "_rng")
@@ -44,7 +44,7 @@ class Backoff:
         self._next, self._began = INITIAL_DELAY, clock.time()
 
     def step(self) -> float:
-        """Return how many seconds to wait now."""
+        """Return the next delay in seconds."""
         now = self._clock.time()
         if now - self._began > RESET_SECONDS:
             self._next, self._began = INITIAL_DELAY, now
@@ -55,39 +55,39 @@ class Backoff:
 
 # %% book/05_informers.ipynb#5fce1668
 class Source(Protocol[T]):
-    """Where the objects come from: the part of a client that lists and watches one type."""
+    """The client interface that a reflector uses to list and watch one type."""
 
     async def list(self) -> ObjectList[T]:
-        """Return all objects, and the version at which that was the state."""
+        """Return all objects and the ``resourceVersion`` of the list."""
 
     def watch(self, resource_version: str, *, send_initial_events: bool = False) -> Watch:
-        """Watch what changes after ``resource_version``."""
+        """Watch for changes after ``resource_version``."""
 
 
 class Sink(Protocol[T_contra]):
-    """Where they go."""
+    """The destination for a reflector's lists and watch events."""
 
     def replace(self, items: Sequence[T_contra], resource_version: str) -> None:
-        """This is all there is, at this version."""
+        """Replace the contents with a complete list taken at ``resource_version``."""
 
     def apply(self, events: Sequence[WatchEvent]) -> None:
-        """These changes followed, in this order."""
+        """Apply watch events in order."""
 
 
 # %% book/05_informers.ipynb#efde9191
 class Reflector(Generic[T]):
-    """Keeps a sink equal to a source, through every interruption.
+    """Keeps a sink in sync with a source, and recovers from watch failures.
 
     Args:
-        source, sink: What to copy, and where to.
-        clock: For the delays.
-        rng: For their stretch.
-        name: For the trace.
-        watch_list: Get the first state as a stream (today) instead of by a list (1.22).
-        trace: Where interruptions are noted.
+        source, sink: Where to read objects from and where to send them.
+        clock: The clock for backoff delays.
+        rng: The source of backoff jitter.
+        name: The reflector's name in the trace.
+        watch_list: Stream the initial state, as v1.36 does, instead of listing it, as 1.22 does.
+        trace: Records list and watch failures.
 
     Attributes:
-        last_sync_resource_version: The version of the last thing that reached the sink.
+        last_sync_resource_version: The last ``resourceVersion`` delivered to the sink.
     """
 
     def __init__(
@@ -107,7 +107,7 @@ class Reflector(Generic[T]):
         self.last_sync_resource_version = ""
 
     async def run(self) -> NoReturn:
-        """List and watch; when that ends, wait a little and do it again."""
+        """List and watch forever, backing off before each relist."""
         while True:
             try:
                 await list_and_watch(self)
@@ -118,7 +118,7 @@ class Reflector(Generic[T]):
 
 # %% book/05_informers.ipynb#6ed0cfec
 async def list_and_watch(reflector: Reflector[T]) -> None:
-    """Bring the sink up to date, then follow the changes until something calls for a new list."""
+    """Bring the sink up to date, then watch for changes until a relist is required."""
     watch = None
     if reflector.watch_list:
         try:
@@ -132,7 +132,7 @@ async def list_and_watch(reflector: Reflector[T]) -> None:
 
 
 def note(reflector: Reflector[T], text: str) -> None:
-    """Put an interruption into the trace."""
+    """Record a list or watch interruption in the trace."""
     if reflector.trace is not None:
         line = f"{reflector.name}: {text}"
         reflector.trace.write(Note(reflector.clock.time(), "reflector", line))
@@ -149,7 +149,7 @@ def sync_with(reflector: Reflector[T], items: Sequence[T], resource_version: str
 
 
 def deliver(reflector: Reflector[T], events: Sequence[WatchEvent]) -> None:
-    """Hand changes to the sink.
+    """Deliver watch events to the sink.
 
     Raises:
         RuntimeError: A handler raised an error that looks like a watch failure. It is wrapped so
@@ -166,8 +166,8 @@ def deliver(reflector: Reflector[T], events: Sequence[WatchEvent]) -> None:
 async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
     """Deliver watch events, and resume from the last resourceVersion when a watch closes.
 
-    Returns: If a watch closes immediately without any events, so that the caller relists.
-    Raises: Any error that requires a relist, usually `Expired`.
+    If a watch closes immediately without any events, return so that the caller relists. Errors that
+    require a relist, usually `Expired`, propagate to the caller.
     """
     clock = reflector.clock
     while True:
@@ -193,7 +193,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
 
 # %% book/05_informers.ipynb#b0d9b615
 async def stream(reflector: Reflector[T]) -> Watch:
-    """Take the first state from a watch: adds up to a bookmark, then the same watch goes on."""
+    """Stream the initial state up to its closing bookmark, and return the open watch."""
     watch = reflector.source.watch(reflector.last_sync_resource_version, send_initial_events=True)
     state: dict[str, T] = {}
     try:

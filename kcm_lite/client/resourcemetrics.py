@@ -1,8 +1,9 @@
-"""What pods use, and other metrics that an autoscaler goes by.
+"""The client interface for the metrics that a HorizontalPodAutoscaler uses.
 
-In a cluster three APIs tell of them: metrics.k8s.io, which the metrics server offers,
-custom.metrics.k8s.io and external.metrics.k8s.io. See: kubernetes
-``pkg/controller/podautoscaler/metrics``.
+A cluster exposes these metrics through three APIs: metrics.k8s.io (served by metrics-server),
+custom.metrics.k8s.io and external.metrics.k8s.io.
+
+See: kubernetes ``pkg/controller/podautoscaler/metrics``.
 """
 
 from __future__ import annotations
@@ -16,12 +17,12 @@ from kcm_lite.api.selectors import Selector
 
 
 class PodMetric(NamedTuple):
-    """A metric of one pod.
+    """A metric sample for one pod.
 
     Attributes:
-        value: In thousandths.
-        timestamp: End of the time over which it was measured.
-        window: Length of that time in seconds.
+        value: The value in milli-units.
+        timestamp: The end of the measurement window.
+        window: The length of the window in seconds.
     """
 
     value: int
@@ -30,54 +31,54 @@ class PodMetric(NamedTuple):
 
 
 class MetricsError(ValueError):
-    """A metric cannot be had."""
+    """A metric is unavailable."""
 
 
 class MetricsClient(Protocol):
-    """Where metrics come from; every method raises `MetricsError` if there are none."""
+    """A source of metrics. Every method raises `MetricsError` if the metric is unavailable."""
 
     async def resource(
         self, name: str, namespace: str, selector: Selector, container: str = ""
     ) -> Mapping[str, PodMetric]:
-        """Return by pod how much CPU or memory it uses, or one container of it."""
+        """Return the CPU or memory usage of each pod, or of the named container in each pod."""
 
     async def pods(
         self, name: str, namespace: str, selector: Selector, labels: Selector
     ) -> Mapping[str, PodMetric]:
-        """Return by pod what a metric of its own is."""
+        """Return the value of a custom metric for each pod."""
 
     async def object(
         self, name: str, namespace: str, ref: CrossVersionObjectReference, labels: Selector
     ) -> int:
-        """Return what a metric of an object is, in thousandths."""
+        """Return the value of an object metric, in milli-units."""
 
     async def external(self, name: str, namespace: str, labels: Selector) -> list[int]:
-        """Return the values of a metric from outside the cluster, in thousandths."""
+        """Return the values of an external metric, in milli-units."""
 
 
 class NoMetrics:
-    """A cluster without any of the three APIs."""
+    """The metrics client for a cluster that serves none of the metrics APIs."""
 
     async def resource(
         self, name: str, namespace: str, selector: Selector, container: str = ""
     ) -> Mapping[str, PodMetric]:
-        """There is no metrics server."""
+        """Raise `MetricsError`, because there is no metrics server."""
         raise _absent("resource", "get pods.metrics.k8s.io")
 
     async def pods(
         self, name: str, namespace: str, selector: Selector, labels: Selector
     ) -> Mapping[str, PodMetric]:
-        """There is no adapter for custom metrics."""
+        """Raise `MetricsError`, because there is no custom metrics adapter."""
         raise _absent("custom", "get pods.custom.metrics.k8s.io")
 
     async def object(
         self, name: str, namespace: str, ref: CrossVersionObjectReference, labels: Selector
     ) -> int:
-        """There is no adapter for custom metrics."""
+        """Raise `MetricsError`, because there is no custom metrics adapter."""
         raise _absent("custom", f"get {ref.kind.lower()}.custom.metrics.k8s.io")
 
     async def external(self, name: str, namespace: str, labels: Selector) -> list[int]:
-        """There is no adapter for external metrics."""
+        """Raise `MetricsError`, because there is no external metrics adapter."""
         raise _absent("external", f"get {name}.external.metrics.k8s.io")
 
 

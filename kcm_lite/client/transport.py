@@ -1,6 +1,6 @@
-"""What a client needs of the way to an API server.
+"""The transport interface between a client and an API server.
 
-The simulated cluster hands it the server in memory; another transport can speak HTTP.
+The simulated cluster uses an in-memory transport. Other implementations can use HTTP.
 """
 
 from __future__ import annotations
@@ -12,31 +12,32 @@ from kcm_lite.api.request import Request, WatchEvent
 
 
 class Watch(Protocol):
-    """An open watch: events come until it fails, closes or is stopped."""
+    """An open watch, which delivers events until it fails, closes or is stopped."""
 
     async def next(self) -> list[WatchEvent]:
-        """Wait for events and return them, oldest first, at least one.
+        """Wait for at least one event, and return the available events, oldest first.
 
         Raises:
-            StatusError: The server gave up; ``Expired`` if it no longer knows what to send.
-            WatchClosed: The server ended the watch in good order.
-            OSError: The connection broke.
+            StatusError: The server reported an error. ``Expired`` means that it no longer has the
+                requested history.
+            WatchClosed: The server closed the watch normally.
+            OSError: The connection was lost.
         """
         ...
 
     def stop(self) -> None:
-        """Let go of it; no more events. A second stop does nothing."""
+        """Stop the watch, so that it delivers no more events. This method is idempotent."""
         ...
 
 
 class Transport(Protocol):
-    """The way to an API server."""
+    """A connection to an API server."""
 
     async def call(self, request: Request) -> Any:
-        """Send a request and return the answer: an object, an ``ObjectList`` or None.
+        """Send a request and return the response: an object, an ``ObjectList`` or None.
 
         Raises:
-            StatusError: The server refused.
+            StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
         ...
@@ -52,16 +53,16 @@ class Transport(Protocol):
         send_initial_events: bool = False,
         client: str = "",
     ) -> Watch:
-        """Begin a watch; what goes wrong is raised by its ``next``.
+        """Start a watch. Any errors are raised by the watch's ``next`` method.
 
         Args:
-            type: Which objects.
-            namespace: Only of this one, if not empty.
-            resource_version: Send what happened after this version.
-            label_selector: Only objects whose labels match.
-            field_selector: Only objects whose fields match.
-            send_initial_events: First send the state as ADDED events, then a BOOKMARK whose
-                object bears the annotation ``k8s.io/initial-events-end``, then what follows.
-            client: Who watches.
+            type: The type of object to watch.
+            namespace: The namespace to watch, or an empty string for all namespaces.
+            resource_version: Send only changes made after this ``resourceVersion``.
+            label_selector: Watch only objects whose labels match.
+            field_selector: Watch only objects whose fields match.
+            send_initial_events: Start by sending existing objects as ADDED events, followed by a
+                BOOKMARK with the ``k8s.io/initial-events-end`` annotation.
+            client: The name of the watching client.
         """
         ...

@@ -46,9 +46,9 @@ class QueueState(Generic[T]):
 
     Attributes:
         order: The keys to hand out, oldest first. Each is in ``dirty`` and not in ``processing``.
-        dirty: The keys that need work. Asked for membership only, never iterated.
-        processing: The keys that workers hold. They may be dirty again.
-        shutting_down: Whether ``add`` ignores its keys.
+        dirty: The keys that need processing. Used only for membership tests, never iterated.
+        processing: The keys that workers are processing. These can also be dirty.
+        shutting_down: If true, ``add`` ignores new keys.
     """
 
     __slots__ = ("_drainers", "_getters", "_watch", "dirty", "order", "processing", "shutting_down")
@@ -58,12 +58,12 @@ class QueueState(Generic[T]):
         self.dirty: set[T] = set()
         self.processing: set[T] = set()
         self.shutting_down = False
-        self._getters: deque[asyncio.Future[None]] = deque()  # workers that wait for a key
-        self._drainers: deque[asyncio.Future[None]] = deque()  # who waits for the last key's done()
-        self._watch: _Watch[T] | None = None  # who is told of every step
+        self._getters: deque[asyncio.Future[None]] = deque()  # workers waiting for a key
+        self._drainers: deque[asyncio.Future[None]] = deque()  # callers waiting for a drain
+        self._watch: _Watch[T] | None = None  # reports operations to the trace and metrics
 
     def __len__(self) -> int:
-        """How many keys wait to be handed out."""
+        """Return the number of queued keys."""
         return len(self.order)
 
 
@@ -171,30 +171,30 @@ class BlockingQueue(DedupQueue[T]):
 
 # %% book/06_work_queue.ipynb#1acdc569
 class QueueMetrics(Protocol[T_contra]):
-    """What a queue reports to its metrics, at the moment it happens."""
+    """The hooks that a queue calls to update its metrics."""
 
     def add(self, item: T_contra) -> None:
-        """``item`` needs work and did not before."""
+        """Record that ``item`` became dirty."""
 
     def get(self, item: T_contra) -> None:
-        """A worker took ``item``."""
+        """Record that a worker started processing ``item``."""
 
     def done(self, item: T_contra) -> None:
-        """A worker gave ``item`` back."""
+        """Record that a worker finished processing ``item``."""
 
     def retry(self) -> None:
-        """A key was added with a delay, zero included."""
+        """Record a delayed add, even if the delay is zero."""
 
     def update_unfinished_work(self) -> None:
-        """Measure how long the keys in progress have been there; called every 500 ms."""
+        """Measure how long the current keys have been in progress. Called every 500 ms."""
 
 
 UPDATE_PERIOD = 0.5
-"""Seconds between two measurements of unfinished work."""
+"""Seconds between measurements of unfinished work."""
 
 
 async def _tick(watch: _Watch[T], queue: QueueState[T], metrics: QueueMetrics[T]) -> None:
-    """Measure at every multiple of the period, until a measurement finds nothing in progress."""
+    """Update the unfinished work metrics periodically until no keys are in progress."""
     clock, busy = watch.clock, True
     while busy:
         age = clock.time() - watch.born
@@ -209,7 +209,7 @@ async def _tick(watch: _Watch[T], queue: QueueState[T], metrics: QueueMetrics[T]
 
 # %% book/06_work_queue.ipynb#37f91fd6
 class _Watch(Generic[T]):
-    """Tells the trace and the metrics what a queue did. Methods are named after the step."""
+    """Reports queue operations to the trace and metrics, with one method per operation."""
 
     __slots__ = ("born", "clock", "metrics", "name", "ticker", "trace")
 
@@ -255,8 +255,8 @@ class WorkQueue(BlockingQueue[T]):
     """A queue for several workers: no key is lost, and no two workers hold the same key.
 
     Args:
-        name: What the trace and the metrics call it.
-        clock: Needed only with a trace or metrics.
+        name: The queue's name in the trace and in metrics.
+        clock: Required only if ``trace`` or ``metrics`` is set.
     """
 
     __slots__ = ("name",)
@@ -282,8 +282,8 @@ class DelayingQueue(WorkQueue[T]):
     """A work queue that can add keys after a delay.
 
     Attributes:
-        lag: Seconds by which the timer is late. Zero; a real one is late by about a millisecond,
-            so that whatever else happens in that instant has happened.
+        lag: Extra timer delay in seconds, 0 by default. A real timer fires about a millisecond
+            late, after everything else that was due at the same instant.
     """
 
     __slots__ = ("_alarm", "_clock", "_heap", "_number", "_ready_at", "lag")
@@ -298,16 +298,16 @@ class DelayingQueue(WorkQueue[T]):
     ) -> None:
         super().__init__(name, clock=clock, trace=trace, metrics=metrics)
         self._clock = clock
-        self._heap: list[tuple[int, int, T]] = []  # (nanosecond, number, key), the next one first
-        self._ready_at: dict[T, int] = {}  # the heap entry that counts for a key
+        self._heap: list[tuple[int, int, T]] = []  # (due time in ns, sequence number, key)
+        self._ready_at: dict[T, int] = {}  # each key's due time; other heap entries are stale
         self._number = count()
         self._alarm: asyncio.TimerHandle | None = None
         self.lag = 0.0
 
     def add_after(self, item: T, seconds: float) -> None:
-        """Add ``item`` in ``seconds``, at once if that is not positive.
+        """Add ``item`` after ``seconds``, or immediately if the delay is not positive.
 
-        A key waits once: of two delays the one that ends earlier counts. ``add`` does not end it.
+        If the key is already waiting, the earlier due time wins. ``add`` does not cancel the wait.
         """
         _later(self, "add_after", item, seconds)
 
@@ -362,10 +362,11 @@ def _ring(queue: DelayingQueue[T], due: int) -> None:
 
 # %% book/06_work_queue.ipynb#45de75e5
 class RateLimitingQueue(DelayingQueue[T]):
-    """A delaying queue that knows how long a key that failed should wait.
+    """A delaying queue that uses a rate limiter to requeue failed keys with backoff.
 
     Args:
-        limiter: Decides about the delays; by default as controllers have it, 5 ms to 1000 s.
+        limiter: Computes the delays. The default is the standard controller rate limiter, which
+            backs off from 5 ms to 1000 s.
     """
 
     __slots__ = ("_limiter",)
@@ -387,11 +388,11 @@ class RateLimitingQueue(DelayingQueue[T]):
         _later(self, "add_rate_limited", item, self._limiter.when(item))
 
     def forget(self, item: T) -> None:
-        """Forget the failures of ``item``. The queue itself does not change."""
+        """Reset the backoff for ``item``. This does not remove it from the queue."""
         if self._watch is not None and self._limiter.num_requeues(item):
             self._watch.record(self, "forget", item)
         self._limiter.forget(item)
 
     def num_requeues(self, item: T) -> int:
-        """How many failures of ``item`` are remembered."""
+        """Return the failure count of ``item``."""
         return self._limiter.num_requeues(item)

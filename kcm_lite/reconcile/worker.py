@@ -27,7 +27,7 @@ PANICS = (
     RecursionError,
     TypeError,
 )
-"""Exceptions that are bugs, as a panic is in Go. All others are errors, which a retry may cure."""
+"""Exceptions that indicate a bug, like a panic in Go. Other exceptions cause a retry."""
 
 Sync = Callable[[T], Awaitable[object]]
 
@@ -42,10 +42,10 @@ async def process_next_work_item(
     controller: str,
     worker: int,
 ) -> bool:
-    """Sync the next key: success forgets its failures, an error requeues it with backoff.
+    """Sync the next key. Reset its backoff on success, or requeue it with backoff on error.
 
-    False means that the queue is shut down and empty. A bug in ``sync`` (see `PANICS`) goes into
-    the trace and on to the caller.
+    Return False when the queue is shut down and empty. An exception that indicates a bug in
+    ``sync`` (see `PANICS`) is recorded in the trace and re-raised.
     """
     try:
         key = await queue.get()
@@ -77,7 +77,7 @@ async def process_next_work_item(
 
 # %% book/06_work_queue.ipynb#2b613da1
 def is_panic(error: Exception) -> bool:
-    """Whether ``error``, or one of the errors gathered in it, is a bug."""
+    """Return whether ``error``, or any member of an exception group, indicates a bug."""
     if isinstance(error, ExceptionGroup):
         return error.subgroup(PANICS) is not None
     return isinstance(error, PANICS)
@@ -92,7 +92,7 @@ async def run_worker(
     controller: str,
     worker: int,
 ) -> None:
-    """Sync one key after the other until the queue is shut down and empty."""
+    """Sync keys one at a time until the queue is shut down and empty."""
     while await process_next_work_item(
         queue, sync, clock=clock, trace=trace, controller=controller, worker=worker
     ):
@@ -101,7 +101,7 @@ async def run_worker(
 
 # %% book/06_work_queue.ipynb#1d01d7f9
 RESTART_PERIOD = 1.0
-"""Seconds until a worker that returned is started again."""
+"""Seconds to wait before restarting a worker that has returned."""
 
 
 def start_workers(
@@ -114,10 +114,11 @@ def start_workers(
     controller: str,
     stop: asyncio.Event | None = None,
 ) -> list[asyncio.Task[None]]:
-    """Start ``n`` workers; each is started again 1 s after it returns, until ``stop`` is set.
+    """Start ``n`` workers, and restart each 1 s after it returns until ``stop`` is set.
 
-    To end them, set ``stop``, shut the queue down, and await the tasks: running syncs finish.
-    A bug in ``sync`` (see `PANICS`) leaves ``clock.run()``; in real time it ends the process.
+    To stop the workers, set ``stop``, shut down the queue and await the tasks. Syncs in progress
+    run to completion. A bug in ``sync`` (see `PANICS`) propagates out of ``clock.run()``, or
+    terminates the process when running in real time.
     """
 
     async def keep_running(worker: int) -> None:
