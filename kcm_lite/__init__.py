@@ -3,8 +3,9 @@
 >>> from kcm_lite import WorkQueue
 >>> queue = WorkQueue()
 
-Importing this package starts nothing, prints nothing and loads none of its rooms: each name below
-loads its own when it is first used. There is more in the rooms, such as ``kcm_lite.api.core``.
+Importing this package starts nothing and prints nothing. Subpackages are loaded lazily, when you
+first use one of the names below. Other names are available from their modules, such as
+``kcm_lite.api.core``.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 
-TYPE_CHECKING = False  # as typing says it, which takes longer to import than all of this
+TYPE_CHECKING = False  # avoids importing typing, which takes longer than this whole module
 if TYPE_CHECKING:
     from kcm_lite.api.meta import replace
     from kcm_lite.apiserver.server import APIServer
@@ -86,7 +87,7 @@ __all__ = [
 ]
 
 
-if not TYPE_CHECKING:  # a type checker would take any name for one that is there
+if not TYPE_CHECKING:  # a type checker that saw __getattr__ would accept misspelled names
 
     def __getattr__(name: str) -> object:
         if name not in _HOME:
@@ -100,7 +101,7 @@ def __dir__() -> list[str]:
 
 
 class _OldPaths:
-    """Is asked for modules that nothing else has found; some of them have moved."""
+    """A fallback import finder that resolves the old paths of moved modules."""
 
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:

@@ -1,6 +1,7 @@
-"""Where the modules of earlier releases are today; programs that import the old paths keep working.
+"""Aliases that keep the import paths of earlier releases working.
 
-A row is an old module and the modules that have its names now. Using one warns of it.
+Each row lists an old module, followed by the modules that now define its names. Using an old path
+emits a ``DeprecationWarning``.
 """
 
 from __future__ import annotations
@@ -106,7 +107,7 @@ MOVED = {
 
 
 def names_of(package: str) -> Callable[[str], Any]:
-    """Return a ``__getattr__`` for what was one module: it finds what that module had."""
+    """Return a ``__getattr__`` that finds a split module's names in their new modules."""
 
     def find(name: str) -> Any:
         if not name.startswith("_") and not _is_module(package, name):
@@ -121,7 +122,7 @@ def names_of(package: str) -> Callable[[str], Any]:
 
 
 def tables_of(module: str, **tables: Callable[[], Any]) -> Callable[[str], Any]:
-    """Return a ``__getattr__`` for tables that a registry has replaced: what it holds now."""
+    """Return a ``__getattr__`` that builds legacy tables from the registry that replaced them."""
 
     def find(name: str) -> Any:
         if name in tables:
@@ -132,24 +133,24 @@ def tables_of(module: str, **tables: Callable[[], Any]) -> Callable[[str], Any]:
 
 
 def _is_module(package: str, name: str) -> bool:
-    """Whether a package has such a module: the import system asks for a name first."""
+    """Return whether ``name`` is a submodule. The import system tries attribute lookup first."""
     is_package = hasattr(sys.modules[package], "__path__")
     return is_package and util.find_spec(f"{package}.{name}") is not None
 
 
 def find_spec(name: str) -> ModuleSpec | None:
-    """Return how to load a module by its old path; None if there was none."""
+    """Return the module spec for an old path, or None if the path is unknown."""
     return ModuleSpec(name, _Alias()) if name in MOVED else None
 
 
 class _Alias(Loader):
-    """Loads a module under its old name; if it is still one, both names mean the same module."""
+    """Load a module under its old name. Unless it was split, both names refer to one module."""
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """Leave it to the import system: `exec_module` replaces it."""
+        """Use the default module object, which `exec_module` replaces."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Put the module of today in the place of the old one."""
+        """Redirect the old module to its replacement."""
         old = module.__name__
         new = MOVED[old]
         _warn(old, " and ".join(new))

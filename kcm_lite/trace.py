@@ -1,7 +1,7 @@
-"""Everything that happens, recorded once: an append-only log of typed records.
+"""The trace: an append-only log of typed records that describe everything in a run.
 
-Rooms on every floor write here; figures, tables, explanations, reports and tests only read.
-Records hold the (frozen) objects themselves, so writing one costs no copy.
+Components in every layer write to the trace. Figures, tables, explanations, reports and tests only
+read it. Records refer directly to the immutable API objects, so nothing is copied.
 """
 
 from __future__ import annotations
@@ -18,24 +18,24 @@ R = TypeVar("R", bound="Record")
 
 
 class Record(msgspec.Struct, frozen=True, gc=False):
-    """Something that happened at ``t`` seconds of the clock."""
+    """The base class of trace records. ``t`` is the clock time in seconds."""
 
     t: float
 
 
 class ApiWrite(Record, frozen=True, gc=False):
-    """A write request that reached the API server, in commit order, refused ones included."""
+    """A write request that reached the API server, even if rejected. Recorded in commit order."""
 
-    agent: str  # who asked: "replicaset-controller", "kubelet", "user"
+    agent: str  # the caller: "replicaset-controller", "kubelet", "user"
     verb: str  # create, update, patch, delete
     resource: str  # "pods", "replicasets"
     subresource: str  # "", "status", "scale", "binding"
     namespace: str
-    name: str  # a refused create with generateName: the prefix
-    code: int  # HTTP code
-    message: str = ""  # of a refusal
-    old: Object | None = None  # as stored before; None: did not exist
-    new: Object | None = None  # as stored after; None: gone, or refused
+    name: str  # the generateName prefix if such a create was rejected
+    code: int  # HTTP status code
+    message: str = ""  # the error message, if the request was rejected
+    old: Object | None = None  # the object before the write; None if it did not exist
+    new: Object | None = None  # the object after the write; None if deleted or rejected
     patch: Any = None  # the body of a patch
     options: Any = None  # DeleteOptions of a delete
 
@@ -52,7 +52,7 @@ class Delivery(Record, frozen=True, gc=False):
 
 
 class QueueOp(Record, frozen=True, gc=False):
-    """A step of a work queue."""
+    """A work queue operation."""
 
     queue: str
     op: str  # add, get, done, add_after, add_rate_limited, forget, shut_down
@@ -62,7 +62,7 @@ class QueueOp(Record, frozen=True, gc=False):
 
 
 class SyncStart(Record, frozen=True, gc=False):
-    """A worker takes up a key."""
+    """A worker started syncing a key."""
 
     controller: str
     worker: int
@@ -70,7 +70,7 @@ class SyncStart(Record, frozen=True, gc=False):
 
 
 class SyncEnd(Record, frozen=True, gc=False):
-    """A worker is done with a key; ``error`` is empty when it went well."""
+    """A worker finished syncing a key. ``error`` is empty on success."""
 
     controller: str
     worker: int
@@ -79,7 +79,7 @@ class SyncEnd(Record, frozen=True, gc=False):
 
 
 class ExpectationChange(Record, frozen=True, gc=False):
-    """A controller now expects to see so many creations and deletions of its key's objects."""
+    """A change in the number of creations and deletions that a controller expects for a key."""
 
     controller: str
     key: str
@@ -89,18 +89,18 @@ class ExpectationChange(Record, frozen=True, gc=False):
 
 
 class Decision(Record, frozen=True, gc=False):
-    """A choice that a controller made, and why: what `explain` tells."""
+    """A controller's decision and the reason for it, as reported by `explain`."""
 
     controller: str
-    key: str  # the object that the controller works for
+    key: str  # the object being reconciled
     what: str  # "victim", "batch", "requeue", "adopt", "release", ...
-    subject: str  # the object that was chosen, a key
+    subject: str  # the key of the chosen object
     reason: str  # one sentence
     data: Any = None
 
 
 class Note(Record, frozen=True, gc=False):
-    """Something done to the cluster from outside: a scenario's action, a fault, a crash."""
+    """An external event that affected the cluster, such as a scenario action, fault or crash."""
 
     source: str  # "scenario", "fault", "panic", "cluster"
     text: str
@@ -108,23 +108,23 @@ class Note(Record, frozen=True, gc=False):
 
 
 class Refusal(Record, frozen=True, gc=False):
-    """A user's action that the API server refused, or kubectl by itself."""
+    """A user action that was rejected by the API server or by kubectl's client-side checks."""
 
-    where: str  # its place in the scenario, such as "actions[2]"
+    where: str  # the location in the scenario, such as "actions[2]"
     action: str  # "create", "scale"
-    code: int  # HTTP; 0 if the server was not asked
-    reason: str  # "Forbidden", "NotFound"; "" if the server was not asked
+    code: int  # HTTP status code; 0 if no request was sent
+    reason: str  # "Forbidden", "NotFound"; "" if no request was sent
     message: str
     text: str  # what kubectl prints
 
 
 class Trace:
-    """The log.
+    """The log of a run.
 
     Attributes:
-        records: What happened, oldest first. Append only.
-        detail: False leaves out the frequent records (deliveries, queue steps, syncs,
-            expectations, decisions) and keeps writes and notes; for large runs.
+        records: The records, oldest first. This list is append-only.
+        detail: Set to False in large runs to omit high-volume records (deliveries, queue
+            operations, syncs, expectations and decisions). Writes and notes are still recorded.
     """
 
     __slots__ = ("detail", "records", "write")

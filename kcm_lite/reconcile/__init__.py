@@ -1,4 +1,4 @@
-"""What several controllers share: expectations, owner references, pod control, workers.
+"""Helpers shared by controllers: expectations, owner references, pod control and workers.
 
-Start with ``worker`` and ``expectations``. Controllers of your own may use all of it.
+Start with ``worker`` and ``expectations``. Your own controllers can use any of these modules.
 """

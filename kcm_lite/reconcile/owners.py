@@ -1,4 +1,4 @@
-"""Who has an object, and who would take it if nobody does."""
+"""Find an object's controlling owner, or the owners that could adopt an orphan."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 def owner_of(obj: Object, kind: type[O], cache: Cache[O]) -> O | None:
-    """Find the controller of an object: by name, then make sure that it is the same one."""
+    """Look up an object's controlling owner by name, and return it only if the UID matches."""
     ref = controller_of(obj)
     if ref is None or ref.kind != kind.KIND:
         return None
@@ -24,7 +24,7 @@ def owner_of(obj: Object, kind: type[O], cache: Cache[O]) -> O | None:
 
 
 def takers_of(orphan: Object, cache: Cache[O]) -> Iterator[O]:
-    """Yield those who would take an object; an empty selector takes nothing."""
+    """Yield the owners whose selectors match an orphan. An empty selector matches nothing."""
     meta = orphan.metadata
     if not meta.labels:
         return

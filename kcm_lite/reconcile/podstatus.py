@@ -1,4 +1,4 @@
-"""Conditions of pods, and the patch that writes them.
+"""Update pod conditions and patch pod status.
 
 See: upstream ``pkg/api/v1/pod`` (UpdatePodCondition) and ``pkg/util/pod`` (PatchPodStatus).
 """
@@ -15,26 +15,26 @@ from kcm_lite.api.serial import to_wire
 from kcm_lite.client.clientset import Client
 
 DISRUPTION_TARGET = "DisruptionTarget"
-"""The condition of a pod that is deleted because of a disruption; its reason says by whom."""
+"""The condition set on a pod that is deleted due to a disruption. Its reason gives the cause."""
 
 NODE_NAME_INDEX = "spec.nodeName"
-"""Name of the index that finds the pods of a node."""
+"""The name of the index of pods by node."""
 
 
 @cache
 def _under(node: str) -> tuple[str, ...]:
-    return (node,) if node else ()  # one for all pods of a node
+    return (node,) if node else ()  # cached, so all pods on a node share one tuple
 
 
 def index_by_node_name(pod: Pod) -> tuple[str, ...]:
-    """Give the index `NODE_NAME_INDEX` the node of a pod, if it has one."""
+    """Return a pod's `NODE_NAME_INDEX` keys: its node name, if it has been scheduled."""
     return _under(pod.spec.node_name)
 
 
 def update_pod_condition(status: PodStatus, condition: Condition, now: datetime) -> PodStatus:
-    """Return a status with a condition set; the same one if that changes nothing.
+    """Return the status with a condition set, or the same instance if nothing changes.
 
-    The time of transition is ``now``, or the old one if ``status`` of the condition stays.
+    ``lastTransitionTime`` is set to ``now`` only if the condition is new or its status changes.
     """
     condition = replace(condition, last_transition_time=now)
     for i, before in enumerate(status.conditions):
@@ -50,11 +50,11 @@ def update_pod_condition(status: PodStatus, condition: Condition, now: datetime)
 
 
 async def patch_pod_status(client: Client, pod: Pod, status: PodStatus) -> Pod:
-    """Write what differs between a pod's status and a new one, if it is still the same pod.
+    """Patch the changed fields of a pod's status, using its UID as a precondition.
 
     Raises:
-        Conflict: Another pod has its name now.
-        NotFound: It is gone.
+        Conflict: The pod has been replaced by another with the same name.
+        NotFound: The pod no longer exists.
     """
     meta, old = pod.metadata, pod.status
     changes: dict[str, Any] = {}

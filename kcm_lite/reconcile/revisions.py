@@ -1,7 +1,9 @@
-"""Revisions: frozen copies of a template, by which a workload knows old pods from new ones.
+"""ControllerRevisions: immutable pod template snapshots that distinguish old pods from new.
 
-StatefulSets and DaemonSets keep them. A StatefulSet's have the names that a real cluster gives: the
-hash is taken of the same JSON. See: upstream ``pkg/controller/history``.
+StatefulSets and DaemonSets use them. StatefulSet revisions get the same names as on a real cluster,
+because the hash is computed from the same JSON.
+
+See: upstream ``pkg/controller/history``.
 """
 
 from __future__ import annotations
@@ -26,21 +28,21 @@ from kcm_lite.reconcile.podutil import pod_controller_index_key
 Revisions = Sequence[ControllerRevision]
 
 REVISION_LABEL = "controller-revision-hash"
-"""The label by which a pod says what revision it is of."""
+"""The label that identifies a pod's revision."""
 
 REVISION_OWNER_INDEX = "revisionController"
-MAX_PREFIX = 223  # so much of an owner's name goes into a revision's
+MAX_PREFIX = 223  # maximum length of the owner's name within a revision name
 
 
 def index_by_owner(revision: ControllerRevision) -> tuple[str, ...]:
-    """Index under the controller; orphans are under their namespace."""
+    """Index a revision by its controlling owner, or by namespace if it is an orphan."""
     return (pod_controller_index_key(revision.metadata.namespace, controller_of(revision)),)
 
 
 def of_owner(
     indexer: Indexer[ControllerRevision], owner: StatefulSet | DaemonSet
 ) -> list[ControllerRevision]:
-    """Return the revisions that an owner controls, and those that nobody does."""
+    """Return the revisions that an owner controls, plus the orphans in its namespace."""
     meta = owner.metadata
     mine = OwnerReference(kind=owner.KIND, name=meta.name, uid=meta.uid)
     found: list[ControllerRevision] = []
@@ -51,7 +53,7 @@ def of_owner(
 
 
 def in_order(revisions: Iterable[ControllerRevision]) -> list[ControllerRevision]:
-    """Return revisions by number; among equal ones the older goes first."""
+    """Sort revisions by revision number, then by creation time and name."""
 
     def age(revision: ControllerRevision) -> tuple[int, float, str]:
         born = revision.metadata.creation_timestamp
@@ -62,7 +64,7 @@ def in_order(revisions: Iterable[ControllerRevision]) -> list[ControllerRevision
 
 @by_identity
 def template_data(template: PodTemplateSpec) -> Mapping[str, Any]:
-    """Return the patch that puts a template back into a workload: what a revision holds."""
+    """Return the data that a revision stores: a patch that restores the pod template."""
     wire = to_wire(template)
     for group in ("containers", "initContainers"):
         for container in wire["spec"].get(group, ()):
@@ -72,13 +74,13 @@ def template_data(template: PodTemplateSpec) -> Mapping[str, Any]:
 
 @by_identity
 def template_of(data: Mapping[str, Any]) -> PodTemplateSpec:
-    """Return the template that a revision holds."""
+    """Return the pod template stored in a revision's data."""
     return convert(data["spec"]["template"], PodTemplateSpec)
 
 
 @by_identity
 def revision_hash(data: Mapping[str, Any], collisions: int) -> str:
-    """Return a few letters that stand for a revision's data; another count gives others."""
+    """Return a short hash of a revision's data and the collision count."""
     ordered = json.loads(json.dumps(data, sort_keys=True))
     number = 0x811C9DC5  # FNV-1, 32 bits
     for byte in f"{to_json(ordered)}{collisions}".encode():
@@ -89,12 +91,12 @@ def revision_hash(data: Mapping[str, Any], collisions: int) -> str:
 def new_revision(
     owner: StatefulSet | DaemonSet, number: int, digest: str, label: str
 ) -> ControllerRevision:
-    """Return the revision of an owner's template.
+    """Build a ControllerRevision from an owner's pod template.
 
     Args:
-        number: Its place in the history.
-        digest: What its name ends with.
-        label: The label that holds the digest.
+        number: The revision number.
+        digest: The hash to append to the name.
+        label: The key of the label that stores the hash.
     """
     labels = {**owner.spec.template.metadata.labels, label: digest}
     meta = ObjectMeta(
@@ -110,10 +112,10 @@ def new_revision(
 
 
 async def create_or_find(client: Client, revision: ControllerRevision) -> ControllerRevision | None:
-    """Create a revision, or return the one of its name if it holds the same.
+    """Create a revision, or return an existing one with the same name and data.
 
     Returns:
-        None if another one has the name.
+        The revision, or None if the name is taken by a revision with different data.
     """
     meta = revision.metadata
     try:
@@ -124,7 +126,7 @@ async def create_or_find(client: Client, revision: ControllerRevision) -> Contro
 
 
 async def renumber(client: Client, revision: ControllerRevision, number: int) -> ControllerRevision:
-    """Give a revision another place in the history."""
+    """Update a revision's number."""
     if revision.revision == number:
         return revision
     return await client.update(replace(revision, revision=number))

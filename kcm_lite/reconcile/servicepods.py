@@ -1,4 +1,4 @@
-"""Which pods a service means, which services a change of a pod concerns, and what both ends share.
+"""Match Services to pods, and other helpers for the Endpoints and EndpointSlice controllers.
 
 See: upstream ``k8s.io/endpointslice/util``.
 """
@@ -23,23 +23,23 @@ from kcm_lite.trace import Decision, Trace
 V = TypeVar("V")
 
 TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
-"""Says when that happened which the last change of the endpoints answers."""
+"""The annotation that records the time of the change that triggered the last endpoints update."""
 
 
-# ---- pods of a service
+# ---- pods selected by a Service
 
 
 def selects(service: Service, pod: Pod) -> bool:
-    """Whether a service means a pod; without a selector it means none."""
+    """Return whether a Service selects a pod. A Service without a selector selects no pods."""
     wanted = service.spec.selector
     return bool(wanted) and wanted.items() <= pod.metadata.labels.items()
 
 
 def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
-    """Return the pods that a service means, oldest first."""
+    """Return the pods that a Service selects, oldest first."""
     found, labels, meant = [], None, False
     for pod in pods.by_index(NAMESPACE_INDEX, service.metadata.namespace):
-        if pod.metadata.labels is not labels:  # pods of one template share them
+        if pod.metadata.labels is not labels:  # pods from one template share a label map
             labels, meant = pod.metadata.labels, selects(service, pod)
         if meant:
             found.append(pod)
@@ -47,16 +47,19 @@ def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
 
 
 class PerPod(Generic[V]):
-    """What each pod is to a service, kept from sync to sync: as a rule only one pod has changed."""
+    """A cache of per-pod results for each Service. Usually only one pod changes between syncs."""
 
     def __init__(self) -> None:
         self._known: dict[str, tuple[Service, dict[str, tuple[Pod, V]]]] = {}
 
     def of(self, service: Service, pods: list[Pod], work_out: Callable[[Pod], V]) -> list[V]:
-        """Return ``work_out`` of each pod; it may depend only on the service and the pod."""
+        """Return ``work_out(pod)`` for each pod.
+
+        Results are cached, so they must depend only on the Service and the pod.
+        """
         key = object_key(service)
         before, known = self._known.get(key, (None, {}))
-        if before is not service or len(known) > 2 * len(pods):  # or most of those pods are gone
+        if before is not service or len(known) > 2 * len(pods):  # or most entries are stale
             known = {}
         self._known[key] = service, known
         out = []
@@ -68,20 +71,20 @@ class PerPod(Generic[V]):
         return out
 
     def forget(self, key: str) -> None:
-        """Forget a service that is gone."""
+        """Drop the cached results for a deleted Service."""
         self._known.pop(key, None)
 
 
 def has_endpoints(service: Service) -> bool:
-    """Whether a controller keeps the endpoints of a service: it has a selector and is no alias."""
+    """Return whether a Service has managed endpoints: it has a selector and is not ExternalName."""
     return bool(service.spec.selector) and service.spec.type != "ExternalName"
 
 
 def can_be_reached(pod: Pod, *, terminating: bool) -> bool:
-    """Whether a pod belongs into endpoints: it runs or will, and has an address.
+    """Return whether a pod belongs in endpoints: it has an IP address and has not finished.
 
     Args:
-        terminating: Whether pods that are being deleted belong there, too.
+        terminating: Whether to include terminating pods.
     """
     if is_pod_terminal(pod) or not (pod.status.pod_ip or pod.status.pod_ips):
         return False
@@ -89,18 +92,18 @@ def can_be_reached(pod: Pod, *, terminating: bool) -> bool:
 
 
 def has_hostname(pod: Pod, service: Service) -> bool:
-    """Whether a pod can be found by a name of its own behind that of the service."""
+    """Return whether a pod has its own DNS hostname under the Service's domain."""
     return bool(pod.spec.hostname) and pod.spec.subdomain == service.metadata.name
 
 
 def addresses_of(pod: Pod, family: str) -> list[str]:
-    """Return the addresses of a pod that are ``IPv4``, or ``IPv6``."""
+    """Return a pod's IP addresses in the given family, ``IPv4`` or ``IPv6``."""
     found = [ip_address(ip.ip) for ip in pod.status.pod_ips]
     return [str(ip) for ip in found if f"IPv{ip.version}" == family]
 
 
 def find_port(pod: Pod, port: ServicePort) -> int | None:
-    """Return the pod's port that a service's port leads to; None if it has none of that name."""
+    """Resolve a Service's target port on a pod, or return None if the named port is missing."""
     if not isinstance(port.target_port, str):
         return port.target_port or port.port
     sidecars = (c for c in pod.spec.init_containers if c.restart_policy == "Always")
@@ -111,11 +114,11 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
     return None
 
 
-# ---- services of a pod
+# ---- Services that select a pod
 
 
 def services_of(pod: Pod, services: Indexer[Service]) -> dict[str, None]:
-    """Return the keys of the services that mean a pod."""
+    """Return the keys of the Services that select a pod."""
     namespace = pod.metadata.namespace
     found = services.by_index(NAMESPACE_INDEX, namespace)
     return {f"{namespace}/{s.metadata.name}": None for s in found if selects(s, pod)}
@@ -124,11 +127,11 @@ def services_of(pod: Pod, services: Indexer[Service]) -> dict[str, None]:
 def services_to_update(
     old: Pod | None, new: Pod | None, services: Indexer[Service]
 ) -> Iterable[str]:
-    """Return the keys of the services whose endpoints a change of a pod may change.
+    """Return the keys of the Services whose endpoints a pod event may affect.
 
     Args:
-        old: The pod before; None if it is new.
-        new: The pod now; None if it is gone.
+        old: The previous pod, or None if it was just created.
+        new: The current pod, or None if it was deleted.
     """
     if not services.items:
         return ()
@@ -146,7 +149,7 @@ def services_to_update(
 
 def _reached_otherwise(old: Pod, new: Pod) -> bool:
     if new.metadata.deletion_timestamp is not None:
-        return old is not new  # upstream compares the two times as pointers: every change counts
+        return old is not new  # upstream compares timestamp pointers, so any update counts
     return (
         old.metadata.deletion_timestamp is not None
         or old.status.pod_ips != new.status.pod_ips
@@ -158,19 +161,19 @@ def _host(pod: Pod) -> tuple[str, str]:
     return pod.spec.hostname, pod.spec.subdomain
 
 
-# ---- since when
+# ---- trigger times
 
 
 class TriggerTimes:
-    """Remembers, by service, what it has seen: so it knows what the next change answers."""
+    """Track the changes observed for each Service, to find what triggered an endpoints update."""
 
     def __init__(self) -> None:
         self._seen: dict[str, dict[str, datetime]] = {}
 
     def of(self, service: Service, pods: Iterable[Pod]) -> datetime | None:
-        """Return when the earliest change happened that was not seen before; None: none was.
+        """Return the time of the earliest newly observed change, or None if there is none.
 
-        What counts is the creation of the service and each pod's last change between ready and not.
+        The changes considered are the Service's creation and each pod's last readiness transition.
         """
         meta = service.metadata
         key, born = f"{meta.namespace}/{meta.name}", meta.creation_timestamp
@@ -186,28 +189,28 @@ class TriggerTimes:
         return min(changed, default=None)
 
     def forget(self, key: str) -> None:
-        """Forget a service that is gone."""
+        """Stop tracking a deleted Service."""
         self._seen.pop(key, None)
 
 
 def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str, str]:
-    """Return annotations that say since when a change was due, or that nobody knows."""
+    """Return the annotations with the trigger time set, or removed if it is unknown."""
     out = {k: v for k, v in annotations.items() if k != TRIGGER_TIME}
     if changed is not None:
         out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
     return out
 
 
-# ---- for how long
+# ---- retries
 
 MAX_RETRIES = 15
-"""Retries in a row after which a service is left alone until something happens to it."""
+"""The number of consecutive retries before a Service is dropped until its next event."""
 
 
 def giving_up(
     sync: Sync[str], queue: RateLimitingQueue[str], clock: Clock, trace: Trace | None, agent: str
 ) -> Sync[str]:
-    """Return a sync that drops its key after `MAX_RETRIES` retries."""
+    """Wrap a sync function so that a key is dropped after `MAX_RETRIES` retries."""
 
     async def limited(key: str) -> None:
         try:

@@ -1,8 +1,8 @@
-"""Loops that look at everything every so often, but only when there may be something to see.
+"""Periodic control loops that skip idle iterations.
 
-Upstream's node monitor looks at all nodes every 5 s, the pod garbage collector at all pods every
-20 s. Nearly always nothing has changed since. Here the loop sleeps until something wakes it, and
-then acts at the moment at which upstream's would: at the next multiple of its period.
+Upstream's node monitor scans all nodes every 5 s, and its pod garbage collector scans all pods
+every 20 s. Most scans find no changes. In kcm-lite, such a loop sleeps until it is triggered, then
+runs at the next multiple of its period, exactly when upstream's loop would.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from kcm_lite.clock import Clock
 
 
 class Ticks:
-    """The moments of a periodic loop.
+    """The schedule of a periodic loop.
 
     Args:
-        clock: Its time.
-        period: Seconds between two moments; the first is when this is made.
+        clock: The clock to schedule ticks on.
+        period: Seconds between ticks, counted from when this object is created.
 
     Attributes:
-        last: When the loop last began to look.
+        last: The start time of the most recent iteration.
     """
 
     def __init__(self, clock: Clock, period: float) -> None:
@@ -34,12 +34,12 @@ class Ticks:
         self._now = asyncio.Event()
 
     def at_or_after(self, when: float) -> float:
-        """Return the first moment that is not before ``when``."""
+        """Return the time of the first tick at or after ``when``."""
         count = math.ceil(round((when - self.start) / self.period, 6))
         return round(self.start + count * self.period, 9)
 
     def wake(self, when: float = -math.inf) -> None:
-        """Let the loop look at its first moment from now on, or from ``when`` on."""
+        """Schedule an iteration for the next tick, but no earlier than ``when``."""
         now = self.clock.time()
         due = self.at_or_after(max(when, now))
         if due <= self.last:
@@ -55,7 +55,7 @@ class Ticks:
         self._now.set()
 
     async def next(self) -> None:
-        """Wait until it is time to look."""
+        """Wait for the next scheduled iteration."""
         await self._now.wait()
         self._now.clear()
         self.last = self.clock.time()
