@@ -58,7 +58,10 @@ SERVICE = manifest("v1", "Service", spec={"ports": [{"port": 80, "targetPort": "
             manifest("v1", "PersistentVolumeClaim", spec={"resources": {"requests": {"x": "1GB"}}}),
             "spec.resources.requests[x]: ",
         ),
-        (manifest("v1", "Service", spec={"ports": [{1: 2}]}), "spec.ports[0]: expected str as a"),
+        (
+            manifest("v1", "Service", spec={"ports": [{1: 2}]}),
+            "spec.ports[0]: expected a string key",
+        ),
     ],
 )
 def test_what_a_strict_reading_refuses(raw: dict[str, Any], problem: str) -> None:
@@ -112,8 +115,8 @@ def test_what_is_missing_and_what_no_word_is(spec: dict[str, Any], problems: lis
 @pytest.mark.parametrize(
     ("release", "problems"),
     [
-        ((1, 25), ["in 1.25: Kubernetes has it since 1.28"]),
-        ((1, 27), ["in 1.27: Kubernetes has it since 1.28"]),
+        ((1, 25), ["in 1.25: Kubernetes added it in 1.28"]),
+        ((1, 27), ["in 1.27: Kubernetes added it in 1.28"]),
         ((1, 28), []),
         ((1, 36), []),
         ((1, 20), []),  # not in the table: read as today
@@ -128,7 +131,7 @@ def test_a_release_knows_its_own_fields(release: Release, problems: list[str]) -
 
 def test_a_release_has_forgotten_fields() -> None:
     raw = manifest("networking.k8s.io/v1", "NetworkPolicy", status={})
-    assert found(raw) == ["status: unknown field in 1.36: Kubernetes had it until 1.27"]
+    assert found(raw) == ["status: unknown field in 1.36: Kubernetes last supported it in 1.27"]
 
 
 def test_every_type_of_the_table_can_be_read() -> None:

@@ -215,7 +215,7 @@ def with_container(container: Any) -> dict[str, Any]:
         ),
         (
             rs(selector={"matchLabels": {1: "a"}}),
-            "spec.selector.matchLabels[1]: expected str as a name, got int",
+            "spec.selector.matchLabels[1]: expected a string key, got int",
         ),
         (with_container("x"), "spec.template.spec.containers[1]: expected map, got str"),
         (
@@ -238,11 +238,11 @@ def with_container(container: Any) -> dict[str, Any]:
             ' got "2026-02-30T00:00:00Z"',
         ),
         ({**rs(), "metadata": "x"}, "metadata: expected map, got str"),
-        (ODD_KEY, "expected str as a name, got int"),
+        (ODD_KEY, "expected a string key, got int"),
         ([], "expected map, got list"),
         ("x", "expected map, got str"),
-        ({}, "kind: missing; it says what the object is"),
-        ({"kind": "Pod"}, "apiVersion: missing; it says what the object is"),
+        ({}, "kind: missing; every manifest must set this field"),
+        ({"kind": "Pod"}, "apiVersion: missing; every manifest must set this field"),
         ({"kind": 5, "apiVersion": "v1"}, "kind: expected str, got int"),
         (
             {"kind": "Pod", "apiVersion": "apps/v1"},

@@ -85,12 +85,12 @@ c: {d: "\'", e: plain\'s}	# a tab before the comment
 def test_aliases_that_grow_are_refused_at_once() -> None:
     lines = ["x0: &x0 {a: b, c: d}"]
     lines += [f"x{i}: &x{i} {{a: *x{i - 1}, c: *x{i - 1}}}" for i in range(1, 200)]
-    with pytest.raises(ManifestError, match=r"line 9: aliases grow too much: .* 99% are allowed"):
+    with pytest.raises(ManifestError, match=r"line 9: too much alias expansion: .* limit is 99%"):
         load_documents("\n".join(lines))
     merged = [
         line.replace("a: *", "<<: [*").replace(", c:", ",").replace("}", "]}") for line in lines
     ]
-    with pytest.raises(ManifestError, match="aliases grow too much"):
+    with pytest.raises(ManifestError, match="too much alias expansion"):
         load_documents("\n".join([lines[0], *merged[1:]]))
     assert len(read("a: &a {b: 1}\nc: [" + "*a, " * 5000 + "]")["c"]) == 5000
     assert allowed_copies(1000) == 0.99
@@ -103,18 +103,18 @@ def test_depth_has_a_limit(form: str) -> None:
         return "k: 1\n---\n" + '{"a": ' * levels + "1" + "}" * levels
 
     assert len(load_documents(nested(DEEPEST))) == 2
-    with pytest.raises(ManifestError, match=f"document 2, line 3: .* at most {DEEPEST} levels"):
+    with pytest.raises(ManifestError, match=f"document 2, line 3: .* limit is {DEEPEST} levels"):
         load_documents(nested(DEEPEST + 1))
-    with pytest.raises(ManifestError, match=f"document 1, line 1: .* at most {DEEPEST} levels"):
+    with pytest.raises(ManifestError, match=f"document 1, line 1: .* limit is {DEEPEST} levels"):
         load_documents("a: " + "[" * DEEPEST + "]" * DEEPEST)
 
 
 def test_size_has_a_limit() -> None:
     large = f"kind: ConfigMap\ndata: {{a: {'x' * LARGEST_OBJECT}}}"
-    with pytest.raises(ManifestError, match=r"document 2, line 3: an object of .* takes 3,145,728"):
+    with pytest.raises(ManifestError, match=r"document 2, line 3: the object is .* is 3,145,728"):
         load_documents(f"a: 1\n---\n{large}")
     assert load_documents(large[: LARGEST_OBJECT - 100] + "}")
-    with pytest.raises(ManifestError, match="a document of 32 MB; at most 32 MB are read"):
+    with pytest.raises(ManifestError, match="the document is 32 MB, but the limit is 32 MB"):
         load_documents("a: " + "x" * LARGEST)
 
 

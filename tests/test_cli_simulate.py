@@ -181,11 +181,11 @@ def test_a_refused_action_is_told_and_counted_and_the_run_goes_on(
         ),
         (
             "apiVersion: extensions/v1beta1\nkind: Deployment\nmetadata: {name: x}\n",
-            'kind "Deployment" in version "extensions/v1beta1" (removed in 1.16, it is in apps/v1)',
+            'kind "Deployment" in version "extensions/v1beta1" (removed in 1.16, use apps/v1)',
         ),
         (
             "apiVersion: batch/v1beta1\nkind: CronJob\nmetadata: {name: x}\n",
-            'kind "CronJob" in version "batch/v1beta1" (removed in 1.25, it is in batch/v1)',
+            'kind "CronJob" in version "batch/v1beta1" (removed in 1.25, use batch/v1)',
         ),
         ("a: [", "bad.yaml: document 1, line 2"),
         ("- 1\n", "bad.yaml: document 1, line 1: expected a map, got list"),

@@ -1,4 +1,4 @@
-"""The objects of the API: typed, frozen, read from YAML, given defaults, validated.
+"""Typed, immutable Kubernetes API objects, with YAML parsing, defaulting and validation.
 
-Every room may use it; it knows none of them.
+Any other subpackage can import this one, which depends on none of them.
 """

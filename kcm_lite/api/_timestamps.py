@@ -12,7 +12,8 @@ _LATEST = datetime.max.replace(microsecond=0, tzinfo=UTC)
 def add_seconds(time: datetime, seconds: int) -> datetime:
     """Return ``time`` plus ``seconds``, limited to the years 1 to 9999.
 
-    Go counts a duration in 64-bit nanoseconds, so more than 292 years wrap around, as they do here.
+    Go stores durations as 64-bit nanoseconds, which overflow after 292 years. This function wraps
+    around in the same way.
     """
     wrapped = ((seconds * _NANOSECONDS + 2**63) % 2**64 - 2**63) // _NANOSECONDS
     try:

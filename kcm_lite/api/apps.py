@@ -10,11 +10,11 @@ from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct
 
 REPLICA_FAILURE = "ReplicaFailure"
-"""The condition of sets and Deployments that says why pods could not be created or deleted."""
+"""The ReplicaSet and Deployment condition that reports a failure to create or delete pods."""
 
 
 class ReplicaSetSpec(Struct, frozen=True, kw_only=True):
-    """How many pods, which ones, and what they look like."""
+    """The desired state of a ReplicaSet: replica count, selector and pod template."""
 
     replicas: Int32 | None = None
     min_ready_seconds: Int32 = 0
@@ -23,7 +23,7 @@ class ReplicaSetSpec(Struct, frozen=True, kw_only=True):
 
 
 class ReplicaSetStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw. ``replicas`` is always written, zero included."""
+    """The observed state of a ReplicaSet. ``replicas`` is serialized even when it is zero."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("replicas",)
 
@@ -37,7 +37,7 @@ class ReplicaSetStatus(Struct, frozen=True, kw_only=True):
 
 
 class ReplicaSet(Object, frozen=True, kw_only=True):
-    """Keeps so many pods of one template alive."""
+    """A workload that maintains the desired number of identical pods."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -47,21 +47,21 @@ class ReplicaSet(Object, frozen=True, kw_only=True):
 
 
 class RollingUpdateDeployment(Struct, frozen=True, kw_only=True):
-    """How many pods a rollout may add and take away at a time: numbers or percentages."""
+    """The surge and unavailability limits of a rolling update, as pod counts or percentages."""
 
     max_unavailable: IntOrString | None = None
     max_surge: IntOrString | None = None
 
 
 class DeploymentStrategy(Struct, frozen=True, kw_only=True):
-    """How old pods give way to new ones: RollingUpdate or Recreate."""
+    """The strategy for replacing old pods: RollingUpdate or Recreate."""
 
     type: str = ""
     rolling_update: RollingUpdateDeployment | None = None
 
 
 class DeploymentSpec(Struct, frozen=True, kw_only=True):
-    """How many pods, what they look like, and how to change what they look like."""
+    """The desired state of a Deployment: replica count, pod template and update strategy."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("strategy",)
 
@@ -76,7 +76,7 @@ class DeploymentSpec(Struct, frozen=True, kw_only=True):
 
 
 class DeploymentStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw, over all replica sets."""
+    """The observed state of a Deployment, aggregated over its ReplicaSets."""
 
     observed_generation: int = 0
     replicas: Int32 = 0
@@ -90,7 +90,7 @@ class DeploymentStatus(Struct, frozen=True, kw_only=True):
 
 
 class Deployment(Object, frozen=True, kw_only=True):
-    """Pods of one template, and the way from one template to the next."""
+    """A workload that runs identical pods and rolls out changes to their template."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -100,7 +100,7 @@ class Deployment(Object, frozen=True, kw_only=True):
 
 
 class StatefulSetOrdinals(Struct, frozen=True, kw_only=True):
-    """Which number the first pod has."""
+    """The ordinal of a StatefulSet's first pod."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("start",)
 
@@ -108,28 +108,28 @@ class StatefulSetOrdinals(Struct, frozen=True, kw_only=True):
 
 
 class RollingUpdateStatefulSet(Struct, frozen=True, kw_only=True):
-    """From which number on pods are updated, and how many of them may be away at a time."""
+    """The lowest ordinal to update, and how many pods can be unavailable during the update."""
 
     partition: Int32 | None = None
     max_unavailable: IntOrString | None = None
 
 
 class StatefulSetUpdateStrategy(Struct, frozen=True, kw_only=True):
-    """How old pods give way to new ones: RollingUpdate or OnDelete."""
+    """The strategy for replacing old pods: RollingUpdate or OnDelete."""
 
     type: str = ""
     rolling_update: RollingUpdateStatefulSet | None = None
 
 
 class ClaimRetentionPolicy(Struct, frozen=True, kw_only=True):
-    """What becomes of the claims when the set goes or shrinks: Retain or Delete."""
+    """Whether to retain or delete PersistentVolumeClaims on StatefulSet deletion or scale-down."""
 
     when_deleted: str = ""
     when_scaled: str = ""
 
 
 class StatefulSetSpec(Struct, frozen=True, kw_only=True):
-    """How many pods, each with a number and claims of its own, and how to change them."""
+    """The desired state of a StatefulSet: replicas, pod and volume templates, update strategy."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("service_name", "update_strategy")
 
@@ -147,7 +147,7 @@ class StatefulSetSpec(Struct, frozen=True, kw_only=True):
 
 
 class StatefulSetStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw, and the revisions that it goes from and to."""
+    """The observed state of a StatefulSet, including its current and update revisions."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("replicas", "available_replicas")
 
@@ -164,7 +164,7 @@ class StatefulSetStatus(Struct, frozen=True, kw_only=True):
 
 
 class StatefulSet(Object, frozen=True, kw_only=True):
-    """Pods that keep their names and their storage."""
+    """A workload whose pods have stable names and persistent storage."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -174,21 +174,21 @@ class StatefulSet(Object, frozen=True, kw_only=True):
 
 
 class RollingUpdateDaemonSet(Struct, frozen=True, kw_only=True):
-    """On how many nodes the pod may be away, or be there twice: numbers or percentages."""
+    """How many nodes can have an unavailable pod or a surge pod, as counts or percentages."""
 
     max_unavailable: IntOrString | None = None
     max_surge: IntOrString | None = None
 
 
 class DaemonSetUpdateStrategy(Struct, frozen=True, kw_only=True):
-    """How old pods give way to new ones: RollingUpdate or OnDelete."""
+    """The strategy for replacing old pods: RollingUpdate or OnDelete."""
 
     type: str = ""
     rolling_update: RollingUpdateDaemonSet | None = None
 
 
 class DaemonSetSpec(Struct, frozen=True, kw_only=True):
-    """What runs on every node that it fits, and how to change it."""
+    """The desired state of a DaemonSet: selector, pod template and update strategy."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("update_strategy",)
 
@@ -200,7 +200,7 @@ class DaemonSetSpec(Struct, frozen=True, kw_only=True):
 
 
 class DaemonSetStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw, in numbers of nodes."""
+    """The observed state of a DaemonSet, expressed as node counts."""
 
     KEPT: ClassVar[tuple[str, ...]] = (
         *("current_number_scheduled", "number_misscheduled", "desired_number_scheduled"),
@@ -220,7 +220,7 @@ class DaemonSetStatus(Struct, frozen=True, kw_only=True):
 
 
 class DaemonSet(Object, frozen=True, kw_only=True):
-    """One pod on every node that it fits."""
+    """A workload that runs one pod on every eligible node."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -230,7 +230,7 @@ class DaemonSet(Object, frozen=True, kw_only=True):
 
 
 class ControllerRevision(Object, frozen=True, kw_only=True):
-    """A frozen copy of a workload's template, by which StatefulSets and DaemonSets roll back."""
+    """An immutable pod template snapshot, used to roll back StatefulSets and DaemonSets."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
 

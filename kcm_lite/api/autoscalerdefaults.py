@@ -1,4 +1,4 @@
-"""What the API server fills in of an autoscaler, and how the older form of one is read.
+"""HorizontalPodAutoscaler (HPA) defaults, and conversion from ``autoscaling/v1``.
 
 See: kubernetes ``pkg/apis/autoscaling/v2/defaults.go`` and ``v1/conversion.go``.
 """
@@ -21,7 +21,7 @@ from kcm_lite.api.meta import replace
 
 OLD_VERSION = "autoscaling/v1"
 CPU_UTILIZATION = 80
-"""Percent of the requested CPU that the pods should use if nobody says otherwise."""
+"""The default target CPU utilization, as a percentage of the pods' CPU requests."""
 
 SCALE_UP = HPAScalingRules(
     stabilization_window_seconds=0,
@@ -31,14 +31,14 @@ SCALE_UP = HPAScalingRules(
         HPAScalingPolicy(type="Percent", value=100, period_seconds=15),
     ),
 )
-SCALE_DOWN = HPAScalingRules(  # how long it waits is the controller's flag
+SCALE_DOWN = HPAScalingRules(  # the default stabilization window comes from a controller flag
     select_policy="Max",
     policies=(HPAScalingPolicy(type="Percent", value=100, period_seconds=15),),
 )
 
 
 def default_autoscaler(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
-    """Fill in the least number of pods (1), the metric (CPU), and the rules of a behaviour."""
+    """Default ``minReplicas`` to 1 and the metric to CPU, and complete a partial ``behavior``."""
     spec = hpa.spec
     changes: dict[str, Any] = {}
     if spec.min_replicas is None:
@@ -65,7 +65,7 @@ def _filled(rules: HPAScalingRules | None, default: HPAScalingRules) -> HPAScali
 
 
 def from_old_version(raw: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a manifest of ``autoscaling/v1`` as one of ``v2``; anything else as it is."""
+    """Convert an ``autoscaling/v1`` HPA manifest to ``v2``. Return other manifests unchanged."""
     if (raw.get("apiVersion"), raw.get("kind")) != (OLD_VERSION, HorizontalPodAutoscaler.KIND):
         return raw
     out = {**raw, "apiVersion": HorizontalPodAutoscaler.API_VERSION}

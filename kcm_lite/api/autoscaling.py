@@ -1,4 +1,7 @@
-"""Autoscalers, and the Scale subresource. See: k8s.io/api ``autoscaling/v1`` and ``v2``."""
+"""HorizontalPodAutoscaler (HPA) types and the scale subresource.
+
+See: k8s.io/api ``autoscaling/v1`` and ``v2``.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +19,13 @@ from kcm_lite.api.meta import (
 
 
 class ScaleSpec(Struct, frozen=True, kw_only=True):
-    """The wanted number of replicas."""
+    """The desired number of replicas."""
 
     replicas: Int32 = 0
 
 
 class ScaleStatus(Struct, frozen=True, kw_only=True):
-    """The observed number, and a selector in string form that finds the pods."""
+    """The observed number of replicas, and the pod selector as a string."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("replicas",)
 
@@ -31,7 +34,7 @@ class ScaleStatus(Struct, frozen=True, kw_only=True):
 
 
 class Scale(Object, frozen=True, kw_only=True):
-    """One number of a workload, the same shape for every kind that can be scaled."""
+    """A workload's replica count, in a format common to all scalable kinds."""
 
     API_VERSION: ClassVar[str] = "autoscaling/v1"
 
@@ -43,7 +46,7 @@ class Scale(Object, frozen=True, kw_only=True):
 
 
 class CrossVersionObjectReference(Struct, frozen=True, kw_only=True):
-    """An object in the autoscaler's namespace."""
+    """A reference to an object in the HPA's namespace."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("kind", "name")
 
@@ -53,7 +56,7 @@ class CrossVersionObjectReference(Struct, frozen=True, kw_only=True):
 
 
 class MetricIdentifier(Struct, frozen=True, kw_only=True):
-    """A metric's name, and labels that it must have."""
+    """A metric name and an optional label selector."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("name",)
 
@@ -62,7 +65,7 @@ class MetricIdentifier(Struct, frozen=True, kw_only=True):
 
 
 class MetricTarget(Struct, frozen=True, kw_only=True):
-    """What a metric should be: a value, an average of the pods, or a percentage of requests."""
+    """A metric's target: a total value, a per-pod average, or a percentage of requests."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type",)
 
@@ -73,7 +76,7 @@ class MetricTarget(Struct, frozen=True, kw_only=True):
 
 
 class MetricValueStatus(Struct, frozen=True, kw_only=True):
-    """What a metric is."""
+    """The current value of a metric."""
 
     value: QuantityText | None = None
     average_value: QuantityText | None = None
@@ -81,7 +84,7 @@ class MetricValueStatus(Struct, frozen=True, kw_only=True):
 
 
 class ObjectMetricSource(Struct, frozen=True, kw_only=True):
-    """A metric of one object, such as the requests that an Ingress gets."""
+    """A metric that describes a single object, such as the request rate of an Ingress."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("described_object", "target", "metric")
 
@@ -91,7 +94,7 @@ class ObjectMetricSource(Struct, frozen=True, kw_only=True):
 
 
 class PodsMetricSource(Struct, frozen=True, kw_only=True):
-    """A metric that every pod has; its average counts."""
+    """A per-pod metric, which is averaged across the pods."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("metric", "target")
 
@@ -128,7 +131,7 @@ class ExternalMetricSource(Struct, frozen=True, kw_only=True):
 
 
 class MetricSpec(Struct, frozen=True, kw_only=True):
-    """A metric, and what it should be; of the sources there is the one that the type names."""
+    """A metric and its target. Only the source that matches ``type`` is set."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type",)
 
@@ -141,7 +144,7 @@ class MetricSpec(Struct, frozen=True, kw_only=True):
 
 
 class HPAScalingPolicy(Struct, frozen=True, kw_only=True):
-    """How many pods, or which percentage of them, may come or go in a period."""
+    """The maximum number or percentage of pods to add or remove within a period."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type", "value", "period_seconds")
 
@@ -151,7 +154,7 @@ class HPAScalingPolicy(Struct, frozen=True, kw_only=True):
 
 
 class HPAScalingRules(Struct, frozen=True, kw_only=True):
-    """How fast to scale in one direction."""
+    """The rate limits and stabilization window for one scaling direction."""
 
     stabilization_window_seconds: Int32 | None = None
     select_policy: str | None = None  # Max, Min or Disabled
@@ -160,14 +163,14 @@ class HPAScalingRules(Struct, frozen=True, kw_only=True):
 
 
 class HorizontalPodAutoscalerBehavior(Struct, frozen=True, kw_only=True):
-    """How fast to scale in either direction."""
+    """The rules for scaling up and scaling down."""
 
     scale_up: HPAScalingRules | None = None
     scale_down: HPAScalingRules | None = None
 
 
 class HorizontalPodAutoscalerSpec(Struct, frozen=True, kw_only=True):
-    """What to scale, between which bounds, and by which metrics."""
+    """An HPA's scale target, replica limits and metrics."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("scale_target_ref", "max_replicas")
 
@@ -179,7 +182,7 @@ class HorizontalPodAutoscalerSpec(Struct, frozen=True, kw_only=True):
 
 
 class ObjectMetricStatus(Struct, frozen=True, kw_only=True):
-    """What the metric of an object is."""
+    """The current value of an object metric."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("metric", "current", "described_object")
 
@@ -189,7 +192,7 @@ class ObjectMetricStatus(Struct, frozen=True, kw_only=True):
 
 
 class NamedMetricStatus(Struct, frozen=True, kw_only=True):
-    """What a metric of the pods, or one from outside, is."""
+    """The current value of a per-pod or external metric."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("metric", "current")
 
@@ -198,7 +201,7 @@ class NamedMetricStatus(Struct, frozen=True, kw_only=True):
 
 
 class ResourceMetricStatus(Struct, frozen=True, kw_only=True):
-    """What the pods, or one container of each, use."""
+    """The current resource usage of the pods, or of one container in each pod."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("name", "current")
 
@@ -208,7 +211,7 @@ class ResourceMetricStatus(Struct, frozen=True, kw_only=True):
 
 
 class MetricStatus(Struct, frozen=True, kw_only=True):
-    """What a metric was when the autoscaler last looked."""
+    """The most recently observed value of a metric."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type",)
 
@@ -221,7 +224,7 @@ class MetricStatus(Struct, frozen=True, kw_only=True):
 
 
 class HorizontalPodAutoscalerStatus(Struct, frozen=True, kw_only=True):
-    """What the autoscaler saw, wants, and thinks of its own abilities."""
+    """An HPA's current metrics, current and desired replica counts, and conditions."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("desired_replicas", "current_metrics")
 
@@ -234,7 +237,7 @@ class HorizontalPodAutoscalerStatus(Struct, frozen=True, kw_only=True):
 
 
 class HorizontalPodAutoscaler(Object, frozen=True, kw_only=True):
-    """Sets the replicas of a workload by what its pods have to do."""
+    """An autoscaler that adjusts a workload's replica count based on metrics."""
 
     API_VERSION: ClassVar[str] = "autoscaling/v2"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)

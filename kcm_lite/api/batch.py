@@ -15,17 +15,17 @@ INDEX_IGNORED_FAILURE_COUNT = "batch.kubernetes.io/job-index-ignored-failure-cou
 CONTROLLER_UID, LEGACY_CONTROLLER_UID = "batch.kubernetes.io/controller-uid", "controller-uid"
 JOB_NAME, LEGACY_JOB_NAME = "batch.kubernetes.io/job-name", "job-name"
 JOB_CONTROLLER = "kubernetes.io/job-controller"
-"""The value of ``managedBy`` that means the controller of this package."""
+"""The ``managedBy`` value that selects the built-in Job controller."""
 
 ALLOW, FORBID, REPLACE = "Allow", "Forbid", "Replace"
-"""What a CronJob does when a run is due and an earlier one goes on."""
+"""Concurrency policies, which apply when a CronJob is due while an earlier Job is running."""
 
 SCHEDULED_AT = "batch.kubernetes.io/cronjob-scheduled-timestamp"
-"""The annotation of a Job that says for which run a CronJob made it."""
+"""The annotation that records the scheduled time of a Job created by a CronJob."""
 
 
 class OnExitCodes(Struct, frozen=True, kw_only=True):
-    """Exit codes of one container, or of any, that a rule is about; 0 never counts."""
+    """The exit codes that a rule matches, in one container or in any. Exit code 0 is ignored."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("operator", "values")
 
@@ -35,7 +35,7 @@ class OnExitCodes(Struct, frozen=True, kw_only=True):
 
 
 class OnPodCondition(Struct, frozen=True, kw_only=True):
-    """A condition of a pod that a rule is about."""
+    """A pod condition that a pod failure policy rule matches."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type", "status")
 
@@ -44,7 +44,7 @@ class OnPodCondition(Struct, frozen=True, kw_only=True):
 
 
 class PodFailurePolicyRule(Struct, frozen=True, kw_only=True):
-    """What to do about a failed pod: FailJob, FailIndex, Ignore or Count."""
+    """The action to take for a matching failed pod: FailJob, FailIndex, Ignore or Count."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("action",)
 
@@ -54,7 +54,7 @@ class PodFailurePolicyRule(Struct, frozen=True, kw_only=True):
 
 
 class PodFailurePolicy(Struct, frozen=True, kw_only=True):
-    """Rules for failed pods; the first that matches counts."""
+    """Rules for handling failed pods. The first matching rule applies."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("rules",)
 
@@ -62,14 +62,14 @@ class PodFailurePolicy(Struct, frozen=True, kw_only=True):
 
 
 class SuccessPolicyRule(Struct, frozen=True, kw_only=True):
-    """Which indexes, or how many of them, are enough."""
+    """Which indexes, or how many, must succeed for the Job to succeed."""
 
     succeeded_indexes: str | None = None
     succeeded_count: Int32 | None = None
 
 
 class SuccessPolicy(Struct, frozen=True, kw_only=True):
-    """Rules by which an Indexed Job is a success before all indexes are done."""
+    """Rules that let an Indexed Job succeed before all of its indexes have completed."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("rules",)
 
@@ -77,7 +77,7 @@ class SuccessPolicy(Struct, frozen=True, kw_only=True):
 
 
 class JobSpec(Struct, frozen=True, kw_only=True):
-    """What to run, how often, how many at once, and when to give up."""
+    """The desired state of a Job: pod template, completions, parallelism and failure limits."""
 
     parallelism: Int32 | None = None
     completions: Int32 | None = None
@@ -98,14 +98,14 @@ class JobSpec(Struct, frozen=True, kw_only=True):
 
 
 class UncountedTerminatedPods(Struct, frozen=True, kw_only=True):
-    """UIDs of pods that have ended and are on their way into the counts."""
+    """UIDs of finished pods that have not yet been added to the Job's status counters."""
 
     succeeded: tuple[str, ...] = ()
     failed: tuple[str, ...] = ()
 
 
 class JobStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw and counted."""
+    """The observed state of a Job, including its pod counts and conditions."""
 
     conditions: tuple[Condition, ...] = ()
     start_time: Time | None = None
@@ -121,7 +121,7 @@ class JobStatus(Struct, frozen=True, kw_only=True):
 
 
 class Job(Object, frozen=True, kw_only=True):
-    """Pods that run to their end, until enough have succeeded or too many have failed."""
+    """A workload that runs pods to completion until enough succeed or too many fail."""
 
     API_VERSION: ClassVar[str] = "batch/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -131,14 +131,14 @@ class Job(Object, frozen=True, kw_only=True):
 
 
 class JobTemplateSpec(Struct, frozen=True, kw_only=True):
-    """What the Jobs of a CronJob look like."""
+    """The template from which a CronJob creates Jobs."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: JobSpec = JobSpec()
 
 
 class CronJobSpec(Struct, frozen=True, kw_only=True):
-    """When to run what, and what to keep of it."""
+    """A CronJob's schedule, Job template, concurrency policy and history limits."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("schedule", "job_template")
 
@@ -153,7 +153,7 @@ class CronJobSpec(Struct, frozen=True, kw_only=True):
 
 
 class CronJobStatus(Struct, frozen=True, kw_only=True):
-    """Which Jobs are running, for which time the last one was made, when the last one succeeded."""
+    """A CronJob's active Jobs, last scheduled time and last successful completion time."""
 
     active: tuple[ObjectReference, ...] = ()
     last_schedule_time: Time | None = None
@@ -161,7 +161,7 @@ class CronJobStatus(Struct, frozen=True, kw_only=True):
 
 
 class CronJob(Object, frozen=True, kw_only=True):
-    """A Job at every time that a schedule names."""
+    """A workload that creates Jobs on a repeating schedule."""
 
     API_VERSION: ClassVar[str] = "batch/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -171,15 +171,15 @@ class CronJob(Object, frozen=True, kw_only=True):
 
 
 def is_condition_true(job: Job, type: str) -> bool:
-    """Whether a condition of this type says True."""
+    """Return whether the Job has a condition of this type with status True."""
     return any(c.type == type and c.status == "True" for c in job.status.conditions)
 
 
 def is_job_finished(job: Job) -> bool:
-    """Whether the Job is Complete or Failed; nothing more will become of it."""
+    """Return whether the Job has a terminal condition: Complete or Failed."""
     return is_condition_true(job, "Complete") or is_condition_true(job, "Failed")
 
 
 def is_indexed(job: Job) -> bool:
-    """Whether each pod works on an index of its own."""
+    """Return whether the Job uses the Indexed completion mode."""
     return job.spec.completion_mode == INDEXED

@@ -1,4 +1,4 @@
-"""The rules of Kubernetes' own kinds: their defaults, their checks, and how they are prepared.
+"""Defaulting, validation, and create and update rules for the built-in kinds.
 
 See: kubernetes ``pkg/registry`` and ``pkg/apis/*/validation``.
 """

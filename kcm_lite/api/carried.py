@@ -1,7 +1,7 @@
-"""Types of which we model only some fields; the others are carried as they are.
+"""Partially modelled types, whose remaining fields are passed through as raw data.
 
-They are checked all the same, by the table of `kcm_lite.api.fields`: a value of a wrong type is
-refused, and a strict reading refuses names that Kubernetes does not have.
+Those fields are still checked against the table in `kcm_lite.api.fields`. Values of the wrong type
+are rejected, and strict decoding also rejects unknown fields.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ TYPES: dict[type[msgspec.Struct], str] = {
     meta.ObjectMeta: "meta.v1.ObjectMeta",
     claims.PersistentVolumeClaimSpec: "core.v1.PersistentVolumeClaimSpec",
     claims.PersistentVolumeClaimStatus: "core.v1.PersistentVolumeClaimStatus",
-    coordination.LeaseSpec: "coordination.v1.LeaseSpec",  # what it does not name is dropped
+    coordination.LeaseSpec: "coordination.v1.LeaseSpec",  # unmodelled fields are dropped
 }
-"""What such a type is called in the table."""
+"""The name of each partially modelled type in the field table."""
 
 CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
     struct: names_of(name) - {field.encode_name for field in msgspec.structs.fields(struct)}
     for struct, name in TYPES.items()
 }
-"""The fields that each type does not name."""
+"""The fields that each type does not model."""

@@ -1,8 +1,8 @@
-"""What Kubernetes' own kinds are called in URLs and on the command line, and what belongs to them.
+"""Discovery information for built-in resources: names, scope, subresources and verbs.
 
-A line without indent is a group and its version, in the order in which an API server lists them.
-Below it, a line a resource: plural, kind, ``cluster`` if it is in no namespace, ``=`` short name,
-``+`` category, ``/`` subresource, and its verbs if it has not all of them.
+In the table, each unindented line is a group and version, in API discovery order. Each line below
+it describes a resource: its plural name, its kind, ``cluster`` if it is cluster-scoped, short names
+(prefix ``=``), categories (``+``), subresources (``/``), and its verbs if it supports only some.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ ALL_VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "up
 
 
 class Entry(NamedTuple):
-    """A resource as discovery describes it."""
+    """A resource's entry in API discovery."""
 
     api_version: str
     plural: str
@@ -25,7 +25,7 @@ class Entry(NamedTuple):
     categories: tuple[str, ...] = ()
     subresources: tuple[str, ...] = ()
     verbs: tuple[str, ...] = ALL_VERBS
-    singular: str = ""  # if it is not the kind in small letters
+    singular: str = ""  # set only if it differs from the lowercase kind
 
 
 @cache

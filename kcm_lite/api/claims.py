@@ -1,4 +1,4 @@
-"""Claims to storage, kept as data: nothing here binds them to a volume.
+"""PersistentVolumeClaim (PVC) types. PVCs are stored as data and are not bound to volumes.
 
 See: k8s.io/api ``core/v1``.
 """
@@ -20,18 +20,18 @@ from kcm_lite.api.meta import (
 )
 
 PROTECTION = "kubernetes.io/pvc-protection"
-"""The finalizer that keeps a claim for as long as a pod uses it."""
+"""The finalizer that blocks deletion of a PVC while a pod uses it."""
 
 
 class VolumeResourceRequirements(Struct, frozen=True, kw_only=True):
-    """How much storage is asked for; values are quantities."""
+    """A PVC's storage requests and limits, as quantities."""
 
     limits: Mapping[str, QuantityText] = {}
     requests: Mapping[str, QuantityText] = {}
 
 
 class PersistentVolumeClaimSpec(Struct, frozen=True, kw_only=True):
-    """What storage is asked for."""
+    """The size, access modes and class of the storage that a PVC requests."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("resources",)
 
@@ -47,7 +47,7 @@ class PersistentVolumeClaimSpec(Struct, frozen=True, kw_only=True):
 
 
 class PersistentVolumeClaimStatus(OpenStruct, frozen=True, kw_only=True):
-    """What the claim has got."""
+    """The observed state of a PVC."""
 
     phase: str = ""
     access_modes: tuple[str, ...] = ()
@@ -66,7 +66,7 @@ class PersistentVolumeClaim(Object, frozen=True, kw_only=True):
 
 
 class VolumeClaimTemplate(Struct, frozen=True, kw_only=True):
-    """The mould for a claim of each pod; it says of itself that it is one."""
+    """The template for each StatefulSet pod's PVC. It is serialized with a PVC's ``kind``."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("api_version", "kind", "spec", "status")
 
@@ -78,5 +78,5 @@ class VolumeClaimTemplate(Struct, frozen=True, kw_only=True):
 
 
 def prepare_claim_for_create(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    """Let a claim begin without a volume."""
+    """Reset a new PVC's status to Pending."""
     return replace(claim, status=PersistentVolumeClaimStatus(phase="Pending"))

@@ -1,4 +1,4 @@
-"""Leases: who holds what, and until when. See: k8s.io/api ``coordination/v1``."""
+"""Lease types. See: k8s.io/api ``coordination/v1``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kcm_lite.api.meta import Int32, MicroTime, Object, Struct
 
 
 class LeaseSpec(Struct, frozen=True, kw_only=True):
-    """The claim of one holder; ``holder_identity`` is empty when it was given back."""
+    """A lease's holder, duration and renewal time. ``holder_identity`` is empty once released."""
 
     holder_identity: str | None = None
     lease_duration_seconds: Int32 | None = None
@@ -18,7 +18,7 @@ class LeaseSpec(Struct, frozen=True, kw_only=True):
 
 
 class Lease(Object, frozen=True, kw_only=True):
-    """A claim that its holder must renew; leader election and node heartbeats use it."""
+    """A lock that expires unless renewed, used for leader election and node heartbeats."""
 
     API_VERSION: ClassVar[str] = "coordination.k8s.io/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("spec",)

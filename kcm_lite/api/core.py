@@ -1,6 +1,7 @@
 """Core objects: pods, nodes, namespaces, replication controllers, quotas, events, config maps.
 
-Pods name the fields that a controller or a simulated node reads; the rest is kept as data.
+Pod types model only the fields that controllers and simulated nodes read. Other fields are
+preserved as raw data.
 See: k8s.io/api ``core/v1``.
 """
 
@@ -37,14 +38,14 @@ class ContainerPort(OpenStruct, frozen=True, kw_only=True):
 
 
 class ResourceRequirements(OpenStruct, frozen=True, kw_only=True):
-    """What a container asks for and may use; values are quantities."""
+    """A container's resource requests and limits, as quantities."""
 
     limits: Mapping[str, QuantityText] = {}
     requests: Mapping[str, QuantityText] = {}
 
 
 class Container(OpenStruct, frozen=True, kw_only=True):
-    """A container of a pod."""
+    """A container in a pod."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("name",)
 
@@ -59,7 +60,7 @@ class Container(OpenStruct, frozen=True, kw_only=True):
 
 
 class Toleration(Struct, frozen=True, kw_only=True):
-    """A taint that a pod puts up with, and for how long."""
+    """Allows a pod to tolerate a matching taint, optionally for a limited time."""
 
     key: str = ""
     operator: str = ""
@@ -69,9 +70,9 @@ class Toleration(Struct, frozen=True, kw_only=True):
 
 
 class PodSpec(OpenStruct, frozen=True, kw_only=True, cache_hash=True):
-    """What a pod should run, and where."""
+    """The desired state of a pod, including its containers and scheduling constraints."""
 
-    SHARED: ClassVar[bool] = True  # by all pods of a template
+    SHARED: ClassVar[bool] = True  # pods created from one template share the instance
 
     containers: tuple[Container, ...] = ()
     init_containers: tuple[Container, ...] = ()
@@ -99,13 +100,13 @@ class PodSpec(OpenStruct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class ContainerStateRunning(Struct, frozen=True, kw_only=True):
-    """Since when a container runs."""
+    """The start time of a running container."""
 
     started_at: Time | None = None
 
 
 class ContainerStateTerminated(Struct, frozen=True, kw_only=True):
-    """How and when a container ended."""
+    """The exit code, reason and timestamps of a terminated container."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("exit_code",)
 
@@ -119,7 +120,7 @@ class ContainerStateTerminated(Struct, frozen=True, kw_only=True):
 
 
 class ContainerState(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """One of waiting, running, terminated."""
+    """A container's state: waiting, running or terminated."""
 
     waiting: Mapping[str, Any] | None = None
     running: ContainerStateRunning | None = None
@@ -127,7 +128,7 @@ class ContainerState(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class ContainerStatus(OpenStruct, frozen=True, kw_only=True, cache_hash=True):
-    """What the kubelet reports about a container."""
+    """A container's status, as reported by the kubelet."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("name", "ready", "restart_count", "image", "image_id")
 
@@ -143,7 +144,7 @@ class ContainerStatus(OpenStruct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class PodIP(Struct, frozen=True, kw_only=True):
-    """An address of a pod or of its node."""
+    """An IP address of a pod or its node."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("ip",)
 
@@ -151,7 +152,7 @@ class PodIP(Struct, frozen=True, kw_only=True):
 
 
 class PodStatus(OpenStruct, frozen=True, kw_only=True):
-    """What is known about a pod: phase, conditions, containers."""
+    """The observed state of a pod: phase, conditions and container statuses."""
 
     observed_generation: int = 0
     phase: str = ""
@@ -170,7 +171,7 @@ class PodStatus(OpenStruct, frozen=True, kw_only=True):
 
 
 class Pod(Object, frozen=True, kw_only=True):
-    """A group of containers on one node: what the workload controllers create and delete."""
+    """A group of containers on one node, and the unit that workload controllers manage."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -179,14 +180,14 @@ class Pod(Object, frozen=True, kw_only=True):
 
 
 class PodTemplateSpec(Struct, frozen=True, kw_only=True):
-    """The mould that a workload controller casts its pods from."""
+    """The template from which a workload controller creates pods."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: PodSpec = PodSpec()
 
 
 class ReplicationControllerSpec(Struct, frozen=True, kw_only=True):
-    """How many pods, which ones, and what they look like."""
+    """The desired state of a ReplicationController: replica count, selector and pod template."""
 
     replicas: Int32 | None = None
     min_ready_seconds: Int32 = 0
@@ -195,7 +196,7 @@ class ReplicationControllerSpec(Struct, frozen=True, kw_only=True):
 
 
 class ReplicationControllerStatus(Struct, frozen=True, kw_only=True):
-    """What the controller last saw."""
+    """The observed state of a ReplicationController."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("replicas",)
 
@@ -208,7 +209,7 @@ class ReplicationControllerStatus(Struct, frozen=True, kw_only=True):
 
 
 class ReplicationController(Object, frozen=True, kw_only=True):
-    """The older sibling of a ReplicaSet, with a plain map as selector."""
+    """The predecessor of ReplicaSet. Its selector is a plain map of labels."""
 
     API_VERSION: ClassVar[str] = "v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -218,7 +219,7 @@ class ReplicationController(Object, frozen=True, kw_only=True):
 
 
 class Taint(Struct, frozen=True, kw_only=True):
-    """A mark on a node that keeps pods away unless they tolerate it."""
+    """A node property that repels pods that do not tolerate it."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("key", "effect")
 
@@ -229,14 +230,14 @@ class Taint(Struct, frozen=True, kw_only=True):
 
 
 class NodeSpec(OpenStruct, frozen=True, kw_only=True):
-    """Whether and for whom a node takes pods."""
+    """A node's taints, and whether it is schedulable."""
 
     unschedulable: bool = False
     taints: tuple[Taint, ...] = ()
 
 
 class NodeStatus(OpenStruct, frozen=True, kw_only=True):
-    """What a node has and how it is."""
+    """A node's capacity, allocatable resources and conditions."""
 
     capacity: Mapping[str, QuantityText] = {}
     allocatable: Mapping[str, QuantityText] = {}
@@ -254,20 +255,20 @@ class Node(Object, frozen=True, kw_only=True):
 
 
 class NamespaceSpec(Struct, frozen=True, kw_only=True):
-    """What must happen before a namespace may go."""
+    """The finalizers that must be removed before a namespace can be deleted."""
 
     finalizers: tuple[str, ...] = ()
 
 
 class NamespaceStatus(Struct, frozen=True, kw_only=True):
-    """Active or Terminating."""
+    """A namespace's phase (Active or Terminating) and conditions."""
 
     phase: str = ""
     conditions: tuple[Condition, ...] = ()
 
 
 class Namespace(Object, frozen=True, kw_only=True):
-    """A room for names."""
+    """A scope within which object names must be unique."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -276,7 +277,7 @@ class Namespace(Object, frozen=True, kw_only=True):
 
 
 class ObjectReference(Struct, frozen=True, kw_only=True):
-    """Which object is meant."""
+    """A reference to another API object."""
 
     kind: str = ""
     namespace: str = ""
@@ -295,14 +296,14 @@ class EventSource(Struct, frozen=True, kw_only=True):
 
 
 class EventSeries(Struct, frozen=True, kw_only=True):
-    """How often an event was seen again."""
+    """The count and last observed time of a recurring event."""
 
     count: Int32 = 0
     last_observed_time: MicroTime | None = None
 
 
 class Event(Object, frozen=True, kw_only=True):
-    """Something that happened to an object, told to people (``kubectl describe``)."""
+    """A report of something that happened to an object, as shown by ``kubectl describe``."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("reporting_component", "reporting_instance")
 
@@ -333,14 +334,14 @@ class ResourceQuotaSpec(Struct, frozen=True, kw_only=True):
 
 
 class ResourceQuotaStatus(Struct, frozen=True, kw_only=True):
-    """What is allowed and what is used."""
+    """A quota's enforced limits and current usage."""
 
     hard: Mapping[str, QuantityText] = {}
     used: Mapping[str, QuantityText] = {}
 
 
 class ResourceQuota(Object, frozen=True, kw_only=True):
-    """A limit on what a namespace may hold; admission refuses what goes over it."""
+    """A limit on a namespace's total resource usage, enforced during admission."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -349,7 +350,7 @@ class ResourceQuota(Object, frozen=True, kw_only=True):
 
 
 class LimitRangeItem(Struct, frozen=True, kw_only=True):
-    """Bounds for what one Container, Pod or PersistentVolumeClaim asks for, and its defaults."""
+    """Resource bounds and defaults for a Container, Pod or PersistentVolumeClaim."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type",)
 
@@ -362,7 +363,7 @@ class LimitRangeItem(Struct, frozen=True, kw_only=True):
 
 
 class LimitRangeSpec(Struct, frozen=True, kw_only=True):
-    """The bounds, by what they are for."""
+    """The list of constraints in a LimitRange."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("limits",)
 
@@ -370,7 +371,7 @@ class LimitRangeSpec(Struct, frozen=True, kw_only=True):
 
 
 class LimitRange(Object, frozen=True, kw_only=True):
-    """What containers of a namespace get if they say nothing, and what they may say."""
+    """Defaults and bounds for the resource requests and limits in a namespace."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -378,7 +379,7 @@ class LimitRange(Object, frozen=True, kw_only=True):
 
 
 class ConfigMap(Object, frozen=True, kw_only=True):
-    """Plain data; here mostly something that can own and be owned."""
+    """Key-value data. In kcm-lite it mainly serves as a simple owner or dependent."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -388,7 +389,7 @@ class ConfigMap(Object, frozen=True, kw_only=True):
 
 
 class Binding(Object, frozen=True, kw_only=True):
-    """A scheduler's verdict: this pod goes to that node."""
+    """A scheduler's request to assign a pod to a node."""
 
     API_VERSION: ClassVar[str] = "v1"
 

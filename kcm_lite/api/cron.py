@@ -1,9 +1,10 @@
 """Cron schedules: ``*/5 8-18 * * MON-FRI``, ``@daily``, ``@every 1h30m``.
 
-Kubernetes reads them with the Go library robfig/cron, which differs from other crons: Sunday is 0
-and never 7, a step goes on to the end of the range (``5/15``), and the clock changes of a time zone
-skip or repeat runs. See: github.com/robfig/cron ``parser.go``, ``spec.go``; kubernetes
-``pkg/util/parsers``.
+Kubernetes parses schedules with the Go library robfig/cron, which differs from other cron
+implementations: Sunday must be 0, not 7; a step such as ``5/15`` continues to the end of the range;
+and daylight saving time transitions can skip or repeat runs.
+
+See: github.com/robfig/cron ``parser.go``, ``spec.go``; kubernetes ``pkg/util/parsers``.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ from kcm_lite.api.golang import parse_duration, parse_int
 
 SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
 YEARS_AHEAD = 5
-"""A schedule without a run in so many years never runs."""
+"""How many years to search before concluding that a schedule never runs."""
 
 
 class Schedule(Protocol):
-    """Something that knows its next run."""
+    """A schedule that can compute its next run time."""
 
     def next(self, after: datetime) -> datetime | None:
         """Return the first run later than ``after``, in UTC; None if there is none."""
@@ -35,7 +36,7 @@ def load_location(name: str) -> tzinfo:
     """Return a time zone by its name in the IANA database, such as ``Europe/Berlin``.
 
     Raises:
-        ValueError: There is none of that name; with Go's words.
+        ValueError: The time zone is unknown. The message matches Go's.
     """
     if name in ("", "UTC", "Local"):
         return UTC  # controllers run in UTC
@@ -49,21 +50,22 @@ def load_location(name: str) -> tzinfo:
 
 @dataclass(frozen=True, slots=True)
 class Every:
-    """Runs that are equally far apart, counted from the last one and not from a full hour."""
+    """A fixed-interval schedule, measured from the previous run and not aligned to the hour."""
 
     seconds: int
 
     def next(self, after: datetime) -> datetime:
-        """Return the time one period later, on a whole second."""
+        """Return the time one interval later, truncated to whole seconds."""
         return after.replace(microsecond=0) + timedelta(seconds=self.seconds)
 
 
 @dataclass(frozen=True, slots=True)
 class Clock:
-    """Runs at certain times of the calendar and the clock in a time zone.
+    """A schedule that matches calendar dates and wall-clock times in a time zone.
 
     Attributes:
-        any_day: Whether one of the two day fields is a star: then both must match, else either.
+        any_day: Whether day of month or day of week is ``*``. If so, both fields must match;
+            otherwise a match on either is enough.
     """
 
     minutes: frozenset[int]
@@ -75,15 +77,15 @@ class Clock:
     zone: tzinfo = UTC
 
     def next(self, after: datetime) -> datetime | None:
-        """Return the next time that the clock shows one of the times.
+        """Return the first matching time later than ``after``.
 
-        A time that the clock skips in spring has no run that day; one that it shows twice in autumn
-        has two.
+        A local time that is skipped when daylight saving time starts has no run that day. A time
+        that repeats when it ends has two runs.
         """
         at = after.astimezone(UTC).replace(microsecond=0) + SECOND
         last_year = at.astimezone(self.zone).year + YEARS_AHEAD
         if not (self.minutes and self.hours and self.months):
-            return None  # "," is a list without a number
+            return None  # a field of just "," matches nothing
         moved = False
         while at.astimezone(self.zone).year <= last_year:
             for step in STEPS:
@@ -95,7 +97,7 @@ class Clock:
         return None
 
     def has_day(self, local: datetime) -> bool:
-        """Whether a day is among those wanted."""
+        """Return whether a date matches the day-of-month and day-of-week fields."""
         day, weekday = local.day in self.days, local.isoweekday() % 7 in self.weekdays
         return day and weekday if self.any_day else day or weekday
 
@@ -104,7 +106,7 @@ class Clock:
 
 
 def local_time(zone: tzinfo, wall: datetime) -> datetime:
-    """Return when a zone's clocks show a time; of two such moments, or none, the one Go takes."""
+    """Convert a wall-clock time to UTC, resolving ambiguous or skipped times as Go does."""
     guess = wall.replace(tzinfo=UTC)
     offset = _offset(zone, guess)
     return guess - (_offset(zone, guess - offset) if offset else offset)
@@ -133,7 +135,7 @@ def _day_start(at: datetime, zone: tzinfo) -> datetime:
 
 
 def _next_day(at: datetime, zone: tzinfo) -> datetime:
-    """Go on by a day; where midnight is skipped, to the first hour that there is."""
+    """Advance to the next midnight, or to the day's first hour if midnight is skipped."""
     at = local_time(zone, _wall(at, zone) + timedelta(days=1))
     hour = at.astimezone(zone).hour
     return at + (24 - hour if hour > 12 else -hour) * HOUR
@@ -144,14 +146,14 @@ def _hour_start(at: datetime, zone: tzinfo) -> datetime:
 
 
 class Step(NamedTuple):
-    """How the search moves through one unit of time.
+    """One stage of the search for the next run, covering one unit such as months or hours.
 
     Attributes:
-        fits: Whether a local time is wanted as far as this unit goes.
-        start: Goes back to the start of the unit, before the first move.
-        move: Goes on by one unit.
-        value: The unit of a local time.
-        first: Its lowest value: once there, the larger units must be looked at again.
+        fits: Tests whether this unit of a local time matches the schedule.
+        start: Truncates a time to the start of the unit. Applied before the first advance.
+        move: Advances a time by one unit.
+        value: Extracts this unit from a local time.
+        first: The unit's lowest value. After wrapping to it, the search rechecks the larger units.
     """
 
     fits: Callable[[Clock, datetime], bool]
@@ -161,7 +163,7 @@ class Step(NamedTuple):
     first: int = 0
 
     def seek(self, clock: Clock, at: datetime, moved: bool) -> tuple[datetime, bool, bool]:
-        """Return the next time that fits, whether anything has moved, whether to begin again."""
+        """Advance to a match. Return (time, whether it has advanced, whether to restart)."""
         local = at.astimezone(clock.zone)
         while not self.fits(clock, local):
             at = self.move(at if moved else self.start(at, clock.zone), clock.zone)
@@ -188,14 +190,14 @@ STEPS = (
         lambda t: t.second,
     ),
 )
-"""From the largest unit to the smallest."""
+"""The search stages, from the largest unit to the smallest."""
 
 
 # --- reading ------------------------------------------------------------------------------------
 
 
 class Field(NamedTuple):
-    """What a field of a schedule may say."""
+    """The allowed range and symbolic names of a schedule field."""
 
     least: int
     most: int
@@ -231,17 +233,17 @@ _ZONE = re.compile(r"(?:CRON_)?TZ=")
 
 @lru_cache(maxsize=4096)
 def parse_schedule(text: str) -> Schedule:
-    """Read a schedule; it may begin with ``TZ=`` and a zone, which CronJobs no longer accept.
+    """Parse a cron schedule. A ``TZ=`` prefix is supported, although CronJobs now reject it.
 
     Raises:
-        ValueError: What is wrong, with upstream's words.
+        ValueError: The schedule is invalid. The message matches upstream's.
     """
     if not text:
         raise ValueError("empty spec string")
     zone: tzinfo = UTC
     if prefix := _ZONE.match(text):
         name, space, text = text[prefix.end() :].partition(" ")
-        if not space:  # upstream's library crashes here; its caller reports that
+        if not space:  # robfig/cron panics here, and Kubernetes reports the panic as an error
             crash = "runtime error: slice bounds out of range [:-1]"
             raise ValueError(f"invalid schedule format: {crash}")
         try:
@@ -269,7 +271,7 @@ def parse_schedule(text: str) -> Schedule:
 
 
 def parse_field(text: str, field: Field) -> tuple[frozenset[int], bool]:
-    """Return the numbers that a field such as ``1-5,*/10`` means, and whether it is a star."""
+    """Return the values matched by a field such as ``1-5,*/10``, and whether it is a wildcard."""
     numbers: set[int] = set()
     star = False
     for part in filter(None, text.split(",")):
@@ -280,7 +282,7 @@ def parse_field(text: str, field: Field) -> tuple[frozenset[int], bool]:
 
 
 def _parse_range(text: str, field: Field) -> tuple[range, bool]:
-    """Read ``5``, ``1-5``, ``*``, each with a step or not."""
+    """Parse ``5``, ``1-5`` or ``*``, with an optional step."""
     span, *steps = text.split("/")
     low, *high = span.split("-")
     star = low in ("*", "?")

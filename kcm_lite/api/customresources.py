@@ -1,4 +1,4 @@
-"""From a CustomResourceDefinition to the kind that it defines.
+"""Default and validate a CustomResourceDefinition (CRD), and build the kind that it defines.
 
 See: k8s.io/apiextensions-apiserver.
 """
@@ -25,7 +25,7 @@ _MAX_REPLICAS = 2**31 - 1
 
 
 def default_definition(obj: OpenObject) -> OpenObject:
-    """Fill in the names and the conversion that a definition leaves open, and what is stored."""
+    """Set the defaults for a CRD's names, conversion strategy and stored versions."""
     spec = dict(obj.extra.get("spec") or {})
     names = dict(spec.get("names") or {})
     kind = str(names.get("kind", ""))
@@ -44,7 +44,7 @@ def default_definition(obj: OpenObject) -> OpenObject:
 
 
 def check_definition(obj: OpenObject) -> list[Cause]:
-    """Return what is wrong with a definition."""
+    """Return a CRD's validation errors."""
     spec = obj.extra.get("spec") or {}
     names, versions, causes = spec.get("names") or {}, spec.get("versions") or [], []
     for name in ("group", "scope"):
@@ -72,7 +72,7 @@ def _begin(obj: OpenObject) -> OpenObject:
 def rules_of(
     check: Callable[[OpenObject], list[Cause]], *, namespaced: bool, **more: Any
 ) -> Rules[OpenObject]:
-    """Return rules whose checks are those of custom resources: any finalizer will do."""
+    """Return rules that validate metadata as for custom resources, allowing any finalizer."""
 
     def validate(obj: OpenObject) -> list[Cause]:
         return validate_generic_meta(obj.metadata, namespaced, is_dns1123_subdomain) + check(obj)
@@ -86,13 +86,13 @@ DEFINITION = rules_of(
 
 
 def stored_version(spec: JSON) -> JSON:
-    """Return the version in which objects are kept."""
+    """Return a CRD's storage version."""
     versions: list[JSON] = list(spec.get("versions") or ())
     return next((v for v in versions if v.get("storage")), versions[0])
 
 
 def resource_of_definition(spec: JSON) -> Resource:
-    """Return the kind that a definition's spec describes, in its stored version."""
+    """Build the resource for the storage version of a CRD spec."""
     version, names = stored_version(spec), spec["names"]
     parts = version.get("subresources") or {}
     scale = parts.get("scale")

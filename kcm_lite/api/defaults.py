@@ -1,6 +1,6 @@
-"""What the API server fills in where an object says nothing.
+"""The defaults that the API server applies to unset fields.
 
-Each function returns the object itself when there is nothing to fill in.
+Each function returns the same instance if no defaults are needed.
 See: kubernetes ``pkg/apis/*/v1/defaults.go`` and ``conversion.go``.
 """
 
@@ -56,7 +56,7 @@ S = TypeVar("S", bound=msgspec.Struct)
 T = TypeVar("T")
 
 NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
-NO_CONTEXT = frozen(PodSpec(security_context={})).security_context  # one for all pods
+NO_CONTEXT = frozen(PodSpec(security_context={})).security_context  # shared by all pods
 
 _REFERENCE = re.compile(
     r"(?:[A-Za-z0-9.-]+(?::[0-9]+)?/)?"  # registry
@@ -67,7 +67,10 @@ _REFERENCE = re.compile(
 
 
 def image_tag(image: str) -> str:
-    """Return an image's tag: ``latest`` without tag and digest, nothing if it is unreadable."""
+    """Return an image's tag, or ``latest`` if it has no tag or digest.
+
+    Return an empty string if the reference is invalid.
+    """
     match = _REFERENCE.fullmatch(image)
     if match is None:
         return ""
@@ -75,7 +78,7 @@ def image_tag(image: str) -> str:
 
 
 def _filled(part: S, **values: Any) -> S:
-    """Return the part with these values, or the part itself if it has them already."""
+    """Return the struct with these values set, or the same instance if nothing changes."""
     changes = {
         name: new
         for name, new in values.items()
@@ -85,7 +88,7 @@ def _filled(part: S, **values: Any) -> S:
 
 
 def _each(items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
-    """Return the items filled in, or the same tuple if there was nothing to fill in."""
+    """Apply defaults to each item, returning the same tuple if nothing changes."""
     filled = tuple(map(fill, items))
     return items if all(map(operator.is_, items, filled)) else filled
 
@@ -95,7 +98,7 @@ def _or(value: T | None, default: T) -> T:
 
 
 def default_container(container: Container) -> Container:
-    """Fill in pull policy, termination message, the protocol of the ports, probes and variables."""
+    """Set defaults for the pull policy, termination message, port protocols, probes and env."""
     policy = "Always" if image_tag(container.image) == "latest" else "IfNotPresent"
     return _filled(
         container,
@@ -109,7 +112,7 @@ def default_container(container: Container) -> Container:
 
 @by_identity
 def default_pod_spec(spec: PodSpec) -> PodSpec:
-    """Fill in a pod's or a template's spec (``SetDefaults_PodSpec`` and the conversions)."""
+    """Set defaults in a pod or template spec (``SetDefaults_PodSpec`` and the conversions)."""
     account = spec.service_account_name or spec.service_account
     return _filled(
         spec,
@@ -127,13 +130,13 @@ def default_pod_spec(spec: PodSpec) -> PodSpec:
 
 
 def default_pod_template(template: PodTemplateSpec) -> PodTemplateSpec:
-    """Fill in the spec of a template."""
+    """Set defaults in a pod template's spec."""
     return _filled(template, spec=default_pod_spec(template.spec))
 
 
 @by_identity
 def default_spec_of_pod(spec: PodSpec) -> PodSpec:
-    """Fill in what only a real pod gets, not a template (``SetDefaults_Pod``)."""
+    """Set a pod spec's defaults, including those that templates lack (``SetDefaults_Pod``)."""
     spec = default_pod_spec(spec)
     grace = spec.termination_grace_period_seconds or 0
     fill = functools.partial(_default_container_of_pod, host_network=spec.host_network)
@@ -159,16 +162,16 @@ def _default_container_of_pod(container: Container, host_network: bool) -> Conta
 
 
 def default_pod(pod: Pod) -> Pod:
-    """Fill in a pod."""
+    """Set a pod's defaults."""
     spec = default_spec_of_pod(pod.spec)
     return pod if spec is pod.spec else replace(pod, spec=spec)
 
 
 @by_identity
 def qos_class(spec: PodSpec) -> str:
-    """Return how well a pod's needs are guaranteed: Guaranteed, Burstable or BestEffort.
+    """Return a pod's quality of service (QoS) class: Guaranteed, Burstable or BestEffort.
 
-    See: kubernetes ``pkg/apis/core/helper/qos`` (resources of containers only).
+    See: kubernetes ``pkg/apis/core/helper/qos``. Only container-level resources are considered.
     """
     requests: dict[str, int] = {}
     limits: dict[str, int] = {}
@@ -182,7 +185,7 @@ def qos_class(spec: PodSpec) -> str:
 
 
 def _add_compute(total: dict[str, int], amounts: Mapping[str, str | int | float]) -> int:
-    """Add what is there of CPU and memory to the total; return how many of the two there are."""
+    """Add CPU and memory to the totals, and return how many of the two are positive."""
     found = 0
     for name in ("cpu", "memory"):
         nanos = parse_quantity(amounts[name]).nanos if name in amounts else 0
@@ -193,13 +196,13 @@ def _add_compute(total: dict[str, int], amounts: Mapping[str, str | int | float]
 
 
 def default_replica_set(rs: ReplicaSet) -> ReplicaSet:
-    """Fill in the number of replicas (1) and the template."""
+    """Default ``replicas`` to 1 and set the pod template's defaults."""
     replicas, template = _or(rs.spec.replicas, 1), default_pod_template(rs.spec.template)
     return _filled(rs, spec=_filled(rs.spec, replicas=replicas, template=template))
 
 
 def default_deployment(d: Deployment) -> Deployment:
-    """Fill in replicas (1), the template, the strategy (RollingUpdate 25 %/25 %) and the limits."""
+    """Set defaults for replicas (1), template, strategy, history limit and progress deadline."""
     spec = _filled(
         d.spec,
         replicas=_or(d.spec.replicas, 1),
@@ -215,7 +218,7 @@ _QUARTER = "25%"
 
 
 def default_strategy(strategy: DeploymentStrategy) -> DeploymentStrategy:
-    """Fill in the type, and for a rolling update what it may add and take away: a quarter each."""
+    """Default to RollingUpdate, with ``maxSurge`` and ``maxUnavailable`` both at 25%."""
     kind, rolling = strategy.type or "RollingUpdate", strategy.rolling_update
     if kind == "RollingUpdate":
         rolling = rolling or RollingUpdateDeployment()
@@ -228,7 +231,7 @@ def default_strategy(strategy: DeploymentStrategy) -> DeploymentStrategy:
 
 
 def default_stateful_set(sts: StatefulSet) -> StatefulSet:
-    """Fill in how many pods (1), one after the other, how they are updated; claims are retained."""
+    """Default to 1 replica, OrderedReady pod management, rolling updates and retained PVCs."""
     spec = sts.spec
     policy = spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
     strategy = spec.update_strategy
@@ -264,14 +267,14 @@ def _default_claim_template(claim: VolumeClaimTemplate) -> VolumeClaimTemplate:
 
 
 def default_claim(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    """Fill in what kind of volume it is, and that it waits for one."""
+    """Default ``volumeMode`` to Filesystem and the phase to Pending."""
     spec = _filled(claim.spec, volume_mode=_or(claim.spec.volume_mode, "Filesystem"))
     status = _filled(claim.status, phase=claim.status.phase or "Pending")
     return _filled(claim, spec=spec, status=status)
 
 
 def default_daemon_set(ds: DaemonSet) -> DaemonSet:
-    """Fill in the template, the number of old revisions, and an update of one node at a time."""
+    """Set defaults for the template, history limit and update strategy (one node at a time)."""
     strategy = ds.spec.update_strategy
     strategy = _filled(strategy, type=strategy.type or "RollingUpdate")
     if strategy.type == "RollingUpdate":
@@ -295,7 +298,7 @@ _MAX_INT32 = 2**31 - 1
 
 
 def default_job(job: Job) -> Job:
-    """Fill in how many pods (1, of which 1 at once), the limits, and labels from the template."""
+    """Set defaults for completions (1), parallelism (1), limits and labels (the template's)."""
     spec, template = job.spec, default_pod_template(job.spec.template)
     completions = 1 if spec.parallelism is None else None
     limit = 6 if spec.backoff_limit_per_index is None else _MAX_INT32
@@ -322,15 +325,15 @@ def _default_policy(policy: PodFailurePolicy | None) -> PodFailurePolicy | None:
 
 
 def _default_rule(rule: PodFailurePolicyRule) -> PodFailurePolicyRule:
-    """Fill in the status of a condition that a rule names: True."""
+    """Default the status of each ``onPodConditions`` pattern to True."""
     patterns = _each(rule.on_pod_conditions, lambda p: _filled(p, status=p.status or "True"))
     return _filled(rule, on_pod_conditions=patterns)
 
 
 def default_cron_job(cron_job: CronJob) -> CronJob:
-    """Fill in the policy (Allow) and how many ended Jobs to keep: 3 and 1.
+    """Default to the Allow concurrency policy and a history of 3 successful Jobs and 1 failed.
 
-    Of the Job's own fields little is filled in: the Job gets the rest when it is created.
+    Most Job fields stay unset in the template and are defaulted when each Job is created.
     """
     spec, inner = cron_job.spec, cron_job.spec.job_template
     job = _filled(
@@ -350,12 +353,15 @@ def default_cron_job(cron_job: CronJob) -> CronJob:
 
 
 def _labelled(meta: ObjectMeta, template: PodTemplateSpec) -> ObjectMeta:
-    """Return the metadata of a workload; without labels it takes those of its template."""
+    """Default a workload's labels to those of its pod template."""
     return _filled(meta, labels=meta.labels or template.metadata.labels)
 
 
 def default_replication_controller(rc: ReplicationController) -> ReplicationController:
-    """Fill in replicas (1), the template, and selector and labels from the template's labels."""
+    """Set defaults for replicas (1), the template, and the selector and labels.
+
+    The selector and labels default to the template's labels.
+    """
     spec = _filled(rc.spec, replicas=_or(rc.spec.replicas, 1))
     if spec.template is None:
         return _filled(rc, spec=spec)
@@ -366,7 +372,7 @@ def default_replication_controller(rc: ReplicationController) -> ReplicationCont
 
 
 def default_namespace(namespace: Namespace) -> Namespace:
-    """Fill in the phase, and the label that holds the name."""
+    """Default the phase to Active and set the ``kubernetes.io/metadata.name`` label."""
     meta = namespace.metadata
     if meta.name and meta.labels.get(NAMESPACE_NAME_LABEL) != meta.name:
         labels = {**meta.labels, NAMESPACE_NAME_LABEL: meta.name}
@@ -376,20 +382,20 @@ def default_namespace(namespace: Namespace) -> Namespace:
 
 
 def default_node(node: Node) -> Node:
-    """Fill in what can be allocated: the whole capacity."""
+    """Default a node's allocatable resources to its capacity."""
     status = node.status
     return _filled(node, status=_filled(status, allocatable=status.allocatable or status.capacity))
 
 
 def default_limit_range(found: LimitRange) -> LimitRange:
-    """Fill in the defaults of containers from the bounds."""
+    """Derive unset default container requests and limits from the bounds."""
     return _filled(
         found, spec=_filled(found.spec, limits=_each(found.spec.limits, _default_bounds))
     )
 
 
 def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
-    """A container's limit is the maximum, its request the limit or else the minimum."""
+    """Default the limit to the maximum, and the request to the limit or else the minimum."""
     if item.type != "Container":
         return item
     limits = {**item.max, **item.default}

@@ -1,4 +1,4 @@
-"""Kinds that do not join, because they belong to one cluster or have no class of their own."""
+"""Kinds that are not registered globally: per-cluster kinds and kinds without a typed class."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ def define(
     rules: Rules[Any] | str | None = None,
     schema: Mapping[str, Any] | None = None,
 ) -> Resource:
-    """Make a kind that does not join: only those know it who are given it.
+    """Define a kind without registering it globally.
 
-    The class of its objects is a new `OpenObject`. So each cluster can have definitions of its own.
-    The arguments are those of `register`, `Scaling` and a schema.
+    Each call creates a new `OpenObject` subclass, so every cluster can have its own definitions.
+    The arguments match those of `register`, plus a `Scaling` and an OpenAPI schema.
     """
     body = {"__module__": __name__, "API_VERSION": api_version}
     cls: Any = _StructMeta(kind, (OpenObject,), body, frozen=True, kw_only=True)

@@ -1,4 +1,4 @@
-"""The documents of a YAML file: where each begins, and where in it a field stands."""
+"""Split a YAML file into documents, and find the line numbers of documents and fields."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api.yamlreader import Places, Unreadable, read_value
 
-_SEPARATOR = re.compile(r"---(?<![^\n\ufeff]---)(.*)")  # at the start of a line; this way is fast
+_SEPARATOR = re.compile(r"---(?<![^\n\ufeff]---)(.*)")  # a fast match for --- at line start
 _NOTHING = re.compile(r"(?:[\s\ufeff]+|#[^\n]*)*")  # blank lines and comments
 
 
 class Part:
-    """The text between two lines ``---``; no copy until it is asked for.
+    """The text between two ``---`` separators, copied from the file only on demand.
 
     Attributes:
-        line: The line of the file that it begins in, from 1.
-        first: The line of its content, counted in the part.
-        separator: What follows the ``---`` before it; None if there is none before it.
-        empty: Whether it holds comments at most.
+        line: The 1-based line number in the file where this part starts.
+        first: The first line with content, relative to this part.
+        separator: The rest of the preceding ``---`` line, or None for the first part.
+        empty: Whether the part contains only comments and whitespace.
     """
 
     def __init__(self, text: str, start: int, end: int, line: int, separator: str | None) -> None:
@@ -39,7 +39,7 @@ class Part:
         return self._end - self._start
 
     def line_in_file(self, line: int) -> int:
-        """Return the line of the file that a line of this part is."""
+        """Convert a line number within this part to a line number in the file."""
         return self.line + line - 1
 
     def begins(self, word: str) -> bool:
@@ -48,7 +48,7 @@ class Part:
 
     @cached_property
     def places(self) -> tuple[Any, Places]:
-        """The value that it holds, and the lines of all that is in it."""
+        """The parsed value, and the line numbers of its keys and items."""
         places: Places = {}
         try:
             return read_value(str(self), {}, places), places
@@ -57,7 +57,7 @@ class Part:
 
 
 def parts(text: str) -> Iterator[Part]:
-    """Yield what stands between the lines ``---`` of a file, as kubectl takes it apart."""
+    """Split a file at ``---`` lines, as kubectl does."""
     start, line, separator = 0, 1, None
     for found in _SEPARATOR.finditer(text):
         yield Part(text, start, found.start(), line, separator)
@@ -67,7 +67,7 @@ def parts(text: str) -> Iterator[Part]:
 
 
 class Node(NamedTuple):
-    """Where a document stands: in which text, and the keys and indexes that lead to it there."""
+    """A document's location: a part of the file, and a path of keys and indexes within it."""
 
     part: Part
     path: tuple[str | int, ...] = ()
@@ -75,13 +75,13 @@ class Node(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """One object of a file, as it is written.
+    """A raw manifest and its position in a file.
 
     Attributes:
-        source: The file's name; ``-`` is the standard input.
-        index: Which document of the file, from 1.
-        line: Where it begins, from 1.
-        raw: Its content; for the members of a list, of the member.
+        source: The file name, or ``-`` for standard input.
+        index: The 1-based document number within the file.
+        line: The 1-based line number where the manifest starts.
+        raw: The parsed content. For an item in a List, this is only that item.
     """
 
     source: str
@@ -92,11 +92,14 @@ class Document:
 
     @property
     def where(self) -> str:
-        """Which document this is, for messages."""
+        """The document's location, formatted for error messages."""
         return f"{self.source}: document {self.index}, line {self.line}"
 
     def line_of(self, path: str) -> int:
-        """Return the line of a field such as ``spec.containers[0].name``, or of what holds it."""
+        """Return the line number of a field such as ``spec.containers[0].name``.
+
+        If the field is missing, use its nearest ancestor.
+        """
         if self._node is None:
             return self.line
         part, above = self._node
@@ -107,7 +110,7 @@ class Document:
             value = value[inside]
         line = self.line
         while (key := _first_key(value, path)) is not None:
-            if key in (lines := places[id(value)]):  # what was merged in has no place of its own
+            if key in (lines := places[id(value)]):  # merged keys have no line number here
                 line = part.line_in_file(lines[key])
             path = path.lstrip(".[")[len(str(key)) :].removeprefix("]")
             value = value[key]
@@ -115,7 +118,7 @@ class Document:
 
 
 def _first_key(value: Any, path: str) -> str | int | None:
-    """Return the key or index that a path begins with; None if it leads nowhere."""
+    """Return the first key or index in a path, or None if the value does not contain it."""
     path = path.lstrip(".[")
     if isinstance(value, list):
         found = re.match(r"\d+", path)
@@ -123,4 +126,4 @@ def _first_key(value: Any, path: str) -> str | int | None:
     if not isinstance(value, dict):
         return None
     fits = (k for k in value if k and path.startswith(k) and path[len(k) : len(k) + 1] in ".[]")
-    return max(fits, key=len, default=None)  # the longest: names of labels have dots, too
+    return max(fits, key=len, default=None)  # longest match, as label keys can contain dots

@@ -1,4 +1,4 @@
-"""The text of a file, whatever wrote it: UTF-8 or UTF-16, with a byte-order mark or without."""
+"""Decode UTF-8 and UTF-16 files, with or without a byte order mark."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ MARKS = (
 
 
 class NotText(ValueError):
-    """Bytes in another encoding, or no text at all; the message has the place and a remedy."""
+    """The data is binary or in an unsupported encoding. The message gives a position and fix."""
 
 
 def text_of(data: bytes) -> str:
-    """Return the text that some bytes stand for.
+    """Detect the encoding of a file's contents and decode them.
 
-    Without a mark it is UTF-16 if every other one of the first bytes is zero: a manifest begins
-    with ASCII characters. Windows PowerShell writes UTF-16 when output is redirected.
+    Windows PowerShell writes UTF-16 when output is redirected. Manifests start with ASCII, so data
+    without a byte order mark is treated as UTF-16 if one of its first two bytes is zero.
 
     Raises:
-        NotText: They are not text in one of these encodings.
+        NotText: The data is not valid UTF-8 or UTF-16.
     """
     mark, encoding = next((m for m in MARKS if data.startswith(m[0])), (b"", _unmarked(data[:4])))
     try:
         text = data[len(mark) :].decode(encoding)
-        return text if "\n" in text else text.replace("\r", "\n")  # lines of an old Mac
+        return text if "\n" in text else text.replace("\r", "\n")  # classic Mac OS line endings
     except UnicodeDecodeError as error:
         at = len(mark) + error.start
         if encoding != "utf-8":

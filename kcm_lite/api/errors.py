@@ -1,4 +1,4 @@
-"""Errors that an API server answers with: a reason, an HTTP code, a message a user would see.
+"""API server errors, each with a reason, an HTTP status code and a user-facing message.
 
 See: k8s.io/apimachinery ``pkg/api/errors`` and ``pkg/util/validation/field``.
 """
@@ -11,7 +11,7 @@ from kcm_lite.api.meta import Struct
 
 
 class Cause(Struct, frozen=True, kw_only=True):
-    """One reason why an object was refused: where, why, and in words."""
+    """One cause of a rejected request: a field path, a reason and a message."""
 
     reason: str = ""
     message: str = ""
@@ -19,12 +19,12 @@ class Cause(Struct, frozen=True, kw_only=True):
 
 
 class StatusError(Exception):
-    """An API server's refusal.
+    """An error response from the API server.
 
     Attributes:
-        message: What a user sees, for example ``pods "a" not found``.
+        message: The user-facing message, for example ``pods "a" not found``.
         causes: For ``Invalid``, one entry per field.
-        retry_after: Seconds after which the server asks to be asked again; 0: it does not.
+        retry_after: Seconds that the server asks the client to wait before retrying, or 0 if unset.
     """
 
     code: ClassVar[int] = 500
@@ -40,37 +40,37 @@ class StatusError(Exception):
 
 
 class BadRequest(StatusError):
-    """The request makes no sense."""
+    """The request is malformed."""
 
     code, reason = 400, "BadRequest"
 
 
 class Unauthorized(StatusError):
-    """Who is asking?"""
+    """The client is not authenticated."""
 
     code, reason = 401, "Unauthorized"
 
 
 class Forbidden(StatusError):
-    """Not allowed: by a quota, by a terminating namespace, by a policy."""
+    """The request is denied, for example by a quota, a policy or a terminating namespace."""
 
     code, reason = 403, "Forbidden"
 
 
 class NotFound(StatusError):
-    """No such object (or kind)."""
+    """The object or kind does not exist."""
 
     code, reason = 404, "NotFound"
 
 
 class MethodNotSupported(StatusError):
-    """This resource does not do that."""
+    """The resource does not support the requested verb."""
 
     code, reason = 405, "MethodNotAllowed"
 
 
 class AlreadyExists(StatusError):
-    """A create of a name that is taken."""
+    """An object with this name already exists."""
 
     code, reason = 409, "AlreadyExists"
 
@@ -88,24 +88,24 @@ class Expired(StatusError):
 
 
 class Invalid(StatusError):
-    """Validation refused the object; ``causes`` has every field."""
+    """The object failed validation. ``causes`` lists every invalid field."""
 
     code, reason = 422, "Invalid"
 
 
 class TooManyRequests(StatusError):
-    """The server is busy, or an eviction would break a budget."""
+    """The server is overloaded, or an eviction would violate a PodDisruptionBudget."""
 
     code, reason = 429, "TooManyRequests"
 
 
 class InternalError(StatusError):
-    """The server failed."""
+    """The server encountered an internal error."""
 
     code, reason = 500, "InternalError"
 
 
 class ServerTimeout(StatusError):
-    """No answer in time; whether the write happened is unknown."""
+    """The request timed out. A write may or may not have been applied."""
 
     code, reason = 504, "Timeout"

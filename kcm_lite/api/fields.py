@@ -1,11 +1,12 @@
-"""Every field of every built-in kind, as the API server of a release knows it.
+"""The field table: every field of every built-in kind, by Kubernetes release.
 
-Kinds that we do not model, and the parts of a pod that we carry as they are, have their fields
-checked here. The table beside this module is written by ``tools/fields.py``. A row of it names the
-fields of a type: ``env:[]EnvVar name* type:Cluster|Local restartPolicy@1.28``. A star marks what
-an object cannot do without. A colon leads to the type, else it is a text; ``[]`` is a list, ``{}``
-a map, ``|`` stands between the words that are allowed. ``@`` leads to the releases that know the
-field.
+This module checks the fields of unmodelled kinds and the parts of a pod that are kept as raw data.
+``tools/fields.py`` generates the table, ``fields.json``.
+
+Each row lists the fields of one type, for example
+``env:[]EnvVar name* type:Cluster|Local restartPolicy@1.28``. An asterisk marks a required field.
+The type follows a colon and defaults to string; ``[]`` is a list, ``{}`` is a map, and ``|``
+separates enum values. The releases that support the field follow ``@``.
 """
 
 from __future__ import annotations
@@ -30,31 +31,32 @@ from kcm_lite.api.scalars import (
 
 Release = tuple[int, int]
 FIRST, LAST = (1, 25), (1, 36)
-"""The releases that the table tells apart."""
+"""The oldest and newest releases that the table covers."""
 
 Check = Callable[[Any], Sequence[DecodeError]]
-"""Returns what is wrong with a value."""
+"""A function that returns the errors in a value."""
 
 
 class Life(NamedTuple):
-    """The releases that know a name: from ``since`` to ``until``, both included."""
+    """The releases that support a field or kind, from ``since`` to ``until`` inclusive."""
 
     since: Release = FIRST
     until: Release = LAST
 
     def has(self, release: Release) -> bool:
-        """Whether a release knows the name."""
+        """Return whether a release is within this range."""
         return self.since <= release <= self.until
 
 
 class Reading(NamedTuple):
-    """How a manifest is read.
+    """Options for checking a manifest's fields.
 
     Attributes:
-        release: Whose fields are known.
-        strict: Name unknown fields; an API server drops them unless it is asked to refuse them.
-        complete: Name what is missing, and words that are not among those allowed; there is no
-            need to where validation does so.
+        release: The Kubernetes release to check against.
+        strict: Report unknown fields. An API server drops them unless strict validation is
+            requested.
+        complete: Report missing required fields and unsupported enum values. This is unnecessary
+            for kinds whose own validation reports them.
     """
 
     release: Release = LAST
@@ -65,7 +67,7 @@ class Reading(NamedTuple):
 TODAY = Reading()
 
 MISSING = {"pathType": "Required value: pathType must be specified"}
-"""What upstream says of a missing field, where that is more than the usual."""
+"""Upstream's messages for missing fields, where they differ from the standard message."""
 
 _SCHEMA = "apiextensions.v1.JSONSchemaProps"
 _UNION_FIELDS = {"items": "schema-or-list", "additionalProperties": "schema-or-bool"}
@@ -74,7 +76,7 @@ _SCHEMA_UNIONS = frozenset(_UNION_FIELDS.values())
 
 
 class Field(NamedTuple):
-    """A field of a type."""
+    """A field's name, type and supported releases, and whether it is required."""
 
     name: str
     type: str
@@ -83,7 +85,7 @@ class Field(NamedTuple):
 
 
 def _life(text: str) -> Life:
-    """Read ``1.28``, ``-1.29`` or ``1.26-1.29``; nothing means always."""
+    """Parse ``1.28``, ``-1.29`` or ``1.26-1.29``. An empty string means all releases."""
     since, _, until = text.partition("-")
     return Life(_release(since) or FIRST, _release(until) or LAST)
 
@@ -102,7 +104,7 @@ def _table() -> Mapping[str, Mapping[str, str]]:
 
 @cache
 def kinds() -> Mapping[tuple[str, str], tuple[str, Life]]:
-    """Return every built-in kind by API version and name: its type in the table, and its life."""
+    """Map each built-in (API version, kind) to its type name and supported releases."""
     out = {}
     for place, row in _table()["kinds"].items():
         version, home = place.split()
@@ -113,10 +115,9 @@ def kinds() -> Mapping[tuple[str, str], tuple[str, Life]]:
 
 
 def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[DecodeError]:
-    """Return what is wrong with the fields of a manifest: unknown ones, values of a wrong type.
+    """Return errors for a manifest's unknown fields and values of the wrong type.
 
-    A kind that is not built in has nothing wrong; a release that the table does not have counts as
-    the latest.
+    Only built-in kinds are checked. A release outside the table's range is treated as the latest.
     """
     if not FIRST <= reading.release <= LAST:
         reading = reading._replace(release=LAST)
@@ -131,7 +132,7 @@ def _type_of_kind(api_version: str, kind: str) -> str:
 
 
 def checks_of(name: str, reading: Reading) -> dict[str, Check]:
-    """Return the check of each field of a type, by its name in the table: ``core.v1.PodSpec``."""
+    """Return a check for each field of a type, given a type name such as ``core.v1.PodSpec``."""
     return {
         field.name: _check_of(field.type, reading)
         for field in _fields(name)
@@ -145,12 +146,12 @@ def names_of(name: str) -> frozenset[str]:
 
 
 def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, str]]) -> str:
-    """Return the type of a field as the table writes it; ``any`` if the table does not know it.
+    """Return a field's type in the table's notation, or ``any`` if the type is unknown.
 
     Args:
-        api_version: Of the object.
-        kind: Of the object.
-        steps: The way to the field: names, indexes, or (key, value) of a list's item.
+        api_version: The object's API version.
+        kind: The object's kind.
+        steps: The field path, as names, indexes, or (key, value) pairs that select list items.
 
     Raises:
         DecodeError: There is no such field.
@@ -173,7 +174,7 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
 
 
 def _field_of(name: str, field: str) -> str:
-    """Return the type of a type's field."""
+    """Look up the type of ``field`` in the struct ``name``."""
     if name not in _table()["types"]:
         return "any" if name in ("any", "object") else _no_field(field, ())
     found = {f.name: f.type for f in _fields(name)}
@@ -186,7 +187,7 @@ def _no_field(field: str, choices: Iterable[str]) -> NoReturn:
 
 @cache
 def _fields(name: str) -> tuple[Field, ...]:
-    """Return the fields of a type; one that has changed its type is there twice."""
+    """Return a type's fields. A field whose type changed between releases appears twice."""
     home, out = name.rpartition(".")[0], []
     for word in _table()["types"][name].split():
         rest, _, life = word.partition("@")
@@ -202,10 +203,10 @@ def _fields(name: str) -> tuple[Field, ...]:
 
 @cache
 def _checker(name: str, reading: Reading) -> Check:
-    """Return the check of a type, built once from its row."""
+    """Build and cache the check for a type from its row in the table."""
     release, strict, complete = reading
     plan = checks_of(name, reading)
-    if "status" in plan:  # what a server writes there is not for us to judge
+    if "status" in plan:  # the server owns the status, so do not require it to be complete
         plan["status"] = checks_of(name, reading._replace(complete=False))["status"]
     now = [field for field in _fields(name) if field.life.has(release)]
     needed = [field.name for field in now if field.needed and complete]
@@ -213,13 +214,13 @@ def _checker(name: str, reading: Reading) -> Check:
 
     def unknown(key: Any) -> DecodeError:
         if not isinstance(key, str):
-            return mismatch("str as a name", key)
+            return mismatch("a string key", key)
         if (life := elsewhere.get(key)) is not None:
             return DecodeError(f"unknown field {_when(life, release)}").inside(key)
         return DecodeError("unknown field", choices=plan).inside(key)
 
     def check(raw: Any) -> Sequence[DecodeError]:
-        if type(raw) is not dict and not isinstance(raw, Mapping):  # the first is faster
+        if type(raw) is not dict and not isinstance(raw, Mapping):  # fast path for dict
             return (mismatch("map", raw),)
         found: list[DecodeError] = []
         for key, value in raw.items():
@@ -227,7 +228,7 @@ def _checker(name: str, reading: Reading) -> Check:
             if item is None:
                 if strict or not isinstance(key, str):
                     found.append(unknown(key))
-            elif value is not None and (errors := item(value)):  # null is the same as not given
+            elif value is not None and (errors := item(value)):  # null means unset
                 found += [error.inside(key) for error in errors]
         for key in needed:
             if _is_zero(raw.get(key)):
@@ -238,20 +239,20 @@ def _checker(name: str, reading: Reading) -> Check:
 
 
 def _when(life: Life, release: Release) -> str:
-    """Say since when a release has or has not known a field."""
+    """Describe when a field was added to or removed from Kubernetes."""
     now = f"in {release[0]}.{release[1]}: Kubernetes"
     if release < life.since:
-        return f"{now} has it since {life.since[0]}.{life.since[1]}"
-    return f"{now} had it until {life.until[0]}.{life.until[1]}"
+        return f"{now} added it in {life.since[0]}.{life.since[1]}"
+    return f"{now} last supported it in {life.until[0]}.{life.until[1]}"
 
 
 def _is_zero(value: Any) -> bool:
-    """Whether a value is what the server cannot tell from one that was left out."""
+    """Return whether this is a zero value, which the server cannot distinguish from unset."""
     return value is None or (not value and isinstance(value, str | int | list))
 
 
 def _check_of(kind: str, reading: Reading) -> Check:
-    """Return the check of a field's type."""
+    """Return the check for a field type."""
     if kind[:2] == "[]":
         return _each(_check_of(kind[2:], reading), kind)
     if kind[:2] == "{}":
@@ -262,7 +263,7 @@ def _check_of(kind: str, reading: Reading) -> Check:
         return _PLAIN[kind]
     if kind in _SCHEMA_UNIONS:
         return _schema_union(kind, reading)
-    return lambda raw: _checker(kind, reading)(raw)  # late: types may be recursive
+    return lambda raw: _checker(kind, reading)(raw)  # lazy, because types can be recursive
 
 
 def _schema_union(kind: str, reading: Reading) -> Check:
@@ -291,7 +292,7 @@ def _each(item: Check, kind: str) -> Check:
 
 def _values(item: Check) -> Check:
     def check(raw: Any) -> Sequence[DecodeError]:
-        if type(raw) is not dict and not isinstance(raw, Mapping):  # the first is faster
+        if type(raw) is not dict and not isinstance(raw, Mapping):  # fast path for dict
             return (mismatch("map", raw),)
         found: list[DecodeError] = []
         for key, value in raw.items():
@@ -303,7 +304,7 @@ def _values(item: Check) -> Check:
 
 
 def _one_of(words: Sequence[str]) -> Check:
-    """Return the check of a text that must be one of some words; an empty one is filled in."""
+    """Return the check for an enum. An empty string is allowed, because it gets defaulted."""
     allowed = ", ".join(map(quote, words))
 
     def check(raw: Any) -> Sequence[DecodeError]:
@@ -318,7 +319,7 @@ def _one_of(words: Sequence[str]) -> Check:
 
 
 def _plain(read: Decoder, *sure: type) -> Check:
-    """Return the check of a scalar; values of the types ``sure`` need no closer look."""
+    """Return the check for a scalar. Values of the types in ``sure`` are always valid."""
 
     def check(raw: Any) -> Sequence[DecodeError]:
         if type(raw) not in sure:

@@ -1,6 +1,6 @@
-"""Field selectors: objects by the value of a field, such as ``spec.nodeName=node-1``.
+"""Field selectors, which filter objects by field value, such as ``spec.nodeName=node-1``.
 
-Which fields of a kind can be asked for is in the scheme. See: k8s.io/apimachinery ``pkg/fields``.
+The scheme lists each kind's selectable fields. See: k8s.io/apimachinery ``pkg/fields``.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from kcm_lite.api.selectors import SelectorError
 
 
 class FieldSelector(Struct, frozen=True, kw_only=True):
-    """A conjunction of (field, whether equal, value)."""
+    """Terms that must all match. Each is (field, True for ``=`` or False for ``!=``, value)."""
 
     terms: tuple[tuple[str, bool, str], ...] = ()
 
@@ -25,10 +25,10 @@ class FieldSelector(Struct, frozen=True, kw_only=True):
         return all((_field_value(obj, name) == value) is equal for name, equal, value in self.terms)
 
     def check(self, kind: type[Object]) -> None:
-        """Refuse fields that this kind cannot be selected by.
+        """Check that every field is selectable for this kind.
 
         Raises:
-            BadRequest: Naming the first such field.
+            BadRequest: A field is not selectable. The message identifies the first one.
         """
         resource = resource_of(kind)
         known = ("metadata.name", *(("metadata.namespace",) if resource.namespaced else ()))
@@ -48,7 +48,7 @@ class FieldSelector(Struct, frozen=True, kw_only=True):
 
 
 def _field_value(obj: Object, name: str) -> str:
-    if name == "source":  # an event names its source twice
+    if name == "source":  # an Event can record its source in either of two fields
         name = "source.component" if value_at(obj, "source.component") else "reportingComponent"
     value = value_at(obj, name)
     if value is None:
@@ -61,10 +61,10 @@ _FIELD_PARTS = re.compile(r"(.*?)(!=|==|=)(.*)", re.DOTALL)
 
 
 def parse_field_selector(text: str) -> FieldSelector:
-    """Read a field selector, such as ``spec.nodeName=node-1,status.phase!=Failed``.
+    """Parse a field selector, such as ``spec.nodeName=node-1,status.phase!=Failed``.
 
     Raises:
-        SelectorError: A term has no operator, or its value a bad escape.
+        SelectorError: A term has no operator, or a value has an invalid escape sequence.
     """
     terms = []
     for part in sorted(_FIELD_TERM.findall(text)):

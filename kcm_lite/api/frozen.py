@@ -1,9 +1,9 @@
-"""Maps and lists that refuse to be changed, for objects that many hold.
+"""Read-only maps and lists for shared API objects.
 
-Store, caches and handlers share one object. Its structs are frozen, but a map in it would be an
-ordinary dict, and whoever changed that would change the API server's data. `frozen` therefore
-gives an object maps and lists of its own, which raise an error instead. In all other ways they are
-dicts and lists: they compare, print, encode and unpack as such, and a copy of one can be changed.
+The store, informer caches and event handlers all share the same object. Its structs are immutable,
+but modifying an ordinary dict inside one would corrupt the API server's data. `frozen` therefore
+replaces maps and lists with versions that raise an error when modified. They compare, print, encode
+and unpack like ordinary dicts and lists, and their copies are mutable.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _NOTHING = itertools.repeat(None)
 
 
 class _BuiltIn(type):
-    """Lets a class pass for its built-in base where ``__mro__`` decides, as it does in PyYAML."""
+    """Makes a class look like its built-in base to code that reads ``__mro__``, such as PyYAML."""
 
     @property
     def __mro__(cls) -> tuple[type, ...]:
@@ -38,10 +38,10 @@ class _BuiltIn(type):
 
 
 class FrozenDict(dict[str, Any], metaclass=_BuiltIn):
-    """A dict that cannot be changed.
+    """A read-only dict.
 
     Attributes:
-        field: Which field of which type it belongs to: ``ObjectMeta.labels``.
+        field: The field that the dict belongs to, such as ``ObjectMeta.labels``.
     """
 
     __slots__ = ("field",)
@@ -53,7 +53,7 @@ class FrozenDict(dict[str, Any], metaclass=_BuiltIn):
 
 
 class FrozenList(list[Any], metaclass=_BuiltIn):
-    """A list that cannot be changed; ``field`` is as in `FrozenDict`."""
+    """A read-only list. ``field`` has the same meaning as in `FrozenDict`."""
 
     __slots__ = ("field",)
     __hash__ = list.__len__  # type: ignore[assignment]
@@ -84,15 +84,15 @@ for _class, _names in _CHANGES.items():
 
 
 def frozen(struct: S, before: S | None = None) -> S:
-    """Return a struct whose maps and lists cannot be changed, at any depth.
+    """Return a struct whose maps and lists are read-only at every depth.
 
-    What is frozen already is shared, not copied: an object from the store comes back as it is.
+    Parts that are already frozen are reused, so an object from the store is returned unchanged.
 
     Args:
-        before: A frozen struct of the same type; the parts that both share are not looked at.
+        before: A frozen struct of the same type. Parts shared with it are skipped.
     """
     try:
-        hash(struct)  # needs every part, and an ordinary map or list refuses: it is frozen
+        hash(struct)  # succeeds only if there is no mutable dict or list at any depth
     except TypeError:
         pass
     else:
@@ -111,12 +111,12 @@ def frozen(struct: S, before: S | None = None) -> S:
 
 
 def _part(struct: S, empty: FrozenDict, old: Any) -> S:
-    """Freeze a struct within another one."""
+    """Freeze a nested struct."""
     return frozen(struct, old if type(old) is type(struct) else None)
 
 
 def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
-    """Freeze a struct that thousands of objects share: once, unless a map in it has changed."""
+    """Freeze a widely shared struct, reusing the cached result unless its maps have changed."""
     found = _known.get(id(struct))
     if found is None or (found[0] is not found[1] and found[0] != found[1]):
         if len(_known) >= MOST_KNOWN:
@@ -127,7 +127,7 @@ def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
 
 
 def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
-    """Freeze anything else."""
+    """Freeze a value of any type."""
     kind = type(value)
     if kind is str or kind is FrozenDict or kind is FrozenList:
         return value
@@ -160,10 +160,10 @@ _plans: dict[type, Plan] = {}
 
 
 def _plan(cls: type[msgspec.Struct]) -> Plan:
-    """Return the fields that may hold a map or a list: name, how to freeze it, an empty map."""
+    """List the fields that can contain maps or lists, as (name, freeze function, empty map)."""
     plan = []
     for field in msgspec.structs.fields(cls):
-        if isinstance(field.default, msgspec.Struct):  # all objects that leave it open share it
+        if isinstance(field.default, msgspec.Struct):  # shared by all objects that omit the field
             sealed = frozen(field.default)
             for name in sealed.__struct_fields__:
                 force_setattr(field.default, name, getattr(sealed, name))
@@ -184,7 +184,7 @@ def _plan(cls: type[msgspec.Struct]) -> Plan:
 
 
 def _is_scalar(annotation: Any) -> bool:
-    """Whether values of this type hold neither map nor list."""
+    """Return whether values of this type can never contain a map or list."""
     if typing.get_origin(annotation) is typing.Annotated:
         annotation = typing.get_args(annotation)[0]
     if typing.get_origin(annotation) in (Union, UnionType):

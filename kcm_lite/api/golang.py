@@ -1,6 +1,8 @@
-"""How Go prints and parses the values that error messages quote.
+"""Go-compatible formatting and parsing for values that appear in error messages.
 
-Messages carry over verbatim, so their quoting does too. See: Go ``strconv`` and ``encoding/json``.
+kcm-lite reproduces upstream's messages exactly, including their quoting.
+
+See: Go ``strconv`` and ``encoding/json``.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ def parse_int(text: str, bits: int = 64, function: str = "ParseInt") -> int:
     """Parse a decimal integer as ``strconv.ParseInt(text, 10, bits)`` (or ``Atoi``) does.
 
     Raises:
-        ValueError: Not a number, or one that does not fit; with Go's words.
+        ValueError: The string is not an integer or is out of range. The message matches Go's.
     """
     if not _INTEGER.fullmatch(text):
         raise ValueError(f"strconv.{function}: parsing {quote(text)}: invalid syntax")
@@ -74,10 +76,10 @@ _BOOLS = {
 
 
 def parse_bool(text: str) -> bool:
-    """Parse a truth value as ``strconv.ParseBool`` does.
+    """Parse a boolean as ``strconv.ParseBool`` does.
 
     Raises:
-        ValueError: None of the twelve words that Go takes; with Go's words.
+        ValueError: The string is not one of Go's 12 accepted spellings. The message matches Go's.
     """
     if text not in _BOOLS:
         raise ValueError(f"strconv.ParseBool: parsing {quote(text)}: invalid syntax")
@@ -90,7 +92,7 @@ _SPAN = re.compile(r"(?:(\d+)(?:\.(\d*))?|\.(\d+))([^\d.]*)", re.A)
 
 
 def parse_duration(text: str) -> float:
-    """Read ``1h30m``, ``1.5s``, ``-200ms`` and return seconds."""
+    """Parse a Go duration such as ``1h30m``, ``1.5s`` or ``-200ms`` into seconds."""
     rest = text[1:] if text[:1] in ("+", "-") else text
     if rest == "0":
         return 0.0
@@ -108,7 +110,7 @@ def parse_duration(text: str) -> float:
 
 
 def format_duration(seconds: float) -> str:
-    """Write seconds as Go does: ``12h0m0s``, ``1.5s``, ``200ms``."""
+    """Format seconds as a Go duration, such as ``12h0m0s``, ``1.5s`` or ``200ms``."""
     ns, sign = round(abs(seconds) * 1e9), "-" if seconds < 0 else ""
     for unit in ("ns", "µs", "ms"):
         if 0 < ns < _NANOSECONDS[unit] * 1000:
@@ -120,6 +122,6 @@ def format_duration(seconds: float) -> str:
 
 
 def aggregate(messages: Iterable[str]) -> str:
-    """Return several errors as one text, each once, as apimachinery's ``Aggregate`` prints them."""
+    """Deduplicate and join error messages, as apimachinery's ``Aggregate`` does."""
     distinct = list(dict.fromkeys(messages))
     return distinct[0] if len(distinct) == 1 else f"[{', '.join(distinct)}]"

@@ -1,4 +1,4 @@
-"""Values that are a number or a percentage of one (``maxSurge: 25%``).
+"""Values that can be an integer or a percentage, such as ``maxSurge: 25%``.
 
 See: k8s.io/apimachinery ``pkg/util/intstr``.
 """
@@ -10,21 +10,21 @@ import math
 from kcm_lite.api.golang import parse_int, quote
 
 IntOrString = int | str
-"""A plain number, or a text that should be a percentage."""
+"""An integer, or a string that is expected to be a percentage."""
 
 
 def get_scaled_value_from_int_or_percent(
     value: IntOrString | None, total: int, round_up: bool
 ) -> int:
-    """Return the number itself, or the percentage of ``total``.
+    """Return an integer unchanged, or resolve a percentage against ``total``.
 
     Args:
-        value: A number, or a text such as ``25%``.
-        total: What the percentage is of.
+        value: An integer, or a string such as ``25%``.
+        total: The number that corresponds to 100%.
         round_up: Round a fraction up instead of down.
 
     Raises:
-        ValueError: No value, or a text that is not a percentage.
+        ValueError: The value is None, or is a string that is not a percentage.
     """
     if value is None:
         raise ValueError("nil value for IntOrString")

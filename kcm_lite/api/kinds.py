@@ -1,4 +1,4 @@
-"""Which kinds a cluster has."""
+"""Track the kinds that a cluster serves."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from kcm_lite.api.scheme import BY_KIND, RESOURCES, Resource, Signal, tell_of_ne
 
 
 class Kinds:
-    """The kinds of one cluster: all that have joined, and its own.
+    """The kinds available in a cluster: globally registered kinds plus cluster-specific ones.
 
     Attributes:
-        own: Those that only this cluster has, or that it has begun to use.
+        own: Kinds defined only in this cluster, and untyped built-in kinds that it has used.
     """
 
     def __init__(self) -> None:
@@ -25,7 +25,7 @@ class Kinds:
         yield from self.own
 
     def find(self, api_version: str, kind: str) -> Resource | None:
-        """Return a kind, or None if there is none."""
+        """Look up a kind's resource, or return None if the kind is unknown."""
         found = BY_KIND.get((api_version, kind))
         if found is not None:
             return found
@@ -33,7 +33,7 @@ class Kinds:
         return next(same, None) or plain(api_version, kind)
 
     def add(self, resource: Resource) -> None:
-        """Let the cluster have a kind; nothing happens if it has it."""
+        """Add a kind to the cluster, unless it is already present."""
         joined = BY_KIND.get((resource.api_version, resource.kind)) is resource
         if joined or any(other is resource for other in self.own):
             return
@@ -43,10 +43,10 @@ class Kinds:
                 signal.set()
 
     def remove(self, resource: Resource) -> None:
-        """Take a kind from the cluster."""
+        """Remove a kind from the cluster."""
         self.own = [other for other in self.own if other is not resource]
 
     def tell(self, signal: Signal) -> None:
-        """Set a signal each time that there is a new kind, as long as somebody holds it."""
+        """Set ``signal`` whenever a kind is added. Only a weak reference to it is kept."""
         tell_of_new_kinds(signal)
         self._waiting.append(weakref.ref(signal))

@@ -1,7 +1,7 @@
-"""Remember what was worked out for an object, for as long as the object lives on.
+"""Memoize functions by object identity.
 
-Objects are frozen and shared: ten thousand pods of one template hold the same spec object, so
-what is derived from it (its defaults, its errors) is worked out once.
+API objects are immutable and shared. For example, 10,000 pods from one template refer to the same
+spec, so its defaults and validation errors need to be computed only once.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from typing import Any, ParamSpec, TypeVar
 P = ParamSpec("P")
 R = TypeVar("R")
 
-MOST_KNOWN = 16_384  # enough for the specs of pods of one template on each of 5,000 nodes
+MOST_KNOWN = 16_384  # enough for one pod spec per node in a 5,000-node cluster
 
 
 def by_identity(function: Callable[P, R]) -> Callable[P, R]:
     """Cache a pure function by the identity of its first argument and the value of the others.
 
-    The cache keeps the first argument alive, so that its address cannot be used again. It forgets
-    everything when it is full.
+    The cache keeps the first argument alive, so that its ``id`` cannot be reused. When the cache is
+    full, it is cleared.
     """
     known: dict[Any, tuple[Any, Any, R]] = {}  # the first argument, the others, the result
-    last: tuple[Any, Any, Any] = object(), (), None  # most calls are like the one before
+    last: tuple[Any, Any, Any] = object(), (), None  # most calls repeat the previous one
 
     def learn(key: Any, obj: Any, rest: Any) -> tuple[Any, Any, R]:
         found = obj, rest, function(obj, *rest)  # type: ignore[call-arg]
@@ -50,5 +50,5 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
             found = last = known.get(key) or learn(key, obj, rest)
         return found[2]
 
-    alone = len(inspect.signature(function).parameters) == 1  # most: they need no key to be built
+    alone = len(inspect.signature(function).parameters) == 1  # common case: no tuple key needed
     return wraps(function)(remembered_alone if alone else remembered)  # type: ignore[return-value]

@@ -1,7 +1,7 @@
 """Metadata that every API object carries, and the base classes of all objects.
 
-Objects are frozen and shared: the store, the caches and the handlers hold the same one. A change
-makes a new object with `replace`. See: k8s.io/apimachinery ``pkg/apis/meta/v1``.
+Objects are immutable, so the store, informer caches and event handlers can share one instance. Use
+`replace` to create a modified copy. See: k8s.io/apimachinery ``pkg/apis/meta/v1``.
 """
 
 from __future__ import annotations
@@ -14,29 +14,29 @@ import msgspec
 from msgspec.structs import replace as replace  # for all who change objects
 
 Time = datetime
-"""A UTC time in whole seconds, as ``metav1.Time`` has on the wire."""
+"""A UTC time with one-second precision, like a serialized ``metav1.Time``."""
 
-MICROSECONDS, QUANTITY = "micro", "quantity"  # marks that the decoder and encoder look for
+MICROSECONDS, QUANTITY = "micro", "quantity"  # type markers for the decoder and encoder
 
 MicroTime = Annotated[datetime, MICROSECONDS]
-"""A UTC time in microseconds."""
+"""A UTC time with microsecond precision."""
 
 Int32 = Annotated[int, msgspec.Meta(ge=-(2**31), le=2**31 - 1)]
-"""A number that Go keeps in 32 bits: a larger one is refused when it is read."""
+"""A Go ``int32``. The decoder rejects values that are out of range."""
 
 Strings = Mapping[str, str]
 
 QuantityText = Annotated[str | int | float, QUANTITY]
-"""An amount of a resource; reading it makes it canonical text."""
+"""A resource quantity. The decoder converts it to a canonical string."""
 
 
 class Struct(
     msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel", gc=False
 ):
-    """A part of an API object: immutable, camelCase on the wire, defaults left out.
+    """An immutable part of an API object, serialized in camelCase with default values omitted.
 
-    ``KEPT`` names the fields that the API writes even when they are zero. ``unknown_fields`` is the
-    JSON text of what a server sent that the class does not name, so that an update sends it back.
+    ``KEPT`` lists the fields that are serialized even when zero. ``unknown_fields`` stores, as
+    JSON, any fields from the server that the class does not declare, so that updates preserve them.
     """
 
     KEPT: ClassVar[tuple[str, ...]] = ()
@@ -47,17 +47,17 @@ class Struct(
 class OpenStruct(
     msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel", gc=False
 ):
-    """A part of an API object of which we model only some fields; the others are kept as they are.
+    """A partially modelled struct that preserves its other fields as raw data.
 
-    ``extra`` holds the wire fields that this class does not name, so that they survive a round
-    trip and count when two templates are compared.
+    ``extra`` holds the fields that the class does not declare, so that they survive a round trip
+    and are included when templates are compared.
     """
 
     extra: Mapping[str, Any] = {}
 
 
 class OwnerReference(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """The owner of an object: the garbage collector and the controllers follow it."""
+    """A reference to an object's owner, used by controllers and the garbage collector."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("api_version", "kind", "name", "uid")
 
@@ -70,7 +70,7 @@ class OwnerReference(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class ObjectMeta(Struct, frozen=True, kw_only=True):
-    """What every object carries: identity, version, labels, owners, finalizers."""
+    """Standard object metadata: name, UID, ``resourceVersion``, labels, owners and finalizers."""
 
     name: str = ""
     generate_name: str = ""
@@ -92,7 +92,10 @@ class ObjectMeta(Struct, frozen=True, kw_only=True):
 class Object(
     msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel", gc=False
 ):
-    """An API object. A subclass is called as its ``kind``, and names its ``apiVersion``."""
+    """The base class of API objects.
+
+    A subclass is named after its kind and sets ``API_VERSION``.
+    """
 
     KIND: ClassVar[str] = ""
     API_VERSION: ClassVar[str] = ""
@@ -106,9 +109,9 @@ class Object(
 
 
 class OpenObject(Object, frozen=True, kw_only=True):
-    """An object of which only the metadata is modelled; everything else is kept as it is.
+    """An API object with typed metadata, whose other fields are preserved as raw data.
 
-    ``extra`` holds what is neither metadata nor status.
+    ``extra`` holds every field except ``metadata`` and ``status``.
     """
 
     status: Any = None
@@ -116,7 +119,7 @@ class OpenObject(Object, frozen=True, kw_only=True):
 
 
 class LabelSelectorRequirement(Struct, frozen=True, kw_only=True):
-    """One expression of a selector: ``key`` In, NotIn, Exists or DoesNotExist ``values``."""
+    """A selector expression: a key, an operator (In, NotIn, Exists, DoesNotExist) and values."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("key", "operator")
 
@@ -126,14 +129,17 @@ class LabelSelectorRequirement(Struct, frozen=True, kw_only=True):
 
 
 class LabelSelector(Struct, frozen=True, kw_only=True):
-    """Labels to match; all of it must hold. None matches nothing, an empty one everything."""
+    """Label requirements that must all be met.
+
+    An empty selector matches everything, whereas None matches nothing.
+    """
 
     match_labels: Strings = {}
     match_expressions: tuple[LabelSelectorRequirement, ...] = ()
 
 
 class Condition(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """One observation of an object's state, as most status types spell it."""
+    """A status condition, in the format that most kinds use."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("type", "status")
 
@@ -149,14 +155,14 @@ class Condition(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class Preconditions(Struct, frozen=True, kw_only=True):
-    """What must still be true of the object for a delete to go ahead."""
+    """The UID and ``resourceVersion`` that an object must have for a delete to succeed."""
 
     uid: str | None = None
     resource_version: str | None = None
 
 
 class DeleteOptions(Struct, frozen=True, kw_only=True):
-    """How to delete: after how long, and what becomes of the dependents."""
+    """The grace period, propagation policy and preconditions of a delete request."""
 
     grace_period_seconds: int | None = None
     propagation_policy: str | None = None  # Background, Foreground or Orphan
@@ -164,7 +170,7 @@ class DeleteOptions(Struct, frozen=True, kw_only=True):
 
 
 def controller_of(obj: Object) -> OwnerReference | None:
-    """Return the one owner reference that is the managing controller's (``GetControllerOf``)."""
+    """Return the object's controlling owner reference, or None (``GetControllerOf``)."""
     for ref in obj.metadata.owner_references:
         if ref.controller:
             return ref
@@ -178,7 +184,7 @@ def object_key(obj: Object) -> str:
 
 
 def split_key(key: str) -> tuple[str, str]:
-    """Return (namespace, name) of a key (``SplitMetaNamespaceKey``).
+    """Split a key into (namespace, name), like ``SplitMetaNamespaceKey``.
 
     Raises:
         ValueError: The key has more than one slash.

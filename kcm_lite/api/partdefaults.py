@@ -1,4 +1,4 @@
-"""What the API server fills into the parts of a pod that are carried as data: probes, volumes.
+"""Defaults for the parts of a pod that are kept as raw data, such as probes and volumes.
 
 See: kubernetes ``pkg/apis/core/v1/defaults.go`` and ``zz_generated.defaults.go``.
 """
@@ -41,14 +41,14 @@ _BY_NAME: Mapping[str, Mapping[str, Any]] = {
     "ServiceAccountTokenProjection": {"expirationSeconds": 3600},
 }
 DEFAULTS = {f"core.v1.{name}": values for name, values in _BY_NAME.items()}
-"""By type: the values of fields that an object leaves open."""
+"""The default field values for each type."""
 
 
 def filled(value: Any, kind: str) -> Any:
-    """Return a value with its defaults, or the value itself if it leaves nothing open.
+    """Return a value with defaults applied, or the same instance if none are needed.
 
     Args:
-        value: The wire form, which stays as it is.
+        value: The value in wire format. It is not modified.
         kind: The type's name in the table of `kcm_lite.api.structs`.
     """
     if "." not in kind or value is None:

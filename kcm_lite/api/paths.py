@@ -1,4 +1,4 @@
-"""Values by their path on the wire, such as ``spec.nodeName``: for selectors and tables."""
+"""Look up values by JSON field path, such as ``spec.nodeName``, for selectors and tables."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ import msgspec
 from kcm_lite.api.meta import OpenObject, OpenStruct
 
 OLDER = {"status.successful": "status.succeeded"}
-"""A field selector of Jobs kept the name that the field had once."""
+"""Legacy path aliases. The Job field selector still uses the field's former name."""
 
 
 @cache
 def _attributes(struct: type[msgspec.Struct]) -> dict[str, str]:
-    """Return the attribute of every name that a type has on the wire."""
+    """Map a type's JSON field names to its Python attribute names."""
     return dict(zip(struct.__struct_encode_fields__, struct.__struct_fields__, strict=True))
 
 
 def value_at(value: Any, path: str) -> Any:
-    """Return what an object has at a path; None if there is nothing."""
+    """Return the value at a field path, or None if it is missing."""
     for name in OLDER.get(path, path).split("."):
         if isinstance(value, msgspec.Struct):
             attribute = _attributes(type(value)).get(name)
@@ -34,7 +34,7 @@ def value_at(value: Any, path: str) -> Any:
 
 
 def has_field(empty: msgspec.Struct, path: str) -> bool:
-    """Whether objects may have something at a path, as far as an empty one tells."""
+    """Return whether a field path could be valid for a type, based on an empty instance."""
     found: Any = empty
     for name in OLDER.get(path, path).split("."):
         if not isinstance(found, msgspec.Struct):

@@ -1,6 +1,8 @@
-"""Kubernetes' own kinds that have no class here: stored, read, listed, watched, patched, no more.
+"""Built-in kinds without a typed class.
 
-A kind that joins by `kcm_lite.api.scheme.register` takes the place of the plain one.
+They support only basic storage operations, such as get, list, watch and patch.
+
+Registering a kind with `kcm_lite.api.scheme.register` overrides its untyped version.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ COUNTED = frozenset(
 
 
 def plain(api_version: str, kind: str) -> Resource | None:
-    """Return a kind of Kubernetes' own that has not joined; None if it has, or there is none."""
+    """Return the resource for an untyped built-in kind, or None if registered or unknown."""
     if (api_version, kind) in BY_KIND:
         return None
     return _plain_kinds().get((api_version, kind))
@@ -79,14 +81,14 @@ def _rules(entry: Entry) -> Rules[Any] | str:
 
 
 def _cause(error: DecodeError) -> Cause:
-    """Return what the table of fields says of a value as the cause of a refusal."""
+    """Convert an error from the field table into a validation cause."""
     unsupported = error.problem.startswith("Unsupported value")
     reason = "FieldValueNotSupported" if unsupported else "FieldValueRequired"
     return Cause(reason=reason, message=error.problem, field=error.path)
 
 
 def _keep_type(new: OpenObject, old: OpenObject) -> list[Cause]:
-    """Refuse another type, and any change of what was made immutable."""
+    """Reject a change to a Secret's type, or to the data or flag of an immutable Secret."""
     causes = []
     if new.extra.get("type") != old.extra.get("type"):
         causes.append(invalid("type", new.extra.get("type"), "field is immutable"))

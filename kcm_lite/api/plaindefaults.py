@@ -1,4 +1,4 @@
-"""What an API server fills in where objects of kinds without a class leave it open.
+"""Defaults for built-in kinds that have no typed class.
 
 See: kubernetes ``pkg/apis/*/v1/defaults.go``.
 """
@@ -13,13 +13,13 @@ from kcm_lite.api.meta import OpenObject, replace
 
 JSON = dict[str, Any]
 Fill = Callable[[JSON], None]
-"""Changes the parts of an object besides metadata and status."""
+"""A function that sets defaults in place, in fields other than metadata and status."""
 
 RBAC = "rbac.authorization.k8s.io"
 
 
 def defaulting(fill: Fill) -> Callable[[OpenObject], OpenObject]:
-    """Return the rule that fills in what an object leaves open."""
+    """Wrap an in-place defaulting function so that it works on immutable objects."""
 
     def default(obj: OpenObject) -> OpenObject:
         extra = _copied(obj.extra)
@@ -30,7 +30,7 @@ def defaulting(fill: Fill) -> Callable[[OpenObject], OpenObject]:
 
 
 def _copied(value: Any) -> Any:
-    """Return a copy that can be changed."""
+    """Return a mutable deep copy."""
     if isinstance(value, Mapping):
         return {key: _copied(one) for key, one in value.items()}
     return [_copied(one) for one in value] if isinstance(value, list | tuple) else value
@@ -43,7 +43,7 @@ def _set(part: JSON, **values: Any) -> None:
 
 
 def _secret(secret: JSON) -> None:
-    """Encode what is given as text."""
+    """Base64-encode ``stringData`` into ``data``, and default the type to Opaque."""
     if isinstance(given := secret.pop("stringData", None), dict):
         texts = {key: b64encode(str(text).encode()).decode() for key, text in given.items()}
         secret["data"] = {**(secret.get("data") or {}), **texts}
@@ -98,4 +98,4 @@ DEFAULTS: Mapping[str, Fill] = {
     "StorageClass": lambda obj: _set(obj, reclaimPolicy="Delete", volumeBindingMode="Immediate"),
     "ValidatingWebhookConfiguration": _webhooks,
 }
-"""By kind; the others leave nothing open."""
+"""Defaulting functions by kind. No defaults are applied to other untyped kinds."""

@@ -1,7 +1,7 @@
-"""Parts of containers that specs carry as they are: env, mounts, probes.
+"""Types for a container's environment variables, volume mounts and probes.
 
-Nothing here runs them, so that `Container` keeps them as data; validation reads them as these
-types. See: k8s.io/api ``core/v1``.
+The simulator does not run containers, so `Container` keeps these fields as raw data. Validation
+decodes them into the types in this module. See: k8s.io/api ``core/v1``.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from kcm_lite.api.serial import convert
 
 
 class FieldRef(Struct, frozen=True, kw_only=True):
-    """A field of the pod itself."""
+    """A reference to a field of the pod."""
 
     api_version: str = "v1"
     field_path: str = ""
 
 
 class ResourceRef(Struct, frozen=True, kw_only=True):
-    """A request or limit of a container."""
+    """A reference to a container's resource request or limit."""
 
     container_name: str = ""
     resource: str = ""
@@ -28,14 +28,14 @@ class ResourceRef(Struct, frozen=True, kw_only=True):
 
 
 class KeyRef(Struct, frozen=True, kw_only=True):
-    """A key of a ConfigMap or a Secret."""
+    """A reference to a key in a ConfigMap or Secret."""
 
     name: str = ""
     key: str = ""
 
 
 class FileRef(Struct, frozen=True, kw_only=True):
-    """A key in a file of a volume."""
+    """A reference to a key in a file on a volume."""
 
     volume_name: str = ""
     path: str = ""
@@ -43,7 +43,7 @@ class FileRef(Struct, frozen=True, kw_only=True):
 
 
 class EnvSource(Struct, frozen=True, kw_only=True):
-    """Where the value of a variable comes from: one of these."""
+    """The source of an environment variable's value. Exactly one field must be set."""
 
     field_ref: FieldRef | None = None
     resource_field_ref: ResourceRef | None = None
@@ -61,7 +61,7 @@ class EnvVar(Struct, frozen=True, kw_only=True):
 
 
 class EnvFrom(Struct, frozen=True, kw_only=True):
-    """All keys of a ConfigMap or a Secret as variables."""
+    """A ConfigMap or Secret whose keys all become environment variables."""
 
     prefix: str = ""
     config_map_ref: KeyRef | None = None
@@ -69,7 +69,7 @@ class EnvFrom(Struct, frozen=True, kw_only=True):
 
 
 class VolumeMount(Struct, frozen=True, kw_only=True):
-    """A volume of the pod, and where the container sees it."""
+    """A pod volume and its mount path in the container."""
 
     name: str = ""
     mount_path: str = ""
@@ -81,7 +81,7 @@ class VolumeMount(Struct, frozen=True, kw_only=True):
 
 
 class VolumeDevice(Struct, frozen=True, kw_only=True):
-    """A volume of the pod as a raw block device."""
+    """A pod volume exposed as a raw block device."""
 
     name: str = ""
     device_path: str = ""
@@ -94,13 +94,13 @@ class ExecAction(Struct, frozen=True, kw_only=True):
 
 
 class Header(Struct, frozen=True, kw_only=True):
-    """A header of a request."""
+    """An HTTP request header."""
 
     name: str = ""
 
 
 class HTTPGetAction(Struct, frozen=True, kw_only=True):
-    """Ask an HTTP server in the container."""
+    """Send an HTTP GET request to the container."""
 
     port: int | str = 0
     scheme: str = "HTTP"
@@ -108,19 +108,19 @@ class HTTPGetAction(Struct, frozen=True, kw_only=True):
 
 
 class PortAction(Struct, frozen=True, kw_only=True):
-    """Connect to a port, or ask a gRPC server there."""
+    """Open a TCP connection to a port, or run a gRPC health check against it."""
 
     port: int | str = 0
 
 
 class SleepAction(Struct, frozen=True, kw_only=True):
-    """Wait."""
+    """Sleep for a number of seconds."""
 
     seconds: int = 0
 
 
 class Handler(Struct, frozen=True, kw_only=True):
-    """What is done: one of these."""
+    """The action of a probe or lifecycle hook. Exactly one field must be set."""
 
     exec: ExecAction | None = None
     http_get: HTTPGetAction | None = None
@@ -130,7 +130,7 @@ class Handler(Struct, frozen=True, kw_only=True):
 
 
 class Probe(Handler, frozen=True, kw_only=True):
-    """How the kubelet finds out whether a container has started, is ready, or hangs."""
+    """A startup, readiness or liveness check that the kubelet runs against a container."""
 
     initial_delay_seconds: int = 0
     timeout_seconds: int = 0
@@ -141,14 +141,14 @@ class Probe(Handler, frozen=True, kw_only=True):
 
 
 class Lifecycle(Struct, frozen=True, kw_only=True):
-    """What is done after a container has started and before it is stopped."""
+    """Hooks that run after a container starts and before it is stopped."""
 
     post_start: Handler | None = None
     pre_stop: Handler | None = None
 
 
 class Parts(Struct, frozen=True, kw_only=True):
-    """What of a container is checked here."""
+    """The raw container fields that validation decodes and checks."""
 
     env: tuple[EnvVar, ...] = ()
     env_from: tuple[EnvFrom, ...] = ()
@@ -164,10 +164,10 @@ _NOTHING = Parts()
 
 
 def parts_of(container: Container, path: str) -> Parts:
-    """Return the parts of a container.
+    """Decode a container's raw fields.
 
     Raises:
-        DecodeError: One of them is not what it should be.
+        DecodeError: A field has a value of the wrong type.
     """
     if not container.extra:
         return _NOTHING

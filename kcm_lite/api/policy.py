@@ -1,4 +1,4 @@
-"""How many pods a disruption must leave: PodDisruptionBudgets. See: k8s.io/api ``policy/v1``."""
+"""PodDisruptionBudget (PDB) types. See: k8s.io/api ``policy/v1``."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ IF_HEALTHY_BUDGET, ALWAYS_ALLOW = "IfHealthyBudget", "AlwaysAllow"
 
 
 class PodDisruptionBudgetSpec(Struct, frozen=True, kw_only=True):
-    """Which pods, and how many of them must stay healthy or may be missing."""
+    """The pods that a PDB covers, and how many must be available or can be unavailable."""
 
     min_available: IntOrString | None = None
     selector: LabelSelector | None = None
@@ -24,7 +24,7 @@ class PodDisruptionBudgetSpec(Struct, frozen=True, kw_only=True):
 
 
 class PodDisruptionBudgetStatus(Struct, frozen=True, kw_only=True):
-    """How many pods may be evicted now, and what that was computed from."""
+    """The number of evictions currently allowed, and the pod counts used to calculate it."""
 
     KEPT: ClassVar[tuple[str, ...]] = (
         "disruptions_allowed",
@@ -43,7 +43,7 @@ class PodDisruptionBudgetStatus(Struct, frozen=True, kw_only=True):
 
 
 class PodDisruptionBudget(Object, frozen=True, kw_only=True):
-    """A limit on how many of some pods may be evicted at a time."""
+    """A limit on how many of the selected pods can be evicted at the same time."""
 
     API_VERSION: ClassVar[str] = "policy/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -53,14 +53,17 @@ class PodDisruptionBudget(Object, frozen=True, kw_only=True):
 
 
 def disruption_condition(status: PodDisruptionBudgetStatus) -> Condition | None:
-    """Return what a budget's status says in words, if it does."""
+    """Return a PDB's DisruptionAllowed condition, or None."""
     return next((c for c in status.conditions if c.type == DISRUPTION_ALLOWED), None)
 
 
 def with_condition(
     status: PodDisruptionBudgetStatus, now: datetime, reason: str = "", message: str = ""
 ) -> PodDisruptionBudgetStatus:
-    """Return a status whose condition fits its numbers, or has another reason to allow nothing."""
+    """Update the DisruptionAllowed condition to match ``disruptionsAllowed``.
+
+    Passing a ``reason`` forces the condition to False.
+    """
     allowed = status.disruptions_allowed > 0 and not reason
     before = disruption_condition(status)
     state = "True" if allowed else "False"

@@ -1,4 +1,4 @@
-"""Quantities of resources: ``500m``, ``1Gi``, ``12e6``; exact, comparable, canonical as text.
+"""Parse, compare and format exact resource quantities such as ``500m``, ``1Gi`` and ``12e6``.
 
 See: k8s.io/apimachinery ``pkg/api/resource``. Precision is one billionth, rounded away from zero.
 """
@@ -24,7 +24,7 @@ _FORMAT_WRONG = (
 
 @functools.total_ordering
 class Quantity:
-    """An amount of something, in billionths, with the kind of suffix that it is written in.
+    """An exact resource amount, and the suffix style used to format it.
 
     Attributes:
         nanos: The exact amount times 10^9.
@@ -67,7 +67,7 @@ class Quantity:
         return f"Quantity({str(self)!r})"
 
     def __str__(self) -> str:
-        """Return the canonical form: no fraction, the largest suffix that needs none."""
+        """Return the canonical form: an integer with the largest possible suffix."""
         if not self.nanos:
             return "0"
         units, rest = divmod(self.nanos, _NANO)
@@ -87,10 +87,10 @@ class Quantity:
 
 @functools.lru_cache(maxsize=4096, typed=True)
 def parse_quantity(value: str | int | float) -> Quantity:
-    """Read a quantity as a manifest has it; numbers count as their text.
+    """Parse a quantity from a manifest. Numbers are converted to strings first.
 
     Raises:
-        ValueError: With upstream's text, which does not name the value.
+        ValueError: The quantity is invalid. As upstream, the message does not include the value.
     """
     return _read(value if isinstance(value, str) else _number_text(value))
 
@@ -115,7 +115,7 @@ def _read(text: str) -> Quantity:
         if 0 < amount < 1:
             style = "decimal"
     exact = amount * _NANO
-    nanos = -(-exact.numerator // exact.denominator)  # something small is not nothing
+    nanos = -(-exact.numerator // exact.denominator)  # round up, so tiny amounts stay nonzero
     return Quantity(-nanos if sign == "-" else nanos, style)
 
 

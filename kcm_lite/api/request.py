@@ -1,6 +1,6 @@
-"""What travels between a client and an API server: requests, lists, watch events.
+"""The messages that clients and the API server exchange: requests, lists and watch events.
 
-Client and server are siblings that do not know each other; this is the language they share.
+The client and server subpackages share these types so that neither has to import the other.
 """
 
 from __future__ import annotations
@@ -14,20 +14,21 @@ from kcm_lite.api.meta import DeleteOptions, Object
 T = TypeVar("T", bound=Object)
 
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
-"""The annotation of the bookmark that follows the objects that existed when a watch began."""
+"""The annotation on the bookmark that marks the end of a watch's initial events."""
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """One call of the API.
+    """An API request.
 
     Attributes:
         verb: create, get, list, update, patch, delete or deletecollection.
         subresource: status, scale, binding, finalize, or empty for the object itself.
-        body: The object of a create or update; the patch document of a patch.
+        body: The object to create or update, or the patch to apply.
         patch_type: merge, strategic or json.
-        label_selector: Of a list or deletecollection; anything with ``matches(labels)``.
-        field_selector: Likewise, with ``matches(obj)``.
-        agent: Who asks: the controller's name, kubelet, user.
+        label_selector: Filters a list or deletecollection. Any object with ``matches(labels)``
+            works.
+        field_selector: Filters the same verbs. Any object with ``matches(obj)`` works.
+        agent: The caller: a controller's name, ``kubelet`` or ``user``.
     """
 
     verb: str
@@ -51,7 +52,7 @@ class ObjectList(msgspec.Struct, Generic[T], frozen=True, gc=False):
 
 
 class WatchEvent(msgspec.Struct, frozen=True, gc=False):
-    """A change of one object; every watcher gets the same event."""
+    """A change to one object. All watchers share the same event instance."""
 
     type: str  # ADDED, MODIFIED, DELETED, BOOKMARK, ERROR
     object: Object
@@ -59,4 +60,4 @@ class WatchEvent(msgspec.Struct, frozen=True, gc=False):
 
 
 class WatchClosed(Exception):
-    """The server ended a watch in good order: watch again from the last version seen."""
+    """The server closed a watch normally. Resume from the last observed ``resourceVersion``."""

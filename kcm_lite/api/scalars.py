@@ -1,6 +1,6 @@
-"""Reading scalars from their wire form, and the error that names what does not fit.
+"""Decode scalar values from wire format, and report decoding errors with their field paths.
 
-See: `kcm_lite.api.serial`, which reads whole objects.
+See: `kcm_lite.api.serial`, which decodes whole objects.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.quantity import parse_quantity
 
 Decoder = Callable[[Any], Any]
-"""Returns a value as our types hold it; raises `DecodeError` if it does not fit."""
+"""A function that converts a raw value to its Python type, or raises `DecodeError`."""
 
 _TIMESTAMP = re.compile(
     r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII | re.IGNORECASE
@@ -24,14 +24,14 @@ _TIMESTAMP = re.compile(
 
 
 class DecodeError(BadRequest):
-    """A value that does not fit its field.
+    """A value cannot be decoded into its field.
 
     Attributes:
-        path: Where, such as ``spec.template.spec.containers[0].name``.
-        owner: The type that has the field.
-        expected: What belongs there, in Go's words (``int32``).
-        value: What was found.
-        choices: The names that are allowed where an unknown one is.
+        path: The field path, such as ``spec.template.spec.containers[0].name``.
+        owner: The type that declares the field.
+        expected: The expected Go type, such as ``int32``.
+        value: The invalid value.
+        choices: The valid field names, if the error is an unknown field.
     """
 
     def __init__(
@@ -55,7 +55,7 @@ class DecodeError(BadRequest):
         return f"{self.path}: {self.problem}" if self.path else self.problem
 
     def inside(self, key: str, owner: str = "") -> DecodeError:
-        """Return the error as seen one level further out."""
+        """Prepend the parent's key to the field path, and return this error."""
         self.path = f"{key}.{self.path}" if self.path and self.path[0] != "[" else key + self.path
         self.owner = self.owner or owner
         self.message = self._text()
@@ -64,14 +64,14 @@ class DecodeError(BadRequest):
 
 
 def mismatch(expected: str, value: Any, go_type: str = "") -> DecodeError:
-    """Return the error for a value of a wrong type."""
+    """Return the error for a value of the wrong type."""
     got = "map" if isinstance(value, Mapping) else type(value).__name__
     problem = f"expected {expected}, got {'null' if value is None else got}"
     return DecodeError(problem, expected=go_type or expected, value=value)
 
 
 def scalar_decoder(options: tuple[type, ...]) -> Decoder:
-    """Return the reader of a value that has one of some types."""
+    """Return a decoder that accepts any of the given scalar types."""
     expected = " or ".join(option.__name__ for option in options)
     go_type = {"str": "string"}.get(expected, expected)
     only = options[0] if len(options) == 1 else None
@@ -88,7 +88,7 @@ def scalar_decoder(options: tuple[type, ...]) -> Decoder:
 
 
 def int_decoder(bits: int) -> Decoder:
-    """Return the reader of a whole number that Go keeps in so many bits."""
+    """Return a decoder for a signed Go integer of the given bit size."""
     low, high = -(1 << bits - 1), (1 << bits - 1) - 1
 
     def decode_int(raw: Any) -> int:
@@ -105,7 +105,7 @@ def int_decoder(bits: int) -> Decoder:
 
 
 def decode_quantity(raw: Any) -> str:
-    """Read an amount of a resource and return it as canonical text."""
+    """Decode a resource quantity into its canonical string."""
     if type(raw) not in (str, int, float):
         raise mismatch("quantity", raw)
     try:
@@ -115,7 +115,7 @@ def decode_quantity(raw: Any) -> str:
 
 
 def parse_time(raw: Any) -> datetime:
-    """Read a timestamp with its microseconds."""
+    """Parse a timestamp with microsecond precision."""
     if not isinstance(raw, str):
         raise mismatch("timestamp", raw, "Time")
     try:
@@ -128,12 +128,12 @@ def parse_time(raw: Any) -> datetime:
 
 
 def decode_time(raw: Any) -> datetime:
-    """Read a timestamp in whole seconds."""
+    """Parse a timestamp and truncate it to whole seconds."""
     return parse_time(raw).replace(microsecond=0)
 
 
 def decode_bytes(raw: Any) -> str:
-    """Read bytes in base64 and return them as they are written."""
+    """Check that a string is valid base64, and return it unchanged."""
     if not isinstance(raw, str):
         raise mismatch("str", raw, "[]byte")
     try:

@@ -1,6 +1,6 @@
-"""The schemas of custom resources: defaults, unknown fields, and what does not fit.
+"""Apply OpenAPI schemas to custom resources: defaulting, pruning and validation.
 
-Rules in CEL (``x-kubernetes-validations``) are not evaluated.
+CEL validation rules (``x-kubernetes-validations``) are not evaluated.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema`` and ``validation``.
 """
 
@@ -16,7 +16,7 @@ from kcm_lite.api.validation.field import invalid, not_supported, required, too_
 Schema = Mapping[str, Any]
 
 HEAD = ("apiVersion", "kind", "metadata")
-"""What the server itself looks after, in every object."""
+"""The fields that the API server handles itself for every object."""
 
 TYPES: Mapping[str, tuple[type, ...]] = {
     "object": (Mapping,),
@@ -29,7 +29,7 @@ TYPES: Mapping[str, tuple[type, ...]] = {
 
 
 def _below(value: Any, schema: Schema) -> Iterator[tuple[str, Any, Schema]]:
-    """Yield the parts of a value that its schema describes: step, value, schema."""
+    """Yield (path segment, value, schema) for each child that the schema describes."""
     if isinstance(value, Mapping):
         known, others = schema.get("properties") or {}, schema.get("additionalProperties")
         for key, one in value.items():
@@ -46,7 +46,7 @@ def _join(at: str, step: str) -> str:
 
 
 def unknown(value: Any, schema: Schema, at: str = "") -> Iterator[str]:
-    """Yield the paths of fields that a schema does not have."""
+    """Yield the paths of fields that the schema does not declare."""
     if schema.get("x-kubernetes-preserve-unknown-fields"):
         known = schema.get("properties") or {}
         value = {k: v for k, v in value.items() if k in known} if isinstance(value, Mapping) else ()
@@ -60,7 +60,7 @@ def unknown(value: Any, schema: Schema, at: str = "") -> Iterator[str]:
 
 
 def pruned(value: Any, schema: Schema, *, root: bool = True) -> Any:
-    """Return a value without the fields that its schema does not have."""
+    """Return the value with undeclared fields pruned."""
     if schema.get("x-kubernetes-preserve-unknown-fields") and not schema.get("properties"):
         return value
     inner = {step: (one, of) for step, one, of in _below(value, schema)}
@@ -80,7 +80,7 @@ def pruned(value: Any, schema: Schema, *, root: bool = True) -> Any:
 
 
 def defaulted(value: Any, schema: Schema) -> Any:
-    """Return a value with the defaults of its schema, without nulls that the schema forbids."""
+    """Apply the schema's defaults, and drop nulls from fields that are not nullable."""
     if isinstance(value, Mapping):
         known = schema.get("properties") or {}
         out = dict(value)
@@ -102,7 +102,7 @@ def defaulted(value: Any, schema: Schema) -> Any:
 
 
 def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
-    """Yield what does not fit a schema."""
+    """Validate a value against a schema and yield the errors."""
     if value is None and schema.get("nullable"):
         return
     body = f"{at} in body"

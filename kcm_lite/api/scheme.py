@@ -1,8 +1,9 @@
-"""Which kinds exist: what they are called, which subresources they have, what rules they follow.
+"""The scheme: a registry of kinds, with their names, subresources and validation rules.
 
-`register` is how a kind joins, Kubernetes' own as well as yours. From then on the API server, the
-client set, the informers, the YAML reader and the tables know it; so does a server that was there
-before. See: k8s.io/apimachinery ``pkg/runtime`` (Scheme) and ``pkg/api/meta`` (RESTMapper).
+Both built-in and custom kinds are added with `register`. A registered kind is available to clients,
+informers, the YAML loader, table output and all API servers, including servers that already exist.
+
+See: k8s.io/apimachinery ``pkg/runtime`` (Scheme) and ``pkg/api/meta`` (RESTMapper).
 """
 
 from __future__ import annotations
@@ -32,24 +33,28 @@ O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
-    """What the API server does with the objects of a kind; what is left out is as usual.
+    """Hooks that customize how the API server handles a kind. Every field is optional.
 
     Attributes:
-        default: Fills in what an object leaves open; returns the object itself if that is nothing.
-        check: Returns what is wrong with an object apart from its metadata.
-        prepare_for_create: Drops what a creator may not set: by default the status.
-        prepare_for_update: Restores what an update may not change: by default the status.
-        prepare_for_status_update: The same for an update of the status: by default all the rest.
-        validate: Replaces the whole check of a new object, metadata included.
-        validate_update: Replaces the whole check of an update, given the new and the stored object.
-        validate_status_update: The same for an update of the status; by default `validate_update`.
-        generation: Whether ``metadata.generation`` counts the changes of everything but the status.
-        grace_period: From an object and the seconds asked for, the seconds until it may go; None
-            for a kind that goes at once.
-        orphan_dependents: Whether a delete that does not say orphans the dependents; None for a
-            kind that no garbage collector looks after.
-        unconditional_update: Whether an update may go without the version that it was made from.
-        create_on_update: Whether an update of an object that is not there creates it.
+        default: Sets defaults for unset fields. Returns the same instance if nothing changes.
+        check: Returns the validation errors for everything except the metadata.
+        prepare_for_create: Clears fields that cannot be set on creation. By default, it clears the
+            status.
+        prepare_for_update: Restores fields that an update cannot change. By default, it restores
+            the status.
+        prepare_for_status_update: Restores fields that a status update cannot change. By default,
+            it restores everything except the status.
+        validate: Overrides all validation of a new object, including its metadata.
+        validate_update: Overrides all validation of an update. Takes the new and stored objects.
+        validate_status_update: Validates a status update. Defaults to `validate_update`.
+        generation: Whether changes outside the metadata and status increment
+            ``metadata.generation``.
+        grace_period: Takes an object and the requested grace period, and returns the effective
+            period in seconds. None means that the kind has no graceful deletion.
+        orphan_dependents: Whether a delete without a propagation policy orphans the dependents.
+            None means that the kind is not garbage collected.
+        unconditional_update: Whether an update can omit ``resourceVersion``.
+        create_on_update: Whether updating a nonexistent object creates it.
     """
 
     default: Callable[[O], O] | None = None
@@ -68,7 +73,7 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
 
 
 class Scaling(msgspec.Struct, frozen=True):
-    """Where a custom resource keeps what its subresource ``scale`` shows: paths on the wire."""
+    """The JSON field paths that back a custom resource's ``scale`` subresource."""
 
     wanted: str
     actual: str
@@ -76,20 +81,21 @@ class Scaling(msgspec.Struct, frozen=True):
 
 
 class Resource(msgspec.Struct, frozen=True):
-    """A kind as the API serves it; `register` makes it and explains the fields."""
+    """The API resource for a kind. See `register`, which creates it, for the fields."""
 
     type: type[Object]
     plural: str
     namespaced: bool = True
-    has_status: bool = False  # spec and status are written apart
+    has_status: bool = False  # spec and status are updated separately
     has_scale: bool = False
-    fields: tuple[str, ...] = ()  # what a field selector may name besides name and namespace
+    fields: tuple[str, ...] = ()  # selectable fields, besides name and namespace
     short_names: tuple[str, ...] = ()
     columns: tuple[tuple[str, str], ...] = ()  # heading and path
     rules: Rules[Any] | str = Rules()
-    name: str = ""  # in traces and scenarios: the plural, with the group if another kind has it
-    scaling: Scaling | None = None  # where the replicas are, if not where workloads have them
-    schema: Mapping[str, Any] = {}  # OpenAPI, of a custom resource
+    # The name in traces and scenarios: the plural, qualified by the group if ambiguous.
+    name: str = ""
+    scaling: Scaling | None = None  # custom field paths for the scale subresource
+    schema: Mapping[str, Any] = {}  # a custom resource's OpenAPI schema
 
     @property
     def kind(self) -> str:
@@ -108,24 +114,27 @@ class Resource(msgspec.Struct, frozen=True):
 
     @property
     def group_resource(self) -> str:
-        """How messages name the resource: ``pods``, ``replicasets.apps``."""
+        """The resource name used in messages, such as ``pods`` or ``replicasets.apps``."""
         return f"{self.plural}.{self.group}" if self.group else self.plural
 
 
 RESOURCES: list[Resource] = []
-"""All kinds, in the order in which they joined; read it, `register` adds to it."""
+"""All registered kinds, in registration order. Use `register` to add to this list."""
 
 BY_TYPE: dict[type[Object], Resource] = {}
-"""The resource of every class, also of those of `kcm_lite.api.definitions`, which do not join."""
+"""Resources by class, including the unregistered kinds from `kcm_lite.api.definitions`."""
 
 BY_KIND: dict[tuple[str, str], Resource] = {}  # by apiVersion and kind
 
 BY_NAME: dict[str, Resource] = {}
-"""By every name that people use, in small letters: kind, plural, short names, each with and without
-the group (``deployments.apps``). A name that two groups have means the kind that joined first."""
+"""Resources by lowercase kind, plural and short name.
+
+Each name is listed with and without its group, as in ``deployments.apps``. If two groups use the
+same name, the unqualified name refers to the kind that was registered first.
+"""
 
 ON_LEAVING: list[Callable[[], object]] = []
-"""Called when a kind leaves: caches of what was worked out about kinds empty themselves."""
+"""Callbacks that clear per-kind caches when a kind is unregistered."""
 
 _WAITING: list[weakref.ref[Signal]] = []
 
@@ -145,26 +154,26 @@ def register(
     columns: Mapping[str, str] | None = None,
     rules: Rules[O] | str | None = None,
 ) -> Resource:
-    """Let a kind join; every part of the program knows it from now on.
+    """Register a kind, making it available throughout the process.
 
     Args:
-        type: The class of its objects. Its name is the kind, its ``API_VERSION`` says the group.
-        plural: What it is called in a URL, such as ``backups``.
-        namespaced: Whether its objects live in namespaces.
-        has_status: Whether there is a subresource ``status``; only that changes the status then.
-        has_scale: Whether there is a subresource ``scale``, for ``spec.replicas``.
-        short_names: What else people call it.
-        fields: Paths that a field selector may name, such as ``spec.nodeName``.
-        columns: What tables show between name and age: a path for each heading.
-        rules: Defaults, checks and preparation; or where they are, as ``package.module:NAME``, to
-            be imported with the first object.
+        type: The object class. Its name is the kind, and ``API_VERSION`` gives the group.
+        plural: The resource name in URLs, such as ``backups``.
+        namespaced: Whether the kind is namespaced rather than cluster-scoped.
+        has_status: Enable the ``status`` subresource, which becomes the only way to update status.
+        has_scale: Enable the ``scale`` subresource for ``spec.replicas``.
+        short_names: Abbreviations for the resource name.
+        fields: Paths that field selectors can use, such as ``spec.nodeName``.
+        columns: Table columns to show between NAME and AGE, as a map from heading to field path.
+        rules: The defaulting, validation and preparation hooks, or a ``package.module:NAME``
+            reference to import on first use.
 
     Raises:
-        ValueError: It cannot join; the message says why, and nothing has changed.
+        ValueError: The definition is invalid or conflicts with another kind. Nothing is registered.
     """
     for option, given in (("short_names", short_names), ("fields", fields)):
         if isinstance(given, str):
-            raise ValueError(f'{option}: got "{given}", want a list, such as ["{given}"]')
+            raise ValueError(f'{option}: expected a list, not a string; use ["{given}"]')
     _check_type(type)
     resource = Resource(
         type,
@@ -191,10 +200,10 @@ def register(
 
 
 def unregister(type: type[Object]) -> None:
-    """Let a kind leave: no server serves it any more. A class of the same kind will do.
+    """Unregister a kind from all servers. Any class with its kind and API version is accepted.
 
     Raises:
-        ValueError: There is no such kind.
+        ValueError: The kind is not registered.
     """
     resource = BY_KIND.get((type.API_VERSION, type.KIND))
     if resource is None:
@@ -209,14 +218,14 @@ def unregister(type: type[Object]) -> None:
 
 
 class Signal(Protocol):
-    """Something that can be set, such as an ``asyncio.Event``."""
+    """An object with a ``set`` method, such as an ``asyncio.Event``."""
 
     def set(self) -> None:
-        """Wake the tasks that wait."""
+        """Wake any waiting tasks."""
 
 
 def tell_of_new_kinds(signal: Signal) -> None:
-    """Set a signal each time that a kind joins, for as long as anybody else holds it."""
+    """Set ``signal`` whenever a kind is registered. Only a weak reference to it is kept."""
     _WAITING.append(weakref.ref(signal))
 
 
@@ -241,17 +250,17 @@ def _add_names(resource: Resource) -> None:
             BY_NAME[f"{name}.{resource.group}"] = resource
 
 
-# --- what cannot join ---------------------------------------------------------------------------
+# --- registration checks ------------------------------------------------------------------------
 
 
 def _check_type(kind: type[Object]) -> None:
-    """Refuse a class that is not a kind of its own."""
+    """Reject a class that does not define a valid kind."""
     if not (isinstance(kind, type) and issubclass(kind, Object)):
-        raise ValueError(f"got {kind!r}, want a subclass of kcm_lite.api.meta.Object")
+        raise ValueError(f"expected a subclass of kcm_lite.api.meta.Object, got {kind!r}")
     if not kind.KIND:
         raise ValueError(f"{kind.__name__} has no KIND: register a subclass of it")
     if not _API_VERSION.fullmatch(kind.API_VERSION):
-        want = 'want a group and a version, such as "example.com/v1"'
+        want = 'but must be a group and a version, such as "example.com/v1"'
         raise ValueError(f'{kind.KIND}: API_VERSION is "{kind.API_VERSION}", {want}')
     try:
         kind()
@@ -260,23 +269,23 @@ def _check_type(kind: type[Object]) -> None:
 
 
 def _check_names(resource: Resource) -> None:
-    """Refuse what is there already, and names that the group has given to another kind."""
+    """Reject duplicate kinds, and names that are invalid or already used in the group."""
     kind, group = resource.kind, resource.group or "the core group"
     if (resource.api_version, kind) in BY_KIND:
-        remedy = f"unregister({kind}) takes it out"
-        raise ValueError(f"{kind} of {resource.api_version} is registered already; {remedy}")
+        remedy = f"call unregister({kind}) first"
+        raise ValueError(f"{kind} of {resource.api_version} is already registered; {remedy}")
     for name in (resource.plural, *resource.short_names):
         if not _NAME.fullmatch(name):
-            raise ValueError(f'{kind}: "{name}" is not a name in small letters, such as "backups"')
+            raise ValueError(f'{kind}: "{name}" must be a lowercase DNS label, such as "backups"')
     for other in RESOURCES:
         taken = set(_names_of(other)) if other.group == resource.group else set()
         for name in _names_of(resource):
             if name in taken:
-                raise ValueError(f'{kind}: "{name}" is taken in {group}, by {other.kind}')
+                raise ValueError(f'{kind}: "{name}" is already used in {group} by {other.kind}')
 
 
 def _check_parts(resource: Resource) -> None:
-    """Refuse subresources and paths that the class has no fields for."""
+    """Reject subresources and paths that refer to fields missing from the class."""
     empty = resource.type()
     wanted: dict[str, Iterable[str]] = {
         "has_status": ["status"] if resource.has_status else [],
@@ -290,7 +299,7 @@ def _check_parts(resource: Resource) -> None:
                 raise ValueError(f"{resource.kind}: {option}: there is no field {path}")
 
 
-# --- Kubernetes' own kinds ----------------------------------------------------------------------
+# --- built-in kinds -----------------------------------------------------------------------------
 
 _RULES = "kcm_lite.api.builtin"
 

@@ -1,7 +1,8 @@
-"""Label selectors: which objects are meant.
+"""Parse label selectors and match them against labels.
 
-A label selector comes as an object (`LabelSelector`, in specs) or as text (``app in (a,b),!gone``,
-in requests); both become a `Selector`, whose ``matches`` is built once to be fast.
+Specs express a selector as a `LabelSelector` object, while requests use a string such as
+``app in (a,b),!gone``. Both convert to a `Selector`, whose ``matches`` function is precompiled for
+speed.
 See: k8s.io/apimachinery ``pkg/labels`` and ``apis/meta/v1`` (helpers).
 """
 
@@ -34,18 +35,18 @@ _SIGNS = {
 
 
 class SelectorError(ValueError):
-    """A selector that cannot be read; the text is upstream's."""
+    """A selector is invalid. The message matches upstream's."""
 
 
 class Requirement(Struct, frozen=True, kw_only=True):
-    """One condition on one label."""
+    """A requirement on a single label: a key, an operator and values."""
 
     key: str
     operator: str
     values: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        """Return the condition as text that `parse_selector` reads again."""
+        """Format the requirement in the syntax that `parse_selector` accepts."""
         if self.operator == EXISTS:
             return self.key
         if self.operator == DOES_NOT_EXIST:
@@ -56,11 +57,11 @@ class Requirement(Struct, frozen=True, kw_only=True):
 
 
 class Selector:
-    """A conjunction of requirements on labels.
+    """A set of label requirements that must all be met.
 
     Attributes:
-        requirements: Sorted by key; None for the selector that matches nothing.
-        matches: Whether a set of labels satisfies all of them.
+        requirements: The requirements sorted by key, or None if the selector matches nothing.
+        matches: Returns whether a set of labels satisfies every requirement.
     """
 
     __slots__ = ("matches", "requirements")
@@ -71,7 +72,7 @@ class Selector:
 
     @property
     def empty(self) -> bool:
-        """Whether the selector restricts nothing."""
+        """Whether the selector has no requirements and therefore matches everything."""
         return self.requirements == ()
 
     def __str__(self) -> str:
@@ -88,7 +89,7 @@ class Selector:
 
 
 def _matcher(requirements: tuple[Requirement, ...] | None) -> Callable[[Labels], bool]:
-    """Build the function that a selector matches with; exact matches get a short one."""
+    """Build a selector's match function, with a fast path for equality requirements."""
     if requirements is None:
         return lambda labels: False
     if not requirements:
@@ -125,7 +126,7 @@ def _test(requirement: Requirement) -> Callable[[Labels], bool]:
     def compare(labels: Labels) -> bool:
         try:
             number = parse_int(labels[key])
-        except (KeyError, ValueError):  # a label that is no number matches neither way
+        except (KeyError, ValueError):  # a missing or non-integer label never matches
             return False
         return number > bound if operator == GREATER_THAN else number < bound
 
@@ -136,10 +137,10 @@ NOTHING = Selector(None)
 
 
 def new_requirement(key: str, operator: str, values: Iterable[str] = ()) -> Requirement:
-    """Return a checked requirement.
+    """Validate and build a requirement.
 
     Raises:
-        SelectorError: Key, values or their number do not fit; every cause is named.
+        SelectorError: The key, a value or the number of values is invalid. All errors are listed.
     """
     values = tuple(values)
     causes: Causes = []
@@ -174,12 +175,12 @@ def _selector(requirements: list[Requirement]) -> Selector:
 
 @by_identity
 def label_selector_as_selector(selector: LabelSelector | None) -> Selector:
-    """Return the matcher of a spec's selector: None matches nothing, an empty one everything.
+    """Compile a LabelSelector. None matches nothing, and an empty selector matches everything.
 
-    Specs are shared, so the result is remembered for the object itself.
+    Specs are shared, so the result is cached by object identity.
 
     Raises:
-        SelectorError: It has an unknown operator, or keys or values that are no labels.
+        SelectorError: An operator is unknown, or a label key or value is invalid.
     """
     if selector is None:
         return NOTHING
@@ -197,14 +198,17 @@ def label_selector_as_selector(selector: LabelSelector | None) -> Selector:
 
 
 def selector_from_set(labels: Labels) -> Selector:
-    """Return the selector for exactly these labels, unchecked; none at all match everything."""
+    """Return an equality selector for the labels, without validating them.
+
+    An empty map matches everything.
+    """
     return _selector(
         [Requirement(key=key, operator=EQUALS, values=(value,)) for key, value in labels.items()]
     )
 
 
 def format_label_selector(selector: LabelSelector | None) -> str:
-    """Return a spec's selector as text; ``<none>`` if there is nothing to say."""
+    """Format a LabelSelector as a string, or as ``<none>`` if it is empty or None."""
     try:
         return str(label_selector_as_selector(selector)) or "<none>"
     except SelectorError:
@@ -227,7 +231,7 @@ _BINARY = {
 
 
 class _Parser:
-    """A cursor over the tokens; the end is the empty token, which no text can contain."""
+    """A cursor over the tokens. An empty token, which input cannot produce, marks the end."""
 
     def __init__(self, text: str) -> None:
         self.tokens: list[str] = [*_TOKEN.findall(text), ""]
@@ -244,10 +248,11 @@ class _Parser:
 
 
 def parse_selector(text: str) -> Selector:
-    """Read a label selector as requests carry it, such as ``app=web,tier in (a,b),!gone``.
+    """Parse a label selector string, such as ``app=web,tier in (a,b),!gone``.
 
     Raises:
-        SelectorError: With upstream's text, which says what was found and what was expected.
+        SelectorError: The syntax is invalid. As upstream, the message gives the actual and expected
+            tokens.
     """
     parser = _Parser(text)
     requirements: list[Requirement] = []
@@ -315,7 +320,7 @@ def _parse_values(parser: _Parser) -> set[str]:
 
 
 def _parse_identifiers(parser: _Parser) -> set[str]:
-    """Read ``a,b`` up to the closing parenthesis; nothing between commas is the empty value."""
+    """Parse ``a,b`` up to the closing parenthesis. An omitted value is the empty string."""
     values: set[str] = set()
     while True:
         token = parser.take()

@@ -1,7 +1,7 @@
-"""Objects from and to their wire form: the dicts that JSON and YAML files hold.
+"""Convert API objects to and from wire format: the plain dicts parsed from JSON or YAML.
 
-Reading is strict about types and names the path of what does not fit. The decoder and encoder of
-a type are built once, from its fields. See: k8s.io/apimachinery ``pkg/runtime/serializer/json``.
+Decoding checks types strictly and reports the path of any invalid field. Each type's decoder and
+encoder are built once from its fields. See: k8s.io/apimachinery ``pkg/runtime/serializer/json``.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ T = TypeVar("T", bound=msgspec.Struct)
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 OPEN = (OpenStruct, OpenObject)
-"""What keeps the fields that it does not name."""
+"""The base classes that preserve undeclared fields in ``extra``."""
 
 UNKNOWN = "unknown_fields"
-"""Where any other part of an object keeps them, if it was read so."""
+"""The attribute where other types store undeclared fields when decoded with ``keep=True``."""
 
 Unknown = Literal["drop", "refuse", "keep"]
-"""What becomes of fields that a type does not name."""
+"""How the decoder handles fields that a type does not declare."""
 
 # --- reading ------------------------------------------------------------------------------------
 
@@ -59,19 +59,20 @@ def decode(raw: Any, kind: None = None, *, strict: bool = False, keep: bool = Fa
 def decode(
     raw: Any, kind: type[Object] | None = None, *, strict: bool = False, keep: bool = False
 ) -> Object:
-    """Build an object from its wire form.
+    """Decode an object from wire format.
 
-    Unknown fields are dropped, as the API server does, except where a type carries what it does
-    not name (`OpenStruct`).
+    Like the API server, the decoder drops unknown fields, except in types that preserve undeclared
+    fields (`OpenStruct`).
 
     Args:
-        raw: A mapping as JSON or YAML gives it.
-        kind: The type to build; by default ``apiVersion`` and ``kind`` say which.
-        strict: Refuse fields that Kubernetes does not have, as ``kubectl apply`` does.
-        keep: Drop nothing, as a client of another release's server must: see ``unknown_fields``.
+        raw: A mapping parsed from JSON or YAML.
+        kind: The type to build. By default, it is looked up from ``apiVersion`` and ``kind``.
+        strict: Reject unknown fields, as ``kubectl apply`` does.
+        keep: Preserve unknown fields in ``unknown_fields``. A client needs this when the server
+            runs a different release.
 
     Raises:
-        BadRequest: No such kind, or a value that does not fit; the message names the path.
+        BadRequest: The kind is unknown or a value is invalid. The message gives the field path.
     """
     if not isinstance(raw, Mapping):
         raise mismatch("map", raw)
@@ -82,7 +83,7 @@ def decode(
     if kind is None:
         if not name or not version:
             missing = "kind" if not name else "apiVersion"
-            raise BadRequest(f"{missing}: missing; it says what the object is")
+            raise BadRequest(f"{missing}: missing; every manifest must set this field")
         resource = BY_KIND.get((version, name))
         if resource is None:
             raise BadRequest(f"no matches for kind {quote(name)} in version {quote(version)}")
@@ -96,10 +97,10 @@ def decode(
 
 
 def convert(raw: Any, kind: type[T]) -> T:
-    """Build a part of an object, such as a `LabelSelector`, from its wire form.
+    """Decode part of an object, such as a `LabelSelector`, from wire format.
 
     Raises:
-        DecodeError: A value does not fit.
+        DecodeError: A value is invalid for its field.
     """
     result: T = _struct_decoder(kind, "drop")(raw)
     return result
@@ -120,20 +121,20 @@ def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
             plan[field.encode_name] = (field.name, read)
     if issubclass(cls, Object):
         plan |= {"apiVersion": ("", str), "kind": ("", str)}
-    elsewhere = ("apiVersion", "kind") if issubclass(cls, Object) else ()  # the class has them
-    empty = frozen(cls())  # for all that have no such part
+    elsewhere = ("apiVersion", "kind") if issubclass(cls, Object) else ()  # class attributes
+    empty = frozen(cls())  # shared by all objects that omit this struct
 
     def decode_struct(raw: Any) -> Any:
         if raw is None:
             return empty
-        if type(raw) is not dict and not isinstance(raw, Mapping):  # the first is faster
+        if type(raw) is not dict and not isinstance(raw, Mapping):  # fast path for dict
             raise mismatch("map", raw, cls.__name__)
         values: dict[str, Any] = {}
         extra: dict[str, Any] = {}
         for key, value in raw.items():
             known = plan.get(key)
             if known is not None:
-                if value is None:  # the same as not given
+                if value is None:  # null means unset
                     continue
                 try:
                     read = known[1](value)
@@ -144,7 +145,7 @@ def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
                 elif is_open and key not in elsewhere:
                     extra[key] = read
             elif not isinstance(key, str):
-                raise mismatch("str as a name", key)
+                raise mismatch("a string key", key)
             elif strict:
                 raise DecodeError("unknown field", choices=plan).inside(key, cls.__name__)
             elif (is_open or keep) and (value is not None or _has_nulls(cls)):
@@ -157,19 +158,19 @@ def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
 
 
 def _type_name(cls: type[msgspec.Struct]) -> str:
-    """Return the name in the table of fields of a built-in type that keeps some fields as JSON."""
+    """Return the field table's name for a built-in type that keeps some fields as raw JSON."""
     if issubclass(cls, OpenObject) and not _has_nulls(cls):
         return _type_of_kind(cls.API_VERSION, cls.KIND)
     return TYPES.get(cls, "")
 
 
 def _has_nulls(cls: type[msgspec.Struct]) -> bool:
-    """Whether null is a value of its own: the schema of a custom resource may allow it."""
+    """Return whether to preserve nulls, which a custom resource's schema may allow."""
     return issubclass(cls, OpenObject) and cls in BY_TYPE and bool(BY_TYPE[cls].schema)
 
 
 def _checked(check: Check, type_name: str, read: Decoder = lambda raw: raw) -> Decoder:
-    """Return a reader that refuses what the table of all fields does not allow."""
+    """Return a decoder that first checks the value against the field table."""
 
     def read_checked(raw: Any) -> Any:
         for error in check(raw):
@@ -180,7 +181,7 @@ def _checked(check: Check, type_name: str, read: Decoder = lambda raw: raw) -> D
 
 
 def _decoder(annotation: Any, unknown: Unknown) -> Decoder:
-    """Return the function that reads a value of this type."""
+    """Return the decoder for a type annotation."""
     marks: tuple[Any, ...] = ()
     if typing.get_origin(annotation) is typing.Annotated:
         annotation, *rest = typing.get_args(annotation)
@@ -202,14 +203,14 @@ def _decoder(annotation: Any, unknown: Unknown) -> Decoder:
     if annotation is datetime:
         return parse_time if MICROSECONDS in marks else decode_time
     if isinstance(annotation, type) and issubclass(annotation, msgspec.Struct):
-        return lambda raw: _struct_decoder(annotation, unknown)(raw)  # late: recursive
+        return lambda raw: _struct_decoder(annotation, unknown)(raw)  # lazy: types can recurse
     if annotation is int:
         return int_decoder(32 if marks else 64)
     return scalar_decoder((annotation,))
 
 
 def _zero(annotation: Any) -> Any:
-    """Return what null stands for inside a list or a map."""
+    """Return the zero value that replaces null in a list or map."""
     if typing.get_origin(annotation) is typing.Annotated:
         annotation, *marks = typing.get_args(annotation)
         if QUANTITY in marks:
@@ -245,7 +246,7 @@ def _map_decoder(item: Decoder, annotation: Any) -> Decoder:
         out = {}
         for key, value in raw.items():
             if not isinstance(key, str):
-                raise mismatch("str as a name", key).inside(f"[{key}]")
+                raise mismatch("a string key", key).inside(f"[{key}]")
             try:
                 out[key] = zero if value is None and zero is not None else item(value)
             except DecodeError as error:
@@ -259,18 +260,18 @@ def _map_decoder(item: Decoder, annotation: Any) -> Decoder:
 
 
 def encode(obj: Object) -> dict[str, Any]:
-    """Return an object's wire form: ``apiVersion`` and ``kind`` first, defaults left out.
+    """Encode an object in wire format, with ``apiVersion`` and ``kind`` first.
 
-    A field whose zero the API always writes (a ReplicaSet status's ``replicas``) is kept. The
-    result shares nothing with the object.
+    Default values are omitted, except in fields that the API always serializes, such as a
+    ReplicaSet's ``status.replicas``. The result is a deep copy.
     """
     head = {"apiVersion": obj.API_VERSION, "kind": obj.KIND}
     return head | _encode_struct(obj)
 
 
 def to_wire(value: Any) -> Any:
-    """Return the wire form of any part of an object: structs, maps by key, lists, scalars."""
-    if type(value) is str:  # as most are
+    """Convert a struct, map, list or scalar to wire format. Map keys are sorted."""
+    if type(value) is str:  # the most common case
         return value
     if isinstance(value, msgspec.Struct):
         return _encode_struct(value)
@@ -284,7 +285,7 @@ def to_wire(value: Any) -> Any:
 
 
 def format_time(time: datetime) -> str:
-    """Return a UTC time as the API writes it: ``2026-01-01T00:00:00Z``."""
+    """Format a UTC time as the API does: ``2026-01-01T00:00:00Z``."""
     return time.isoformat()[:19] + "Z"
 
 

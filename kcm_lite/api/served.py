@@ -1,4 +1,4 @@
-"""Which kinds an API server knows, in which version, and until when it knew others."""
+"""The API versions that serve each built-in kind, and when older versions were removed."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ SERVED: dict[str, tuple[str, ...]] = {
     "scheduling.k8s.io/v1": ("PriorityClass",),
     "storage.k8s.io/v1": (*STORAGE, "CSIStorageCapacity", "VolumeAttributesClass"),
 }
-"""The kinds of Kubernetes v1.36 by group and version, without what must be switched on."""
+"""The kinds that Kubernetes v1.36 serves by default, by group and version."""
 
 REMOVED: dict[str, dict[str, tuple[str, ...]]] = {
     "admissionregistration.k8s.io/v1beta1": {"1.22": WEBHOOKS},
@@ -79,26 +79,26 @@ REMOVED: dict[str, dict[str, tuple[str, ...]]] = {
     "scheduling.k8s.io/v1beta1": {"1.22": ("PriorityClass",)},
     "storage.k8s.io/v1beta1": {"1.22": STORAGE, "1.27": ("CSIStorageCapacity",)},
 }
-"""What earlier releases served by default: by version, the first release without it."""
+"""Kinds that were once served by default, by API version and the release that removed them."""
 
 GONE = ("settings.k8s.io", "auditregistration.k8s.io")
-"""Groups that no release since 1.20 has."""
+"""API groups that do not exist in 1.20 or later."""
 
 LATEST = "1.36"
 
 
 def no_match(api_version: str, kind: str, release: str = LATEST) -> str:
-    """Return what an API server's client says if the server does not know a kind.
+    """Return the client's "no matches for kind" error if a release does not serve a kind.
 
-    Groups that are not Kubernetes' own may have any kind: custom resources.
+    Any kind is accepted outside the built-in groups, because it may be a custom resource.
 
     Args:
-        api_version: As in a manifest: ``apps/v1``.
-        kind: As in a manifest.
-        release: Whose API server it is, ``X.Y``.
+        api_version: The manifest's API version, such as ``apps/v1``.
+        kind: The manifest's kind.
+        release: The API server's Kubernetes version, as ``X.Y``.
 
     Returns:
-        The message, with what to write instead; nothing if the kind is known.
+        The error message with a suggested fix, or an empty string if the kind is served.
     """
     group = api_version.rpartition("/")[0]
     removed = [r for r, kinds in REMOVED.get(api_version, {}).items() if kind in kinds]
@@ -108,9 +108,9 @@ def no_match(api_version: str, kind: str, release: str = LATEST) -> str:
     hints = [f"removed in {r}" for r in removed]
     homes = [version for version, kinds in SERVED.items() if kind in kinds]
     if homes:
-        hints.append(f"it is in {homes[-1]}")
+        hints.append(f"use {homes[-1]}")
     elif removed:
-        hints.append("nothing has replaced it")
+        hints.append("with no replacement")
     else:
         names = {k.lower(): k for kinds in SERVED.values() for k in kinds}
         close = difflib.get_close_matches(kind.lower(), sorted(names), n=1)

@@ -1,4 +1,4 @@
-"""Services and where they lead: Endpoints, EndpointSlices; and the accounts of programs.
+"""Service, Endpoints, EndpointSlice and ServiceAccount types.
 
 See: k8s.io/api ``core/v1`` and ``discovery/v1``.
 """
@@ -15,14 +15,14 @@ from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, Object, OpenStruct, Struct, replace
 
 HEADLESS = "None"
-"""The address of a service that has none: its name leads to the pods themselves."""
+"""The ``clusterIP`` of a headless Service, whose DNS name resolves directly to its pods."""
 
 OUTSIDE = ("NodePort", "LoadBalancer")
-"""The types of services that can be reached from outside the cluster."""
+"""The Service types that are reachable from outside the cluster."""
 
 
 class ServicePort(Struct, frozen=True, kw_only=True):
-    """A port of a service, and the port of the pods that it leads to."""
+    """A port that a Service exposes, and the target port on its pods."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("port",)
 
@@ -35,7 +35,7 @@ class ServicePort(Struct, frozen=True, kw_only=True):
 
 
 class ServiceSpec(OpenStruct, frozen=True, kw_only=True):
-    """Which pods are meant, and under which address they are found."""
+    """A Service's pod selector, type, IP addresses and ports."""
 
     ports: tuple[ServicePort, ...] = ()
     selector: Mapping[str, str] = {}
@@ -53,7 +53,7 @@ class ServiceSpec(OpenStruct, frozen=True, kw_only=True):
 
 
 class ServiceStatus(Struct, frozen=True, kw_only=True):
-    """What a load balancer says; here nobody is one."""
+    """A Service's load balancer status. The simulator does not provision load balancers."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("load_balancer",)
 
@@ -62,7 +62,7 @@ class ServiceStatus(Struct, frozen=True, kw_only=True):
 
 
 class Service(Object, frozen=True, kw_only=True):
-    """One name and address for a changing set of pods."""
+    """A stable name and IP address for a changing set of pods."""
 
     API_VERSION: ClassVar[str] = "v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -72,12 +72,12 @@ class Service(Object, frozen=True, kw_only=True):
 
 
 def is_headless(service: Service) -> bool:
-    """Whether a service has no address of its own."""
+    """Return whether a Service has no cluster IP."""
     return service.spec.cluster_ip in ("", HEADLESS)
 
 
 def default_service(service: Service) -> Service:
-    """Fill in the type, the protocols and where the ports lead."""
+    """Set defaults for a Service's type, protocols, target ports and traffic policies."""
     spec = service.spec
     kind = spec.type or "ClusterIP"
     outside = kind in OUTSIDE
@@ -106,9 +106,9 @@ def default_service(service: Service) -> Service:
 
 
 def prepare_service_for_update(new: Service, old: Service) -> Service:
-    """Keep the status; drop what the server had filled in and the new type has no use for.
+    """Preserve the status, and clear server-assigned fields that the new type does not use.
 
-    What the user has changed in the same step stays, and the checks refuse it.
+    Fields that the user changed in the same update are kept, so that validation rejects them.
     """
     spec, was = new.spec, old.spec
     changes: dict[str, Any] = {}
@@ -130,7 +130,7 @@ def prepare_service_for_update(new: Service, old: Service) -> Service:
     return replace(new, spec=replace(spec, **changes), status=old.status)
 
 
-# --- where a service leads ----------------------------------------------------------------------
+# --- endpoints ----------------------------------------------------------------------------------
 
 
 class EndpointAddress(Struct, frozen=True, kw_only=True, cache_hash=True):
@@ -145,7 +145,7 @@ class EndpointAddress(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class SubsetPort(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """A port that all addresses of a subset have."""
+    """A port shared by all addresses in an Endpoints subset."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("port",)
 
@@ -164,7 +164,7 @@ class EndpointSubset(Struct, frozen=True, kw_only=True):
 
 
 class Endpoints(Object, frozen=True, kw_only=True):
-    """All addresses of a service in one object: what was there before slices."""
+    """All of a Service's addresses in one object. This API predates EndpointSlice."""
 
     API_VERSION: ClassVar[str] = "v1"
 
@@ -172,12 +172,12 @@ class Endpoints(Object, frozen=True, kw_only=True):
 
 
 class EndpointConditions(Struct, frozen=True, kw_only=True):
-    """Whether a pod takes connections.
+    """The conditions that determine whether an endpoint receives traffic.
 
     Attributes:
-        ready: New connections may go there.
-        serving: It would answer: ready, be it on its way out or not.
-        terminating: It is being deleted.
+        ready: The endpoint can receive new connections.
+        serving: The pod is ready, even if it is terminating.
+        terminating: The pod is being deleted.
     """
 
     ready: bool | None = None
@@ -186,7 +186,7 @@ class EndpointConditions(Struct, frozen=True, kw_only=True):
 
 
 class Endpoint(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """A pod as a service sees it."""
+    """One backend of a Service, usually a pod."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("addresses", "conditions")
 
@@ -201,7 +201,7 @@ class Endpoint(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class EndpointPort(Struct, frozen=True, kw_only=True, cache_hash=True):
-    """A port that all endpoints of a slice have."""
+    """A port shared by all endpoints in an EndpointSlice."""
 
     name: str | None = None
     protocol: str | None = None
@@ -210,7 +210,7 @@ class EndpointPort(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class EndpointSlice(Object, frozen=True, kw_only=True):
-    """Some of the pods of a service: a hundred at most, unless a flag says otherwise."""
+    """A subset of a Service's endpoints: up to ``--max-endpoints-per-slice`` (default 100)."""
 
     API_VERSION: ClassVar[str] = "discovery.k8s.io/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("address_type", "endpoints", "ports")
@@ -221,7 +221,10 @@ class EndpointSlice(Object, frozen=True, kw_only=True):
 
 
 def prepare_slice_for_update(new: EndpointSlice, old: EndpointSlice) -> EndpointSlice:
-    """Raise the generation with the content, and with the labels: they say whose slice it is."""
+    """Increment the generation if the content or labels change.
+
+    Labels count because they identify the Service that the slice belongs to.
+    """
     now, was = new.metadata, old.metadata
     if now.labels == was.labels and replace(new, metadata=was) == old:
         return new
@@ -232,7 +235,7 @@ def prepare_slice_for_update(new: EndpointSlice, old: EndpointSlice) -> Endpoint
 
 
 class ServiceAccount(Object, frozen=True, kw_only=True):
-    """Who a program in a pod is, towards the API server."""
+    """The identity that processes in a pod use to authenticate to the API server."""
 
     API_VERSION: ClassVar[str] = "v1"
 

@@ -1,9 +1,9 @@
-"""What the API server does with an object of each kind before it stores it.
+"""Per-kind strategies that default, prepare and validate objects before they are stored.
 
-A kind's strategy is made of the rules that it was registered with. The server calls, in this
-order, on a create: ``default``, ``prepare_for_create``, ``validate``; on an update: ``default``,
-``prepare_for_update``, ``validate_update``; on an update of the status:
-``prepare_for_status_update``, ``validate_status_update``.
+A kind's strategy is built from its registered rules. For a create, the API server calls
+``default``, ``prepare_for_create`` and ``validate``, in that order. For an update, it calls
+``default``, ``prepare_for_update`` and ``validate_update``. For a status update, it calls
+``prepare_for_status_update`` and ``validate_status_update``.
 See: kubernetes ``pkg/registry`` and k8s.io/apiserver ``pkg/registry/rest``.
 """
 
@@ -44,19 +44,20 @@ O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 @dataclass(frozen=True, slots=True)
 class Strategy(Generic[O]):
-    """The rules of one kind.
+    """The API server's create, update and delete behaviour for one kind.
 
     Attributes:
-        default: Fills in what the object leaves open.
-        prepare_for_create: Drops what a creator may not set; sets the first generation.
-        prepare_for_update: Keeps the status; raises the generation when the spec changes.
-        prepare_for_status_update: Keeps the spec.
-        grace_period: From a pod and the seconds asked for, the seconds until it may go; None for
-            a kind that goes at once.
-        orphan_dependents: Whether a delete that does not say orphans the dependents; None for a
-            kind that no garbage collector looks after.
-        unconditional_update: Whether an update may go without the version that it was made from.
-        create_on_update: Whether an update of an object that is not there creates it.
+        default: Sets defaults for unset fields.
+        prepare_for_create: Clears fields that cannot be set on creation, and initializes the
+            generation.
+        prepare_for_update: Preserves the status, and increments the generation if the spec changed.
+        prepare_for_status_update: Preserves the spec.
+        grace_period: Takes a pod and the requested grace period, and returns the effective period
+            in seconds. None means that the kind has no graceful deletion.
+        orphan_dependents: Whether a delete without a propagation policy orphans the dependents.
+            None means that the kind is not garbage collected.
+        unconditional_update: Whether an update can omit ``resourceVersion``.
+        create_on_update: Whether updating a nonexistent object creates it.
     """
 
     default: Callable[[O], O]
@@ -88,10 +89,10 @@ def strategy(
     unconditional_update: bool = True,
     create_on_update: bool = False,
 ) -> Strategy[O]:
-    """Return the strategy of a kind with the usual rules where no others are given.
+    """Build a kind's strategy, using the standard behaviour for any omitted hooks.
 
     Args:
-        generation: Whether the kind counts the changes of its spec.
+        generation: Whether spec changes increment ``metadata.generation``.
     """
     resource = resource_of(kind)
     return Strategy(
@@ -130,7 +131,7 @@ def _drop_status(kind: type[O], has_status: bool, generation: bool) -> Callable[
 
 
 def _rest(resource: Resource) -> tuple[str, ...]:
-    """Return the parts of an object besides metadata and status: as a rule, the spec."""
+    """Return the top-level fields other than metadata and status, usually just the spec."""
     names = resource.type.__struct_fields__
     separate = ("metadata", "status") if resource.has_status else ("metadata",)
     return tuple(name for name in names if name not in separate)
@@ -159,13 +160,13 @@ def _keep_rest(resource: Resource) -> Callable[[O, O], O]:
 
 
 def _with(new: O, part: str, old: O) -> O:
-    """Return the new object with a part of the old one."""
+    """Return the new object with the field ``part`` copied from the old one."""
     kept = getattr(old, part)
     return new if getattr(new, part) is kept else replace(new, **{part: kept})
 
 
 def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
-    """Return the new object with the next generation if one of these parts has changed."""
+    """Increment the new object's generation if any field in ``parts`` has changed."""
     for part in parts:
         now, was = getattr(new, part), getattr(old, part)
         if now is not was and now != was:
@@ -188,7 +189,7 @@ def _with_generic_update(
 
 
 def strategy_of(resource: Resource) -> Strategy[Any]:
-    """Return the strategy that a kind's rules make."""
+    """Build a strategy from a resource's registered rules."""
     rules = resource.rules
     if isinstance(rules, str):
         rules = pkgutil.resolve_name(rules)
@@ -218,7 +219,7 @@ class _Made(dict[type[Object], Strategy[Any]]):
 
 
 class Strategies(MutableMapping[type[Object], Strategy[Any]]):
-    """The strategy of every kind, made when it is first asked for."""
+    """A mapping from each kind to its strategy, which is built on first use."""
 
     def __init__(self) -> None:
         self._made = _Made()
@@ -231,7 +232,7 @@ class Strategies(MutableMapping[type[Object], Strategy[Any]]):
         self._made[kind] = rules
 
     def __delitem__(self, kind: type[Object]) -> None:
-        del self._made[kind]  # the kind's own rules count again
+        del self._made[kind]  # revert to the kind's registered rules
 
     def __iter__(self) -> Iterator[type[Object]]:
         return (resource.type for resource in RESOURCES)
@@ -252,7 +253,7 @@ def _pending(qos_class: str) -> PodStatus:
 
 
 def prepare_pod_for_create(pod: Pod) -> Pod:
-    """Start a pod's status: Pending, its QoS class, and why it is not scheduled if it is gated."""
+    """Initialize a pod's status: Pending, its QoS class, and SchedulingGated if it has gates."""
     meta = pod.metadata if pod.metadata.generation == 1 else replace(pod.metadata, generation=1)
     status = _pending(defaults.qos_class(pod.spec))
     if pod.spec.scheduling_gates:
@@ -268,7 +269,7 @@ def prepare_pod_for_create(pod: Pod) -> Pod:
 
 
 def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
-    """Keep the spec, the owners, the QoS class and the generations that were observed."""
+    """Preserve the spec, owner references, QoS class and observed generations."""
     if new.spec is not old.spec:
         new = replace(new, spec=old.spec)
     if new.metadata is not old.metadata:
@@ -287,14 +288,14 @@ def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
     if not status.observed_generation and before.observed_generation:
         changes["observed_generation"] = before.observed_generation
     first = status.pod_ips[0].ip if status.pod_ips else ""
-    if status.pod_ip != first:  # both fields say the same; the older one decides
+    if status.pod_ip != first:  # keep podIP and podIPs consistent; podIP takes precedence
         changes |= {"pod_ips": (PodIP(ip=status.pod_ip),)} if status.pod_ip else {"pod_ip": first}
     if seen := _observed(before.conditions):
         changes["conditions"] = _still_observed(status.conditions, seen)
     return replace(new, status=replace(status, **changes)) if changes else new
 
 
-@by_identity  # pods that start in one second share them
+@by_identity  # pods that start in the same second share their conditions
 def _observed(conditions: tuple[Condition, ...]) -> dict[str, int]:
     return {c.type: c.observed_generation for c in conditions if c.observed_generation}
 
@@ -309,7 +310,7 @@ def _still_observed(now: tuple[Condition, ...], seen: dict[str, int]) -> tuple[C
 
 
 def pod_grace_period(pod: Pod, asked: int | None) -> int:
-    """Return how long a deleted pod may go on: not at all without a node, or when it has ended."""
+    """Return a pod's deletion grace period, which is 0 if it is unscheduled or finished."""
     if not pod.spec.node_name or pod.status.phase in ("Failed", "Succeeded"):
         return 0
     seconds = (pod.spec.termination_grace_period_seconds or 0) if asked is None else asked
@@ -320,7 +321,7 @@ def pod_grace_period(pod: Pod, asked: int | None) -> int:
 
 
 def prepare_namespace_for_create(namespace: Namespace) -> Namespace:
-    """Make a namespace active, with the finalizer that keeps it until it is empty."""
+    """Mark a namespace Active, and add the finalizer that blocks deletion until it is empty."""
     namespace = defaults.default_namespace(namespace)  # a generated name is known by now
     spec = namespace.spec
     if KUBERNETES not in spec.finalizers:
@@ -329,12 +330,15 @@ def prepare_namespace_for_create(namespace: Namespace) -> Namespace:
 
 
 def prepare_namespace_for_update(new: Namespace, old: Namespace) -> Namespace:
-    """Keep the status, and the finalizers: those only the ``finalize`` subresource changes."""
+    """Preserve the status and ``spec.finalizers``, which only ``finalize`` requests can change."""
     return _with(_with(new, "spec", old), "status", old)
 
 
 def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deployment:
-    """Keep the status; annotations raise the generation too, as they go on to the replica sets."""
+    """Preserve the status, and increment the generation if the spec or annotations change.
+
+    Annotations count because they are copied to ReplicaSets.
+    """
     raised = raise_generation(_with(new, "status", old), old)
     now, was = raised.metadata, old.metadata
     if now.annotations == was.annotations or raised.spec != old.spec:
@@ -343,7 +347,10 @@ def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deploymen
 
 
 def prepare_deployment_for_status_update(new: Deployment, old: Deployment) -> Deployment:
-    """Keep the spec and the labels; the controller writes its revision annotation this way."""
+    """Preserve the spec and labels.
+
+    Annotations can change, because the controller sets its revision annotation in a status update.
+    """
     new = _with(new, "spec", old)
     if new.metadata.labels == old.metadata.labels:
         return new
@@ -351,7 +358,7 @@ def prepare_deployment_for_status_update(new: Deployment, old: Deployment) -> De
 
 
 def prepare_job_for_create(job: Job) -> Job:
-    """Drop the status; give the pods labels, and the Job a selector, that nobody else has."""
+    """Clear the status, and generate a unique selector with matching pod labels."""
     meta = replace(job.metadata, generation=1)
     if job.spec.manual_selector:
         return replace(job, metadata=meta, status=JobStatus())
@@ -363,7 +370,7 @@ def prepare_job_for_create(job: Job) -> Job:
         CONTROLLER_UID: meta.uid,
     }
     labels = {**generated, **given}
-    if given and meta.labels is given:  # taken over by defaulting: the two stay alike
+    if given and meta.labels is given:  # defaulted from the template, so keep them in sync
         meta = replace(meta, labels=labels)
     template = job.spec.template
     template = replace(template, metadata=replace(template.metadata, labels=labels))

@@ -1,11 +1,13 @@
-"""How Kubernetes' own types look on the wire: which empty fields are written, how lists merge.
+"""Serialization metadata for built-in types: which empty fields are kept and how lists merge.
 
-The table beside this module is written by ``tools/structs.py``. A row of it names the fields of a
-type: ``containers=2!:[]Container@name^name``. The number is the field's in protobuf. ``!`` marks
-what is written even if it is empty, ``*`` a pointer, whose zero counts, and ``+`` a struct whose
-fields stand among those of its owner. A colon leads to the type, else it is a text; ``[]`` is a
-list, ``{}`` a map. ``@`` leads to what tells the items of a list apart, or to ``atomic`` or
-``set``; ``^`` to the key of a strategic merge patch, with ``~`` if one choice excludes the others.
+``tools/structs.py`` generates the table, ``structs.json``. Each row lists the fields of one type,
+for example ``containers=2!:[]Container@name^name``. The number is the protobuf field number. ``!``
+marks a field that is serialized even when empty, ``*`` marks a pointer (zero differs from unset),
+and ``+`` marks an inlined struct.
+
+The type follows a colon and defaults to string; ``[]`` is a list and ``{}`` is a map. ``@`` is
+followed by the keys that identify list items, or by ``atomic`` or ``set``. ``^`` is followed by the
+strategic merge key, plus ``~`` if the field uses the ``retainKeys`` strategy.
 """
 
 from __future__ import annotations
@@ -34,16 +36,16 @@ EMPTY: Mapping[str, Any] = {
 
 
 class Item(NamedTuple):
-    """A field of a type.
+    """The serialization metadata for one field.
 
     Attributes:
-        kind: Its type, in full: ``[]core.v1.Container``.
-        always: Whether it is written though it is empty.
-        pointer: Whether zero is something else than nothing.
-        inline: Whether its fields are its owner's, too.
-        keys: What tells the items of a list apart; ``atomic`` if it changes only as a whole.
-        merge: The key of a strategic merge patch; None if it replaces the list.
-        retain: Whether such a patch names all fields that stay.
+        kind: The fully qualified type, such as ``[]core.v1.Container``.
+        always: Whether the field is serialized even when empty.
+        pointer: Whether a zero value is distinct from an unset field.
+        inline: Whether the struct's fields are inlined into its parent.
+        keys: The keys that identify list items, or ``atomic`` if the value is replaced as a whole.
+        merge: The strategic merge key, or None if a patch replaces the list.
+        retain: Whether a strategic merge patch lists the fields to keep in ``$retainKeys``.
     """
 
     name: str
@@ -58,7 +60,7 @@ class Item(NamedTuple):
 
     @property
     def is_struct(self) -> bool:
-        """Whether it holds fields of its own."""
+        """Whether the field's type is a struct."""
         return "." in self.kind and self.kind[0] not in "[{"
 
 
@@ -70,7 +72,7 @@ def _table() -> Mapping[str, str]:
 
 
 def type_of(api_version: str, kind: str) -> str:
-    """Return what the table calls a kind; nothing if it has none."""
+    """Return a kind's type name in the table, or an empty string if it is not listed."""
     group, _, version = api_version.rpartition("/")
     home = {"events.k8s.io": "events", "": "core"}.get(group, group.partition(".")[0])
     name = f"{home}.{version}.{kind}"
@@ -79,7 +81,7 @@ def type_of(api_version: str, kind: str) -> str:
 
 @cache
 def items_of(kind: str) -> tuple[Item, ...]:
-    """Return the fields of a type as its row has them."""
+    """Parse a type's row into fields, without expanding inlined structs."""
     home, out = kind.rpartition(".")[0], []
     for match in _WORD.finditer(_table().get(kind, "")):
         found, mark = match["kind"] or "string", match["mark"]
@@ -104,7 +106,7 @@ def items_of(kind: str) -> tuple[Item, ...]:
 
 @cache
 def fields_of(kind: str) -> Mapping[str, Item]:
-    """Return the fields of a type by name, with those of the structs that stand among them."""
+    """Return a type's fields by name, including the fields of inlined structs."""
     out: dict[str, Item] = {}
     for item in items_of(kind):
         if item.inline:
@@ -115,16 +117,16 @@ def fields_of(kind: str) -> Mapping[str, Item]:
 
 
 def is_atomic(kind: str) -> bool:
-    """Whether a struct changes only as a whole."""
+    """Return whether a struct can only be replaced as a whole."""
     return _table().get(kind, "").startswith("atomic ")
 
 
 def canonical(value: Any, kind: str) -> Any:
-    """Return a value as Go writes it: empty fields as their tags say, no unknown ones.
+    """Serialize a value as Go would: follow the ``omitempty`` tags and drop unknown fields.
 
     Args:
-        value: The wire form, which stays as it is.
-        kind: The type's name in the table; of a scalar the value is returned.
+        value: The value in wire format. It is not modified.
+        kind: The type's name in the table. Scalars are returned unchanged.
     """
     if kind[:2] == "[]":
         return [canonical(item, kind[2:]) for item in value] if "." in kind else value
@@ -145,7 +147,7 @@ def canonical(value: Any, kind: str) -> Any:
 
 @cache
 def _written(kind: str) -> tuple[tuple[str, Item, bool, bool], ...]:
-    """Return of each field whether it is written if it is empty, and whether it has fields."""
+    """Return (name, metadata, kept when empty, has nested fields) for each field."""
     return tuple(
         (name, item, item.pointer or item.always or item.is_struct, "." in item.kind)
         for name, item in fields_of(kind).items()
@@ -153,5 +155,5 @@ def _written(kind: str) -> tuple[tuple[str, Item, bool, bool], ...]:
 
 
 def empty(item: Item) -> Any:
-    """Return what is written for a field that has nothing."""
+    """Return the value that is serialized for an unset field."""
     return canonical({}, item.kind) if item.is_struct else EMPTY.get(item.kind)

@@ -1,4 +1,4 @@
-"""How often the template of a DaemonSet has changed: the server counts that in an annotation.
+"""The annotation in which the API server counts changes to a DaemonSet's pod template.
 
 See: kubernetes ``pkg/registry/apps/daemonset``.
 """
@@ -13,7 +13,7 @@ TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
 
 
 def template_generation(ds: DaemonSet) -> int | None:
-    """Return the number; 0 without one, None if the text is not a number."""
+    """Return the template generation: 0 if it is unset, or None if it is not an integer."""
     text = ds.metadata.annotations.get(TEMPLATE_GENERATION)
     try:
         return 0 if text is None else parse_int(text)
@@ -28,7 +28,10 @@ def _counted(ds: DaemonSet, template: int, generation: int) -> DaemonSet:
 
 
 def prepare_daemon_set_for_create(ds: DaemonSet) -> DaemonSet:
-    """Drop the status and begin to count; a text that is not a number stays, for the checks."""
+    """Clear the status and initialize both generations.
+
+    A malformed annotation is kept so that validation rejects it.
+    """
     ds, number = replace(ds, status=DaemonSetStatus()), template_generation(ds)
     if number is None:
         return replace(ds, metadata=replace(ds.metadata, generation=1))
@@ -36,7 +39,7 @@ def prepare_daemon_set_for_create(ds: DaemonSet) -> DaemonSet:
 
 
 def prepare_daemon_set_for_update(new: DaemonSet, old: DaemonSet) -> DaemonSet:
-    """Keep the status; count a new template, and any change of the spec."""
+    """Preserve the status, and increment the template and object generations as needed."""
     new = replace(new, status=old.status)
     template, generation = template_generation(old) or 0, old.metadata.generation
     if new.spec.template != old.spec.template:

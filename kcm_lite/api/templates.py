@@ -1,4 +1,4 @@
-"""Templates, as of a Helm chart: why a document that holds them cannot be read."""
+"""Explain YAML errors that are caused by unrendered templates, such as those in a Helm chart."""
 
 from __future__ import annotations
 
@@ -7,18 +7,19 @@ import re
 from kcm_lite.api.yamlreader import Unreadable, read_value
 
 RENDER = 'render it first, as in "helm template CHART | kcm-lite simulate -"'
-"""What to do with a template."""
+"""The advice to show for an unrendered template."""
 
 TRIES = 10
-"""So many templates before the place of an error are tried."""
+"""The maximum number of template expressions before an error to test as its cause."""
 
 _TEMPLATE = re.compile(r"\{\{[^\n]*?\}\}|\{%[^\n]*?%\}|\{\{[^\n]*")
 
 
 def explained(text: str, error: Unreadable) -> Unreadable:
-    """Return the error that names the template, if a template causes this one.
+    """If a template expression caused a parse error, return an error that points to it.
 
-    It does if the parser gets further without it: other texts may hold ``{{`` as well.
+    Ordinary strings can also contain ``{{``, so an expression is reported only if removing it lets
+    the parser get further.
     """
     end = re.compile(f"(?:[^\n]*\n){{{error.line - 1}}}[^\n]*").match(text)
     found = [*_TEMPLATE.finditer(text, 0, end.end() if end else len(text))]

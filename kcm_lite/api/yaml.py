@@ -1,7 +1,7 @@
-"""Manifests: YAML and JSON text to documents, and objects to YAML text.
+"""Load YAML and JSON manifests, and serialize objects as YAML.
 
-Text is read as ``kubectl apply`` reads it, see `kcm_lite.api.yamlreader`; only a key that occurs
-twice is refused. Every error says in which file, which document and which line.
+Parsing follows ``kubectl apply`` (see `kcm_lite.api.yamlreader`), except that duplicate keys are
+rejected. Errors include the file name, document number and line number.
 """
 
 from __future__ import annotations
@@ -31,28 +31,28 @@ __all__ = ["Document", "ManifestError", "NoMap", "dump", "load_documents", "read
 SUFFIXES = (".yaml", ".yml", ".json")
 
 LARGEST = 32 << 20
-"""Characters that a document in YAML can have."""
+"""The maximum size of a YAML document, in characters."""
 
 LARGEST_OBJECT = 3 << 20
-"""Bytes of JSON that an API server takes in one request."""
+"""The maximum size of a JSON request body that an API server accepts, in bytes."""
 
 
 class ManifestError(ValueError):
-    """A manifest that cannot be read; the message begins with where."""
+    """A manifest cannot be loaded. The message starts with the error's location."""
 
 
 class NoMap(ManifestError):
-    """Good YAML or JSON, but a list or a text: no Kubernetes object is one."""
+    """A document is valid YAML or JSON but is not a map, so it cannot be a Kubernetes object."""
 
 
 # --- reading ------------------------------------------------------------------------------------
 
 
 def read_path(path: str, stdin: TextIO | None = None) -> list[Document]:
-    """Read a file, all manifests below a directory, or ``-``, the standard input.
+    """Load manifests from a file, a directory (recursively), or standard input (``-``).
 
     Raises:
-        ManifestError: Nothing there, not readable, or not a manifest.
+        ManifestError: The path is missing or unreadable, or does not contain valid manifests.
     """
     if path == "-" or not Path(path).is_dir():
         return load_documents(read_text(path, stdin), path)
@@ -63,7 +63,7 @@ def read_path(path: str, stdin: TextIO | None = None) -> list[Document]:
 
 
 def files_below(directory: Path) -> list[Path]:
-    """Return a directory's files with a manifest's suffix, by name, then those of its folders."""
+    """List a directory's manifest files in name order, followed by those in subdirectories."""
     inside = sorted(directory.iterdir())
     files = [f for f in inside if f.suffix in SUFFIXES and f.is_file()]
     folders = [f for f in inside if f.is_dir() and not f.name.startswith(".")]
@@ -71,10 +71,10 @@ def files_below(directory: Path) -> list[Path]:
 
 
 def read_text(path: str, stdin: TextIO | None = None) -> str:
-    """Return the text of a file, or of ``-``, the standard input.
+    """Read a text file, or standard input if the path is ``-``.
 
     Raises:
-        ManifestError: It cannot be read, or it is not text.
+        ManifestError: The file is unreadable or is not text.
     """
     try:
         if path != "-":
@@ -95,7 +95,7 @@ class _NoMap(Unreadable):
 
 
 class _Value(NamedTuple):
-    """What a document holds, its first line in its part, and that of each map, by ``id``."""
+    """A parsed document, its first line within its part, and each map's line keyed by ``id``."""
 
     raw: Any
     line: int
@@ -103,10 +103,10 @@ class _Value(NamedTuple):
 
 
 def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
-    """Read all documents of a text; empty ones are left out, lists are taken apart.
+    """Parse all documents, skipping empty ones and expanding List objects into their items.
 
     Raises:
-        ManifestError: Not YAML, a key twice, or a document that is not a map.
+        ManifestError: A document is invalid YAML, has a duplicate key, or is not a map.
     """
     if not isinstance(text, str):
         text = text.read()
@@ -129,7 +129,7 @@ def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
 
 
 def _values(part: Part) -> list[_Value]:
-    """Return what a part of a file holds: one document in YAML, or several in JSON."""
+    """Parse a part of a file, which contains one YAML document or one or more JSON documents."""
     if part.separator and not part.separator.startswith("#"):
         raise Unreadable(f'only a comment can follow "---", found {quote(part.separator)}', 1)
     if part.empty:
@@ -137,17 +137,19 @@ def _values(part: Part) -> list[_Value]:
     if part.begins("{") and (found := _load_json(part)):
         return found
     if part.begins("%"):
-        raise Unreadable("kubectl reads no directives such as %YAML: remove the line", part.first)
+        raise Unreadable(
+            "kubectl does not support directives such as %YAML; remove the line", part.first
+        )
     if len(part) > LARGEST:
-        problem = f"a document of {len(part) >> 20} MB; at most {LARGEST >> 20} MB are read"
-        raise Unreadable(f'{problem}: separate its objects by lines "---"', part.first)
+        problem = f"the document is {len(part) >> 20} MB, but the limit is {LARGEST >> 20} MB"
+        raise Unreadable(f'{problem}; separate its objects with "---" lines', part.first)
     lines: dict[int, int] = {}
     raw = read_value(str(part), lines)
     return [] if raw is None else [_Value(raw, part.first, lines)]
 
 
 def _load_json(part: Part) -> list[_Value]:
-    """Read one or more JSON documents; return none if it is not JSON after all."""
+    """Parse one or more JSON documents. Return an empty list if the text is not JSON."""
     decoder = json.JSONDecoder(object_pairs_hook=_unique, parse_constant=_refuse)
     text, at, values = str(part), 0, []
     while match := re.compile(r"[\s\ufeff]*(\S)").match(text, at):
@@ -155,7 +157,7 @@ def _load_json(part: Part) -> list[_Value]:
         try:
             raw, at = decoder.raw_decode(text, start)
         except (ValueError, RecursionError):
-            return []  # read again as YAML, which knows the lines
+            return []  # fall back to the YAML parser, which reports line numbers
         line = text.count("\n", 0, start) + 1
         try:
             values.append(_Value(sanitize(raw), line, {}))
@@ -185,13 +187,13 @@ def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document
     """Yield the members of a list kind (``List``, ``PodList``), or the document itself."""
     raw = document.raw
     kind, items = raw.get("kind"), raw.get("items", [] if raw.get("kind") == "List" else ())
-    items = [] if items is None else items  # as an empty list is written at times
+    items = [] if items is None else items  # an empty list is sometimes serialized as null
     if not (isinstance(kind, str) and kind.endswith("List") and isinstance(items, list)):
         _check_size(raw, node.part, value.line)
         yield document
         return
     inherited = {}
-    if kind != "List":  # the members of a typed list need not repeat what they are
+    if kind != "List":  # items in a typed list can omit apiVersion and kind
         inherited = {"apiVersion": raw.get("apiVersion"), "kind": kind.removesuffix("List")}
     for i, item in enumerate(items):
         line = value.lines.get(id(item), value.line)
@@ -208,14 +210,14 @@ def _check_size(raw: Mapping[str, Any], part: Part, line: int) -> None:
         return
     size = len(json.dumps(raw, separators=(",", ":")))
     if size > LARGEST_OBJECT:
-        limit = f"an API server takes {LARGEST_OBJECT:,}"
-        raise Unreadable(f"an object of {size:,} bytes; {limit}", line)
+        limit = f"the API server's limit is {LARGEST_OBJECT:,}"
+        raise Unreadable(f"the object is {size:,} bytes; {limit}", line)
 
 
 # --- writing ------------------------------------------------------------------------------------
 
 
-_RARE_BREAK = re.compile("[\x85\u2028\u2029]")  # YAML 1.1 ends a line there
+_RARE_BREAK = re.compile("[\x85\u2028\u2029]")  # line breaks in YAML 1.1
 
 
 @cache
@@ -225,7 +227,7 @@ def _dumper_class() -> Any:
     base: Any = yaml.SafeDumper
 
     class Dumper(base):  # type: ignore[misc]
-        """Quotes every text that Kubernetes would read as something else."""
+        """Quotes any string that Kubernetes would otherwise parse as another type."""
 
         yaml_implicit_resolvers: ClassVar[dict[Any, Any]] = {}
 
@@ -250,7 +252,7 @@ def _dumper_class() -> Any:
 
 
 def dump(*objects: Object | Mapping[str, Any]) -> str:
-    """Return objects, or wire documents, as YAML text, one document each."""
+    """Serialize API objects or raw manifests as YAML, with one document per object."""
     import yaml
 
     raws = [encode(o) if isinstance(o, Object) else to_wire(o) for o in objects]

@@ -1,8 +1,8 @@
-"""One YAML document to the values that Kubernetes sees in it.
+"""Parse a YAML document into the same values that Kubernetes would.
 
-PyYAML parses; what its events mean is decided here, as go.yaml.in/yaml/v2 decides it: an anchor may
-be given again, a merge (``<<``) counts where it stands, and aliases that grow are refused before
-they have grown. PyYAML is imported when it is needed.
+PyYAML produces the parser events, and this module interprets them as go.yaml.in/yaml/v2 does:
+anchors can be redefined, merge keys (``<<``) are applied in document order, and excessive aliasing
+is rejected before it is expanded. PyYAML is imported lazily.
 """
 
 from __future__ import annotations
@@ -16,22 +16,22 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.yamlscalars import NotJSON, Scalar, resolve, resolve_key
 
 DEEPEST = 300
-"""So many levels of maps and lists can be inside each other."""
+"""The maximum nesting depth of maps and lists."""
 
-TOO_DEEP = f"nested too deeply: at most {DEEPEST} levels are read"
+TOO_DEEP = f"nested too deeply: the limit is {DEEPEST} levels"
 
 MOST_WORK = 5_000_000
-"""Characters that are read again, at most, for escapes that PyYAML does not know."""
+"""The maximum number of characters to reparse when handling escapes that PyYAML rejects."""
 
 TAB = "\t"
 EXPLAINED = {
     TAB: "a tab; indent with spaces",
-    "`": '"`", as Markdown has around code: leave such lines out',
+    "`": '"`"; remove any Markdown code fences',
 }
-"""What characters that begin nothing in YAML are, where they are seen most."""
+"""Hints for the characters that most often cause a "cannot start any token" error."""
 
 ODD_SPACE = re.compile("[\u00a0\u2000-\u200b\u202f\u3000]")
-"""Spaces as web pages and word processors have them; YAML takes them for letters."""
+"""Unicode spaces from web pages and word processors, which YAML does not treat as whitespace."""
 
 TAG = "tag:yaml.org,2002:"
 TYPES: dict[str, tuple[type, ...]] = {
@@ -41,14 +41,14 @@ TYPES: dict[str, tuple[type, ...]] = {
     "null": (type(None),),
     "timestamp": (str,),
 }
-"""What a tagged scalar must turn out to be."""
+"""The Python types allowed for each scalar tag."""
 
 Places = dict[int, dict[Any, int]]
-"""By the ``id`` of a map or list: the line, from 1, of each key or item."""
+"""The 1-based line number of each key or item, indexed by the ``id`` of its map or list."""
 
 
 class Unreadable(ValueError):
-    """A document that cannot be read, and the line in it, from 1."""
+    """A parse error, with its 1-based line number within the document."""
 
     def __init__(self, problem: str, line: int) -> None:
         super().__init__(problem)
@@ -56,15 +56,15 @@ class Unreadable(ValueError):
 
 
 def read_value(text: str, lines: dict[int, int], places: Places | None = None) -> Any:
-    """Return what a document holds; None if it is empty.
+    """Parse a document and return its value, or None if it is empty.
 
     Args:
         text: One document, without the ``---``.
-        lines: Gets the first line of each map, by its ``id``.
-        places: Gets the lines of everything, if it is there.
+        lines: Populated with the first line of each map, keyed by ``id``.
+        places: If provided, populated with the line of every key and list item.
 
     Raises:
-        Unreadable: It is not YAML, or has what JSON cannot have.
+        Unreadable: The document is invalid YAML or cannot be represented as JSON.
     """
     import yaml
 
@@ -85,18 +85,18 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
                 found = text[mark.index : mark.index + 1]
                 problem += f": {EXPLAINED.get(found) or quote(found)}"
             elif mark and ODD_SPACE.search("\n".join(text.split("\n")[: mark.line + 1][-2:])):
-                problem += ": a space here, or in the line above, is not a plain one; type it again"
+                problem += ": this line or the previous one contains a non-ASCII space; retype it"
             raise Unreadable(problem, mark.line + 1 if mark else 1) from None
         except yaml.reader.ReaderError as error:
             raise _bad_character(text, text.index(chr(error.character))) from None
-        except UnicodeEncodeError as error:  # the same, from the reader written in C
+        except UnicodeEncodeError as error:  # how the C parser reports an invalid character
             raise _bad_character(text, error.start) from None
 
 
 def _without_escape(text: str, at: int) -> str:
-    """Return the text without ``\\'`` from here to the end of a text in double quotes.
+    """Unescape ``\\'`` from position ``at`` to the end of the double-quoted string.
 
-    Go's parser takes it for an apostrophe; PyYAML's stops at the first one.
+    Go's parser treats this escape as an apostrophe, but PyYAML rejects it.
     """
     start = text.rfind("\\", 0, at + 1)
     found = re.compile(r'(?:[^"\\]|\\.)*', re.DOTALL).match(text, start)
@@ -108,12 +108,12 @@ def _without_escape(text: str, at: int) -> str:
 
 
 def _bad_character(text: str, at: int) -> Unreadable:
-    problem = f"a character that YAML does not allow (#x{ord(text[at]):04x})"
+    problem = f"found a character that YAML does not allow (#x{ord(text[at]):04x})"
     return Unreadable(problem, text.count("\n", 0, at) + 1)
 
 
 class _Anchor:
-    """What an alias stands for, and how many values that is; 0 while it is being read."""
+    """An anchor's value and its node count, which is 0 while the value is being parsed."""
 
     __slots__ = ("size", "value")
 
@@ -123,7 +123,7 @@ class _Anchor:
 
 
 class _Reader:
-    """Makes values of a parser's events."""
+    """Builds Python values from parser events."""
 
     def __init__(self, parser: Any, lines: dict[int, int], places: Places | None) -> None:
         import yaml
@@ -131,20 +131,20 @@ class _Reader:
         self._parser, self._next = parser, parser.get_event
         self._lines, self._places = lines, places
         self._anchors: dict[str, _Anchor] = {}
-        self._read = self._copied = 0  # values, and those of them that came from aliases
+        self._read = self._copied = 0  # all values, and values expanded from aliases
         self._scalar_type, self._alias_type = yaml.ScalarEvent, yaml.AliasEvent
         self._map_type, self._map_end = yaml.MappingStartEvent, yaml.MappingEndEvent
         self._list_end, self._stream_end = yaml.SequenceEndEvent, yaml.StreamEndEvent
 
     def document(self) -> Any:
-        """Read the only document."""
+        """Parse the stream's single document."""
         try:
-            self._next()  # the stream begins
+            self._next()  # stream start
             if type(self._next()) is self._stream_end:
                 return None
             value = self._value(self._next(), 1)
-            self._next()  # the document ends,
-            self._next()  # and the stream, or it fails
+            self._next()  # document end
+            self._next()  # stream end; raises on trailing content
             return value
         finally:
             self._parser.dispose()
@@ -180,7 +180,7 @@ class _Reader:
             self._fail(str(error), event)
 
     def _copy(self, event: Any) -> Any:
-        """Return what an alias stands for, unless that would grow without measure."""
+        """Resolve an alias, rejecting cycles and excessive expansion."""
         anchor = self._anchors.get(event.anchor)
         if anchor is None:
             self._fail(f"found undefined alias {quote(event.anchor)}", event)
@@ -191,7 +191,7 @@ class _Reader:
         most = allowed_copies(self._read)
         if self._copied > 100 and self._read > 1000 and self._copied > most * self._read:
             values = f"{self._copied:,} of {self._read:,} values are copies"
-            self._fail(f"aliases grow too much: {values}, {most:.0%} are allowed", event)
+            self._fail(f"too much alias expansion: {values}; the limit is {most:.0%}", event)
         return anchor.value
 
     def _list(self, event: Any, depth: int) -> list[Any]:
@@ -215,7 +215,7 @@ class _Reader:
                 self._merge(out, self._next(), depth)
                 continue
             if key in lines:
-                self._fail(f"key {quote(key)} occurs twice (first in line {lines[key]})", item)
+                self._fail(f"key {quote(key)} occurs twice (first on line {lines[key]})", item)
             lines[key] = item.start_mark.line + 1
             out[key] = self._value(self._next(), depth + 1)
         self._lines[id(out)] = event.start_mark.line + 1
@@ -228,14 +228,14 @@ class _Reader:
             self._fail(f"tag {quote(event.tag)} is not allowed", event)
 
     def _key(self, event: Any) -> str | None:
-        """Return a key as text; None if it says that other maps are merged into this one."""
+        """Return a map key as a string, or None for the merge key ``<<``."""
         plain = type(event) is self._scalar_type and event.implicit[0] and event.tag is None
         if plain and event.value == "<<":
             return None
         value = event.value if plain and event.anchor is None else self._value(event, 1)
         if isinstance(value, dict | list):
             kind = "map" if isinstance(value, dict) else "list"
-            self._fail(f"expected text as a key, found a {kind}", event)
+            self._fail(f"expected a string as a key, found a {kind}", event)
         try:
             if plain:
                 return resolve_key(event.value)
@@ -244,23 +244,23 @@ class _Reader:
             self._fail(str(error), event)
 
     def _merge(self, into: dict[str, Any], event: Any, depth: int) -> None:
-        """Take over the entries of a map, or of several, of which the first counts most."""
+        """Merge in a map or a list of maps. Earlier maps in a list take precedence."""
         value = self._value(event, depth)
         several = isinstance(value, list) and type(event) is not self._alias_type
         for source in reversed(value) if several else [value]:
             if not isinstance(source, dict):
-                self._fail("<< wants a map or a list of maps", event)
+                self._fail("<< requires a map or a list of maps", event)
             into.update(source)
 
 
 def allowed_copies(read: int) -> float:
-    """Return which part of so many values may come from aliases: less of a large document."""
+    """Return the fraction of values that may come from aliases. It shrinks with document size."""
     low, high = 400_000, 4_000_000
     return 0.99 - 0.89 * min(max(read - low, 0) / (high - low), 1.0)
 
 
 def _tagged(tag: str, text: str) -> Scalar:
-    """Return a scalar of which a tag says what it is."""
+    """Convert a scalar to the type that its explicit tag specifies."""
     name = tag.removeprefix(TAG)
     if tag == "!" or name == "str":
         return text

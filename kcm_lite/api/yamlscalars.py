@@ -1,7 +1,7 @@
-"""Plain YAML scalars as Kubernetes reads them: YAML 1.1, then JSON.
+"""Resolve unquoted YAML scalars as Kubernetes does: parse as YAML 1.1, then convert to JSON.
 
-``yes``, ``on`` and ``n`` are booleans, ``0644`` is 420, dates stay text. Upstream this is
-``resolve`` of go.yaml.in/yaml/v2, followed by the way through JSON of sigs.k8s.io/yaml.
+``yes``, ``on`` and ``n`` are booleans, ``0644`` is 420, and dates remain strings. Upstream uses
+``resolve`` in go.yaml.in/yaml/v2, followed by the JSON conversion in sigs.k8s.io/yaml.
 """
 
 from __future__ import annotations
@@ -20,17 +20,17 @@ WORDS: dict[str, Scalar] = {
     **dict.fromkeys(FALSE, False),
     **dict.fromkeys(NULL, None),
 }
-"""The words that mean something other than themselves."""
+"""The unquoted words that resolve to a boolean or null."""
 
 ENDLESS = {
     **{f"{sign}.{word}": ".inf" for sign in ("", "+") for word in ("inf", "Inf", "INF")},
     **dict.fromkeys(("-.inf", "-.Inf", "-.INF"), "-.inf"),
     **dict.fromkeys((".nan", ".NaN", ".NAN"), ".nan"),
 }
-"""Numbers that JSON does not have, and the keys that they become."""
+"""Spellings of infinity and NaN, which JSON lacks, and the strings they become as map keys."""
 
 LONGEST_NUMBER = 1000
-"""A longer row of digits is text; Python takes its time to read one."""
+"""Longer digit sequences are treated as strings, because Python is slow to convert them."""
 
 _NUMBER_LIKE = frozenset("+-.0123456789")
 _INT = re.compile(
@@ -38,39 +38,39 @@ _INT = re.compile(
 )
 _BASES = (16, 2, 8, 10)
 _FLOAT = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?", re.ASCII)
-_TEXT = re.compile(r"[0-9]{4}-|\.(?:.*[^0-9])?_|\..*_(?![0-9])", re.ASCII)  # a date, say
+_TEXT = re.compile(r"[0-9]{4}-|\.(?:.*[^0-9])?_|\..*_(?![0-9])", re.ASCII)  # such as dates
 
 
 class NotJSON(ValueError):
-    """A value or a key that YAML has and JSON has not."""
+    """A YAML value or key cannot be represented in JSON."""
 
 
 @lru_cache(maxsize=50_000)
 def resolve(text: str) -> Scalar:
-    """Return what a scalar without quotes or tag means.
+    """Return the value of an unquoted, untagged scalar.
 
     Raises:
-        NotJSON: It is infinite or not a number.
+        NotJSON: The value is infinity or NaN.
     """
     if text in WORDS:
         return WORDS[text]
     if text in ENDLESS:
-        raise NotJSON(f'JSON has no number "{text}"; quote it if it is a text')
+        raise NotJSON(f'JSON cannot represent the number "{text}"; quote it if it is a string')
     if text[0] not in _NUMBER_LIKE or _TEXT.match(text) or len(text) > LONGEST_NUMBER:
         return text
     value = _number(text)
     if isinstance(value, float) and value.is_integer() and abs(value) < 2**63:
-        return int(value)  # as JSON writes it
+        return int(value)  # Go's JSON encoder drops a zero fraction
     return text if value is None else value
 
 
 def means_itself(text: str) -> bool:
-    """Report whether a text can be written without quotes and is read back as the same text."""
+    """Return whether a string survives a YAML round trip without quotes."""
     return text not in ENDLESS and text != "<<" and resolve(text) == text
 
 
 def _number(text: str) -> int | float | None:
-    """Return the number that a text means; None if it means none."""
+    """Parse a YAML number, or return None if the string is not numeric."""
     plain = text.replace("_", "")
     if found := _INT.fullmatch(plain):
         sign, *digits = found.groups()
@@ -83,10 +83,10 @@ def _number(text: str) -> int | float | None:
 
 @lru_cache(maxsize=50_000)
 def resolve_key(text: str) -> str:
-    """Return the text that a key without quotes or tag becomes: ``yes`` is ``true``.
+    """Convert an unquoted, untagged key to a string. For example, ``yes`` becomes ``true``.
 
     Raises:
-        NotJSON: It is null.
+        NotJSON: The key is null.
     """
     if text in ENDLESS:
         return ENDLESS[text]
@@ -94,7 +94,7 @@ def resolve_key(text: str) -> str:
     if isinstance(value, str):
         return value
     if value is None:
-        raise NotJSON("a key is null; quote it if it is a text" if text else "a key is missing")
+        raise NotJSON("a key is null; quote it if it is a string" if text else "a key is missing")
     if isinstance(value, bool):
         return str(value).lower()
     number = _number(text)
@@ -102,7 +102,7 @@ def resolve_key(text: str) -> str:
 
 
 def _shortest(number: float) -> str:
-    """Return the shortest text for a number of 32 bits, in Go's format ``g``."""
+    """Return the shortest representation of a 32-bit float, in Go's ``g`` format."""
     try:
         packed = struct.pack("<f", number)
     except OverflowError:

@@ -1,1 +1,1 @@
-"""What a pod demands of a node, and whether a node has it: the rules without the scheduler."""
+"""Scheduling predicates that test whether a pod fits a node, independent of the scheduler."""

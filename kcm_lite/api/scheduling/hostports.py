@@ -1,4 +1,4 @@
-"""Ports of the host: two pods on one node cannot have the same.
+"""Host port conflicts: two pods on the same node cannot use the same host port.
 
 See: the scheduler's plugin ``NodePorts``.
 """
@@ -15,7 +15,7 @@ EVERY_ADDRESS = "0.0.0.0"
 
 
 class HostPort(NamedTuple):
-    """A port that a container takes of its node."""
+    """A port that a container binds on its node."""
 
     ip: str
     protocol: str
@@ -24,7 +24,7 @@ class HostPort(NamedTuple):
 
 @by_identity
 def host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
-    """Return the host ports of a pod; init containers count if they go on running."""
+    """Return the host ports of a pod's app containers and sidecar containers."""
     running = [c for c in spec.init_containers if c.restart_policy == "Always"]
     return tuple(
         HostPort(port.host_ip or EVERY_ADDRESS, port.protocol or "TCP", port.host_port)
@@ -35,7 +35,7 @@ def host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
 
 
 def collide(wanted: Iterable[HostPort], taken: Iterable[HostPort]) -> bool:
-    """Report whether one of the wanted ports is taken; one on every address is taken on each."""
+    """Return whether any requested port is in use. ``0.0.0.0`` conflicts with every address."""
     used = list(taken)
     return any(
         w.port == t.port

@@ -1,6 +1,6 @@
-"""Pods that must, or must not, be near other pods: required pod affinity and anti-affinity.
+"""Required inter-pod affinity and anti-affinity.
 
-"Near" means on nodes with the same value of the label that ``topologyKey`` names.
+Two pods are co-located if their nodes have the same value for the ``topologyKey`` label.
 See: the scheduler's plugin ``InterPodAffinity``.
 """
 
@@ -25,13 +25,13 @@ from kcm_lite.api.serial import DecodeError, convert
 
 
 class PodTerm(msgspec.Struct, frozen=True, cache_hash=True):
-    """Which pods are meant, and what being near them is.
+    """A pod affinity term: a set of pods and the topology that defines co-location.
 
     Attributes:
-        topology_key: Label of nodes.
-        selector: The pods' labels.
-        namespaces: Where they are, by name.
-        namespace_selector: Where they are, by the labels of their namespace.
+        topology_key: The node label that defines topology domains.
+        selector: Selects pods by label.
+        namespaces: The names of the namespaces to search.
+        namespace_selector: Selects additional namespaces by label.
     """
 
     topology_key: str
@@ -40,7 +40,7 @@ class PodTerm(msgspec.Struct, frozen=True, cache_hash=True):
     namespace_selector: Selector
 
     def matches(self, pod: Pod, namespace_labels: Labels) -> bool:
-        """Report whether a pod, in a namespace with these labels, is meant."""
+        """Return whether this term selects a pod, given the labels of the pod's namespace."""
         meta = pod.metadata
         there = meta.namespace in self.namespaces or self.namespace_selector.matches(
             namespace_labels
@@ -49,7 +49,7 @@ class PodTerm(msgspec.Struct, frozen=True, cache_hash=True):
 
 
 class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):
-    """What a pod requires of its neighbours: all of ``near``, and none of ``apart``."""
+    """A pod's required affinity (``near``) and anti-affinity (``apart``) terms. All must hold."""
 
     near: tuple[PodTerm, ...]
     apart: tuple[PodTerm, ...]
@@ -59,7 +59,7 @@ NO_TERMS = PodTerms((), ())
 
 
 def pod_terms(pod: Pod) -> PodTerms:
-    """Return what a pod requires of its neighbours."""
+    """Return a pod's required affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return NO_TERMS
     labels = pod.metadata.labels
@@ -82,7 +82,7 @@ def _required(spec: PodSpec, kind: str) -> Iterable[Mapping[str, Any]]:
 
 @by_identity
 def _label_keys(spec: PodSpec) -> tuple[str, ...]:
-    """Return the labels of the pod itself that its terms take into account."""
+    """Return the keys in the terms' ``matchLabelKeys`` and ``mismatchLabelKeys``."""
     terms = (*_required(spec, "podAffinity"), *_required(spec, "podAntiAffinity"))
     keys = (
         k for t in terms for f in ("matchLabelKeys", "mismatchLabelKeys") for k in t.get(f) or ()
@@ -110,13 +110,13 @@ def _term(raw: Mapping[str, Any], namespace: str, own: Labels) -> PodTerm:
 def selector_with_own_labels(
     raw: Any, own: Labels, *, same: Iterable[str] = (), other: Iterable[str] = ()
 ) -> Selector:
-    """Return a selector to which the pod's own labels are added; without one nothing matches.
+    """Compile a selector, adding requirements based on the incoming pod's own labels.
 
     Args:
-        raw: The label selector as the manifest has it.
-        own: The labels of the pod that selects.
-        same: Labels that must be as the pod's own, if it has them.
-        other: Labels that must be different from them.
+        raw: The label selector from the manifest. None matches nothing.
+        own: The incoming pod's labels.
+        same: Label keys whose values must match the pod's. Keys that the pod lacks are ignored.
+        other: Label keys whose values must differ from the pod's.
     """
     if raw is None:
         return NOTHING
@@ -132,5 +132,5 @@ def selector_with_own_labels(
             expressions = (*selector.match_expressions, *added)
             selector = replace(selector, match_expressions=expressions)
         return label_selector_as_selector(selector)
-    except (DecodeError, SelectorError):  # what cannot be read matches nothing
+    except (DecodeError, SelectorError):  # an invalid selector matches nothing
         return NOTHING

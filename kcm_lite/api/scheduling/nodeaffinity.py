@@ -1,6 +1,6 @@
-"""Which nodes a pod may go to by their labels and names: ``nodeSelector`` and node affinity.
+"""Match ``nodeSelector`` and node affinity against node labels and names.
 
-Only what is required counts. A term that cannot be read matches no node.
+Only required affinity is evaluated. An invalid term matches no nodes.
 See: k8s.io/component-helpers ``scheduling/corev1/nodeaffinity``.
 """
 
@@ -26,7 +26,7 @@ from kcm_lite.api.selectors import (
 )
 
 NODE_NAME = "metadata.name"
-"""The one field of a node that ``matchFields`` may name."""
+"""The only node field that ``matchFields`` supports."""
 
 OPERATORS = {
     "In": IN,
@@ -39,12 +39,12 @@ OPERATORS = {
 
 
 class Term(NamedTuple):
-    """One of several ways to be fit: labels and name must both match.
+    """A node selector term. A node must satisfy both its label and name requirements.
 
     Attributes:
-        labels: What the node's labels must be.
-        name_is: Names that the node must have, each of them.
-        name_is_not: Names that it must not have.
+        labels: The selector for the node's labels.
+        name_is: The node's name must equal every entry.
+        name_is_not: The node's name must not equal any entry.
     """
 
     labels: Selector
@@ -53,11 +53,11 @@ class Term(NamedTuple):
 
 
 class NodeDemands(NamedTuple):
-    """What a pod requires of its node.
+    """A pod's node selection requirements.
 
     Attributes:
-        selector: ``nodeSelector``: every label must be there.
-        terms: Node affinity: one of them must match; None: it requires nothing.
+        selector: The ``nodeSelector`` labels, all of which must match.
+        terms: The node affinity terms, at least one of which must match. None means no affinity.
     """
 
     selector: Mapping[str, str]
@@ -66,7 +66,7 @@ class NodeDemands(NamedTuple):
 
 @by_identity
 def node_demands(spec: PodSpec) -> NodeDemands | None:
-    """Return what a pod requires of its node's labels and name, or None if any node will do."""
+    """Return a pod's node selection requirements, or None if it has none."""
     required = _required(spec)
     if required is None:
         return NodeDemands(spec.node_selector, None) if spec.node_selector else None
@@ -75,13 +75,13 @@ def node_demands(spec: PodSpec) -> NodeDemands | None:
 
 
 def matches_node(spec: PodSpec, name: str, labels: Labels) -> bool:
-    """Report whether a node's name and labels are what a pod requires."""
+    """Return whether a node satisfies a pod's ``nodeSelector`` and required node affinity."""
     demands = node_demands(spec)
     return demands is None or meets(demands, name, labels)
 
 
 def meets(demands: NodeDemands, name: str, labels: Labels) -> bool:
-    """Report whether a node has what is demanded."""
+    """Return whether a node satisfies the given node selection requirements."""
     if any(labels.get(key) != value for key, value in demands.selector.items()):
         return False
     return demands.terms is None or any(_fits(term, name, labels) for term in demands.terms)
@@ -97,9 +97,9 @@ def _fits(term: Term, name: str, labels: Labels) -> bool:
 
 @by_identity
 def named_nodes(spec: PodSpec) -> tuple[str, ...] | None:
-    """Return the only nodes that a pod's affinity names, or None if it may go to others.
+    """Return the node names that a pod's affinity restricts it to, or None if unrestricted.
 
-    An empty tuple means that its terms contradict each other: no node can be fit.
+    An empty tuple means that the requirements conflict, so no node can match.
     """
     required = _required(spec)
     names: dict[str, None] = {}
@@ -117,7 +117,7 @@ def named_nodes(spec: PodSpec) -> tuple[str, ...] | None:
 
 
 def label_demands(spec: PodSpec) -> Iterator[tuple[str, str, tuple[str, ...]]]:
-    """Yield (key, operator, values) of every condition on labels, in the manifest's words."""
+    """Yield (key, operator, values) for each label requirement, with the API's operator names."""
     for key, value in spec.node_selector.items():
         yield key, "In", (value,)
     for term in (_required(spec) or {}).get("nodeSelectorTerms") or ():
@@ -134,7 +134,7 @@ def _required(spec: PodSpec) -> Mapping[str, Any] | None:
 
 
 def _term(raw: Mapping[str, Any]) -> Term | None:
-    """Read a term; an empty one, or one with a mistake, matches nothing and is left out."""
+    """Parse a term. Return None for an empty or invalid term, which matches no nodes."""
     expressions, fields = raw.get("matchExpressions") or (), raw.get("matchFields") or ()
     if not expressions and not fields:
         return None
@@ -150,16 +150,16 @@ def _term(raw: Mapping[str, Any]) -> Term | None:
             return None
         if field.get("key") == NODE_NAME:
             (name_is if operator == "In" else name_is_not).append(values[0])
-        elif operator == "In":  # a field that nodes do not have is empty, and never equal
+        elif operator == "In":  # an unknown field is empty, so In never matches
             return None
     return Term(labels, tuple(name_is), tuple(name_is_not))
 
 
 def requirement(raw: Mapping[str, Any]) -> Requirement:
-    """Read a condition on a node's labels.
+    """Parse a node label requirement.
 
     Raises:
-        SelectorError: It makes no sense.
+        SelectorError: The requirement is invalid.
     """
     operator = OPERATORS.get(raw.get("operator", ""))
     values = tuple(raw.get("values") or ())

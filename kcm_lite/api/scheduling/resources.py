@@ -1,8 +1,10 @@
-"""How much a pod asks for, and whether a node has it.
+"""Calculate a pod's effective resource requests and limits, and check whether it fits a node.
 
-Containers run side by side and add up; init containers run one after the other, and those that go
-on running (sidecars) count for all that comes after them. See: k8s.io/component-helpers
-``resource`` and the scheduler's plugin ``NodeResourcesFit``.
+App containers run concurrently, so their requests are summed. Init containers run sequentially, so
+only the largest counts. Sidecar containers keep running, so their requests are added to everything
+that starts after them.
+
+See: k8s.io/component-helpers ``resource`` and the scheduler's plugin ``NodeResourcesFit``.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from kcm_lite.api.quantity import Quantity, parse_quantity
 Quantities = Mapping[str, Quantity]
 
 POD_LEVEL = ("cpu", "memory")
-"""What ``spec.resources`` of a pod can say for all its containers, beside hugepages."""
+"""The resources, besides huge pages, that can be set at pod level in ``spec.resources``."""
 
 FIRST = ("cpu", "memory", "ephemeral-storage")
 """The resources that every node reports; they are checked in this order, before all others."""
@@ -25,7 +27,7 @@ FIRST = ("cpu", "memory", "ephemeral-storage")
 
 @by_identity
 def pod_requests(spec: PodSpec) -> Quantities:
-    """Return what a pod asks for, its overhead included."""
+    """Return a pod's effective requests, including pod overhead."""
     total = container_requests(spec)
     _add(total, _overhead(spec))
     return total
@@ -33,31 +35,31 @@ def pod_requests(spec: PodSpec) -> Quantities:
 
 @by_identity
 def pod_limits(spec: PodSpec) -> Quantities:
-    """Return the limits of a pod; its overhead is added to those that it has."""
+    """Return a pod's effective limits. Overhead is added only to resources that have a limit."""
     total = container_limits(spec)
     _add(total, {name: more for name, more in _overhead(spec).items() if total.get(name)})
     return total
 
 
 def container_requests(spec: PodSpec) -> dict[str, Quantity]:
-    """Return what a pod's containers ask for; what the pod says for all of them goes first."""
+    """Return the aggregate container requests. Pod-level resources take precedence."""
     total = _aggregate(spec, "requests")
     capped = {name: most for name, most in _pod_level(spec, "limits").items() if name not in total}
     return total | capped | _pod_level(spec, "requests")
 
 
 def container_limits(spec: PodSpec) -> dict[str, Quantity]:
-    """Return the limits of a pod's containers; what the pod says for all of them goes first."""
+    """Return the aggregate container limits. Pod-level limits take precedence."""
     return _aggregate(spec, "limits") | _pod_level(spec, "limits")
 
 
 def has_pod_level(spec: PodSpec) -> bool:
-    """Report whether a pod states requests or limits for all its containers together."""
+    """Return whether a pod sets pod-level requests or limits."""
     return bool(_pod_level(spec, "requests") or _pod_level(spec, "limits"))
 
 
 def read(amounts: Mapping[str, str | int | float]) -> dict[str, Quantity]:
-    """Return the quantities of a list of resources."""
+    """Parse the quantities in a resource list."""
     return {name: parse_quantity(amount) for name, amount in amounts.items()}
 
 
@@ -105,11 +107,14 @@ def _raise(total: dict[str, Quantity], other: Quantities) -> None:
             total[name] = amount
 
 
-# ---- on a node: whole numbers, as the scheduler counts
+# ---- node accounting, in integers as in the scheduler
 
 
 def amounts(quantities: Quantities) -> dict[str, int]:
-    """Return thousandths of CPUs and whole units of all else that nodes account for; no zeros."""
+    """Convert node resources to integers: millicores for CPU, otherwise whole units.
+
+    Zero amounts are omitted.
+    """
     counted = {
         name: amount.milli_value() if name == "cpu" else amount.value()
         for name, amount in quantities.items()
@@ -119,13 +124,13 @@ def amounts(quantities: Quantities) -> dict[str, int]:
 
 
 def is_scalar(name: str) -> bool:
-    """Report whether a resource is one of a kind: a device, huge pages, places for volumes."""
+    """Return whether this is a scalar resource: a device, huge pages or attachable volumes."""
     return "/" in name or name.startswith(("hugepages-", "attachable-volumes-"))
 
 
 @by_identity
 def requested_amounts(spec: PodSpec) -> Mapping[str, int]:
-    """Return what a pod takes of its node, in the order in which it is checked."""
+    """Return a pod's requests as integers, in the order that the scheduler checks them."""
     asked = amounts(pod_requests(spec))
     asked.pop("pods", None)
     return {
@@ -136,7 +141,7 @@ def requested_amounts(spec: PodSpec) -> Mapping[str, int]:
 def insufficient(
     asked: Mapping[str, int], allocatable: Mapping[str, int], taken: Mapping[str, int]
 ) -> Iterable[str]:
-    """Yield the names of the resources of which a node has too little left."""
+    """Yield the resources whose request exceeds the node's remaining allocatable amount."""
     for name, amount in asked.items():
         if amount > allocatable.get(name, 0) - taken.get(name, 0):
             yield name

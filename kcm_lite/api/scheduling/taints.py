@@ -1,4 +1,4 @@
-"""Taints keep pods off a node, tolerations let them on.
+"""Match a pod's tolerations against a node's taints.
 
 See: k8s.io/api ``core/v1/toleration.go`` and the scheduler's plugin ``TaintToleration``.
 """
@@ -11,21 +11,21 @@ from collections.abc import Iterable
 from kcm_lite.api.core import Taint, Toleration
 
 HARD_EFFECTS = frozenset({"NoSchedule", "NoExecute"})
-"""The effects that keep new pods away; PreferNoSchedule only asks for another node."""
+"""The taint effects that block scheduling. PreferNoSchedule is only a preference."""
 
 UNSCHEDULABLE = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
-"""What a pod must tolerate to go to a node that is cordoned."""
+"""The taint that a pod must tolerate to be scheduled on a cordoned node."""
 
 _INTEGER = re.compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 
 def tolerates(toleration: Toleration, taint: Taint, *, comparisons: bool = False) -> bool:
-    """Report whether a toleration is for a taint.
+    """Return whether a toleration matches a taint.
 
     Args:
-        toleration: An empty effect stands for all effects, an empty key for all keys.
+        toleration: The toleration. An empty effect or key matches all effects or keys.
         taint: The taint.
-        comparisons: Whether ``Gt`` and ``Lt`` count (gate TaintTolerationComparisonOperators).
+        comparisons: Enable ``Gt`` and ``Lt`` (feature gate TaintTolerationComparisonOperators).
     """
     if toleration.effect and toleration.effect != taint.effect:
         return False
@@ -46,14 +46,14 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparisons: bool = False
 def tolerated(
     taint: Taint, tolerations: Iterable[Toleration], *, comparisons: bool = False
 ) -> bool:
-    """Report whether one of the tolerations is for a taint."""
+    """Return whether any of the tolerations matches a taint."""
     return any(tolerates(t, taint, comparisons=comparisons) for t in tolerations)
 
 
 def untolerated(
     taints: Iterable[Taint], tolerations: Iterable[Toleration], *, comparisons: bool = False
 ) -> Taint | None:
-    """Return the first taint that keeps a pod with these tolerations away, if there is one."""
+    """Return the first untolerated taint that blocks scheduling, or None."""
     for taint in taints:
         if taint.effect in HARD_EFFECTS and not tolerated(
             taint, tolerations, comparisons=comparisons
@@ -63,6 +63,6 @@ def untolerated(
 
 
 def _int64(text: str) -> int | None:
-    """Return a number written in the one way that counts here: no sign for plus, no zeros ahead."""
+    """Parse a canonical int64, with no plus sign or leading zeros. Return None if invalid."""
     number = int(text) if len(text) <= 20 and _INTEGER.fullmatch(text) else None
     return number if number is not None and -(2**63) <= number < 2**63 else None

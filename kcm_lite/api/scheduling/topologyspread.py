@@ -1,7 +1,7 @@
-"""Pods that must be spread evenly: ``topologySpreadConstraints`` with ``DoNotSchedule``.
+"""Pod topology spread: evaluate ``topologySpreadConstraints`` that use ``DoNotSchedule``.
 
-Nodes with one value of the label that ``topologyKey`` names are a domain. The domain that a pod
-joins may have at most ``maxSkew`` pods more than the emptiest one.
+A domain is a set of nodes with the same value for the ``topologyKey`` label. After a pod is placed,
+its domain can have at most ``maxSkew`` more matching pods than the least populated domain.
 See: the scheduler's plugin ``PodTopologySpread``.
 """
 
@@ -21,15 +21,15 @@ from kcm_lite.api.selectors import Labels, Selector
 
 
 class Spread(msgspec.Struct, frozen=True, cache_hash=True):
-    """A constraint that must hold.
+    """A hard topology spread constraint.
 
     Attributes:
-        topology_key: Label of nodes whose values are the domains.
-        selector: The pods that are counted, those of the same namespace.
-        max_skew: How many pods a domain may have more than the emptiest.
-        min_domains: With fewer domains than this, the emptiest counts as empty.
-        by_affinity: Only nodes that the pod's selector and affinity allow are domains.
-        by_taints: Only nodes whose taints the pod tolerates are domains.
+        topology_key: The node label whose values define the domains.
+        selector: Selects the pods to count, within the incoming pod's namespace.
+        max_skew: The maximum difference between a domain's pod count and the global minimum.
+        min_domains: If there are fewer domains than this, the global minimum is treated as 0.
+        by_affinity: Include only nodes that match the pod's node selector and node affinity.
+        by_taints: Include only nodes whose taints the pod tolerates.
     """
 
     topology_key: str
@@ -40,7 +40,7 @@ class Spread(msgspec.Struct, frozen=True, cache_hash=True):
     by_taints: bool = False
 
     def counts(self, pod: Pod, namespace: str) -> bool:
-        """Report whether an existing pod counts: not one that is being deleted."""
+        """Return whether an existing pod counts toward the skew. Terminating pods do not."""
         meta = pod.metadata
         return (
             meta.deletion_timestamp is None
@@ -50,19 +50,19 @@ class Spread(msgspec.Struct, frozen=True, cache_hash=True):
         )
 
     def includes(self, spec: PodSpec, name: str, labels: Labels, taints: Iterable[Taint]) -> bool:
-        """Report whether a node belongs to a domain for a pod with this spec."""
+        """Return whether a node is included when calculating the skew for this pod spec."""
         if self.by_affinity and not matches_node(spec, name, labels):
             return False
         return not self.by_taints or untolerated(taints, spec.tolerations) is None
 
     def allows(self, here: int, least: int, domains: int, own: bool) -> bool:
-        """Report whether one more pod fits into a domain.
+        """Return whether placing the pod in a domain would satisfy ``maxSkew``.
 
         Args:
-            here: Pods that are counted in the domain.
-            least: Pods of the emptiest domain.
-            domains: How many domains there are.
-            own: Whether the new pod will be counted itself.
+            here: The number of matching pods in the domain.
+            least: The smallest number of matching pods in any domain.
+            domains: The number of domains.
+            own: Whether the incoming pod matches the selector.
         """
         if domains < self.min_domains:
             least = 0
@@ -70,7 +70,7 @@ class Spread(msgspec.Struct, frozen=True, cache_hash=True):
 
 
 def spreads(pod: Pod) -> tuple[Spread, ...]:
-    """Return the constraints of a pod that must hold."""
+    """Return a pod's hard topology spread constraints."""
     if "topologySpreadConstraints" not in pod.spec.extra:
         return ()
     labels = pod.metadata.labels

@@ -1,4 +1,4 @@
-"""What an API server refuses, and in which words; `field` collects the errors.
+"""API object validation, with upstream's error messages. `field` defines the error types.
 
-The API server calls it through `kcm_lite.api.strategy`.
+The API server runs these checks through `kcm_lite.api.strategy`.
 """

@@ -1,4 +1,4 @@
-"""ReplicaSets and ControllerRevisions.
+"""Validate ReplicaSets and ControllerRevisions.
 
 See: kubernetes ``pkg/apis/apps/validation``.
 """
@@ -32,12 +32,12 @@ def check_replica_set(rs: ReplicaSet) -> Causes:
 
 
 def same_selector(new: Any, old: Any) -> Causes:
-    """Check that an update of a ReplicaSet or Deployment keeps the selector."""
+    """Check that a ReplicaSet or Deployment update does not change the selector."""
     return immutable(new.spec.selector, old.spec.selector, "spec.selector")
 
 
 def check_replica_counts(obj: ReplicaSet | ReplicationController) -> Causes:
-    """Check the counts of pods that ReplicaSets and ReplicationControllers report."""
+    """Check the replica counts in a ReplicaSet or ReplicationController status."""
     status = obj.status
     parts = {"fullyLabeledReplicas": status.fully_labeled_replicas}
     rest: dict[str, int | None] = {"observedGeneration": status.observed_generation}
@@ -51,12 +51,12 @@ def validate_counts(
     parts: Mapping[str, int],
     rest: Mapping[str, int | None],
 ) -> Causes:
-    """Check that no count is negative, and no part of the pods more than all of them.
+    """Check that no count is negative and that no subtotal exceeds ``status.replicas``.
 
     Args:
-        status: Has the pods, the ready and the available ones.
-        parts: Other parts of the pods, by name in the status.
-        rest: Other numbers, likewise.
+        status: Provides the total, ready and available replica counts.
+        parts: Other subtotals of ``replicas``, keyed by status field name.
+        rest: Values that only need to be non-negative, keyed by status field name.
     """
     total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
     parts = {**parts, "readyReplicas": ready, "availableReplicas": available}
@@ -73,14 +73,15 @@ def validate_counts(
 def validate_selector_and_template(
     wanted: LabelSelector | None, template: PodTemplateSpec
 ) -> Causes:
-    """Check the selector of a ReplicaSet or Deployment, and the template of its pods."""
+    """Check the selector and pod template of a ReplicaSet or Deployment."""
     causes: Causes = []
     if wanted is None:
         causes.append(required("spec.selector"))
     else:
         causes += validate_label_selector(wanted, "spec.selector")
         if not wanted.match_labels and not wanted.match_expressions:
-            detail = "empty selector is invalid for deployment"  # for ReplicaSets as well
+            # upstream uses this message for ReplicaSets too
+            detail = "empty selector is invalid for deployment"
             causes.append(invalid("spec.selector", wanted, detail))
     try:
         selector = label_selector_as_selector(wanted)
@@ -93,7 +94,7 @@ def validate_selector_and_template(
 def validate_template_of(
     template: PodTemplateSpec, selector: Selector, path: str, kind: str
 ) -> Causes:
-    """Check the template of a workload whose pods run for ever."""
+    """Check the pod template of a long-running workload."""
     causes: Causes = []
     labels = template.metadata.labels
     if not selector.empty and not selector.matches(labels):
@@ -114,7 +115,7 @@ def _validate_revision(revision: ControllerRevision) -> Causes:
 
 
 def validate_controller_revision(revision: ControllerRevision) -> Causes:
-    """Check a new revision: it must hold data."""
+    """Check a new ControllerRevision, which must have ``data``."""
     causes = _validate_revision(revision)
     if revision.data is None:
         causes.append(required("data", "data is mandatory"))
@@ -124,6 +125,6 @@ def validate_controller_revision(revision: ControllerRevision) -> Causes:
 
 
 def validate_controller_revision_update(new: ControllerRevision, old: ControllerRevision) -> Causes:
-    """Check an update: only the number may change."""
+    """Check a ControllerRevision update. ``revision`` can change, but ``data`` is immutable."""
     causes = validate_meta_update(new.metadata, old.metadata) + _validate_revision(new)
     return causes + immutable(new.data, old.data, "data")

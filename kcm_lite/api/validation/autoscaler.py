@@ -1,4 +1,4 @@
-"""Autoscalers: their bounds, what they scale, their metrics and their rules.
+"""Validate a HorizontalPodAutoscaler (HPA): replica limits, target, metrics and scaling rules.
 
 See: kubernetes ``pkg/apis/autoscaling/validation``.
 """
@@ -44,27 +44,27 @@ SOURCES = {
     "Pods": "pods",
     "Resource": "resource",
 }
-"""The types of metrics, and the field of each."""
+"""The source field for each metric type."""
 
 ORDER = ("Object", "External", "Pods", "Resource", "ContainerResource")
 
 
 def validate_autoscaler(hpa: HorizontalPodAutoscaler) -> Causes:
-    """Check a new autoscaler."""
+    """Check a new HPA."""
     return validate_meta(hpa.metadata) + _validate_spec(hpa, None)
 
 
 def validate_autoscaler_update(
     new: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler
 ) -> Causes:
-    """Check an update."""
+    """Check an HPA update."""
     return validate_meta_update(new.metadata, old.metadata) + _validate_spec(new, old)
 
 
 def validate_autoscaler_status_update(
     new: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler
 ) -> Causes:
-    """Check an update of the status."""
+    """Check an HPA status update."""
     causes = validate_meta_update(new.metadata, old.metadata)
     causes += nonnegative(new.status.current_replicas, "status.currentReplicas")
     return causes + nonnegative(new.status.desired_replicas, "status.desiredReplicas")
@@ -120,7 +120,7 @@ def _validate_reference(
 
 
 def _validate_metric(metric: MetricSpec, path: str) -> Causes:
-    """Check a metric: of all sources it has the one that its type names, and no other."""
+    """Check a metric, which must set only the source that matches its type."""
     causes: Causes = []
     if not metric.type:
         causes.append(required(f"{path}.type", "must specify a metric source type"))

@@ -1,4 +1,4 @@
-"""Claims to storage.
+"""Validate PersistentVolumeClaims (PVCs).
 
 See: kubernetes ``pkg/apis/core/validation`` (``ValidatePersistentVolumeClaim``).
 """
@@ -30,12 +30,12 @@ BOUND = "Bound"
 
 
 def check_claim(claim: PersistentVolumeClaim) -> Causes:
-    """Check what a claim asks for."""
+    """Check a PVC's spec."""
     return check_claim_spec(claim.spec, "spec")
 
 
 def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
-    """Check a claim, or the template of one in a StatefulSet."""
+    """Check the spec of a PVC or of a StatefulSet's volume claim template."""
     causes: Causes = []
     if not spec.access_modes:
         causes.append(required(f"{path}.accessModes", "at least 1 access mode is required"))
@@ -66,7 +66,11 @@ def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
 
 
 def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim) -> Causes:
-    """Check an update: once it is made, a claim only gets its volume, and more storage if bound."""
+    """Check a PVC update.
+
+    The spec is mostly immutable, but a PVC can be bound to a volume, and a bound PVC can request
+    more storage.
+    """
     causes = validate_meta_update(new.metadata, old.metadata)
     causes += validate_meta(new.metadata) + check_claim(new)
     now, was = new.spec, old.spec
@@ -89,7 +93,7 @@ def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim
 def _without_changeable(
     new: PersistentVolumeClaim, old: PersistentVolumeClaim
 ) -> PersistentVolumeClaimSpec:
-    """Return the new spec with the old values of all that may change."""
+    """Return the new spec with its mutable fields reset to their old values."""
     spec, was = new.spec, old.spec
     if not was.volume_name:
         spec = replace(spec, volume_name="")

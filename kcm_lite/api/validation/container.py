@@ -1,7 +1,9 @@
-"""Containers of pods and templates.
+"""Validate the containers in pods and pod templates.
 
-See: kubernetes ``pkg/apis/core/validation``. Not checked, because nothing here reads them: most of
-security contexts, resize policies, rules for restarts.
+Resize policies, restart rules and most security context fields are not validated, because the
+simulator does not use them.
+
+See: kubernetes ``pkg/apis/core/validation``.
 """
 
 from __future__ import annotations
@@ -106,13 +108,13 @@ def validate_containers(
     volumes: Volumes = NO_VOLUMES,
     grace: int | None = None,
 ) -> Causes:
-    """Check the containers that run side by side.
+    """Check a pod's app containers.
 
     Args:
         containers: The containers.
-        path: Where they are.
-        volumes: What they can mount.
-        grace: How many seconds they have to end.
+        path: The field path to use in errors.
+        volumes: The volumes that the containers can mount.
+        grace: The pod's termination grace period in seconds.
     """
     if not containers:
         return [required(path)]
@@ -131,7 +133,7 @@ def validate_containers(
 
 
 def validate_init_containers(spec: PodSpec, path: str, volumes: Volumes = NO_VOLUMES) -> Causes:
-    """Check the containers that run first, one after the other."""
+    """Check a pod's init containers."""
     causes: Causes = []
     names = {container.name for container in spec.containers}
     for i, container in enumerate(spec.init_containers):
@@ -152,7 +154,7 @@ def validate_init_containers(spec: PodSpec, path: str, volumes: Volumes = NO_VOL
 
 
 def validate_image_of_pod(container: Container, path: str) -> Causes:
-    """A pod's image must not have spaces around it; a template's may."""
+    """Reject whitespace around an image name. This applies to pods but not to templates."""
     if container.image == container.image.strip():
         return []
     detail = "must not have leading or trailing whitespace"

@@ -1,6 +1,7 @@
-"""The formats of names, labels and other short strings.
+"""Validate the format of names, labels and other short strings.
 
-Each function returns what is wrong, as messages; nothing means valid. Lengths count bytes.
+Each check returns a list of error messages, which is empty if the value is valid. Lengths are
+measured in bytes.
 See: k8s.io/apimachinery ``pkg/util/validation`` and ``pkg/api/validate/content``.
 """
 
@@ -42,7 +43,7 @@ _PERCENT_MESSAGE = "a valid percent string must be a numeric string followed by 
 
 
 def max_len_message(limit: int, unit: str = "characters") -> str:
-    """The message for a string that is too long: label keys and values say ``bytes``."""
+    """Return the message for an overlong string. Label checks pass ``bytes`` as the unit."""
     return f"must be no more than {limit} {unit}"
 
 
@@ -52,7 +53,7 @@ def range_message(low: int, high: int) -> str:
 
 
 def regex_message(message: str, pattern: str, *examples: str) -> str:
-    """The message for a string that does not match, with examples that do."""
+    """Return the message for a string that does not match a pattern, with valid examples."""
     if not examples:
         return f"{message} (regex used for validation is '{pattern}')"
     shown = " or ".join(f"'{example}', " for example in examples)
@@ -65,7 +66,7 @@ def _too_long(value: str, limit: int) -> bool:
 
 @lru_cache(4096)
 def is_dns1123_label(value: str) -> list[str]:
-    """A label of a DNS name: namespaces, containers, ports' hosts."""
+    """Check an RFC 1123 DNS label, as used for namespace, container and host names."""
     errs = [max_len_message(63)] if _too_long(value, 63) else []
     if not _label_re.fullmatch(value):
         if _subdomain_re.fullmatch(value):
@@ -76,7 +77,7 @@ def is_dns1123_label(value: str) -> list[str]:
 
 
 def is_dns1123_subdomain(value: str, unit: str = "characters") -> list[str]:
-    """A DNS name: what most objects are called."""
+    """Check an RFC 1123 DNS subdomain, the format of most object names."""
     errs = [max_len_message(253, unit)] if _too_long(value, 253) else []
     if not _subdomain_re.fullmatch(value):
         errs.append(regex_message(_SUBDOMAIN_MESSAGE, _SUBDOMAIN, "example.com"))
@@ -85,7 +86,7 @@ def is_dns1123_subdomain(value: str, unit: str = "characters") -> list[str]:
 
 @lru_cache(4096)
 def is_qualified_name(value: str) -> list[str]:
-    """A label key: a name with an optional DNS prefix and a slash (``IsLabelKey``)."""
+    """Check a label key: a name with an optional DNS prefix and slash (``IsLabelKey``)."""
     name_message = regex_message(_KEY_MESSAGE, _KEY, "MyName", "my.name", "123-abc")
     parts = value.split("/")
     if len(parts) > 2:
@@ -112,7 +113,7 @@ def is_qualified_name(value: str) -> list[str]:
 
 @lru_cache(4096)
 def is_label_value(value: str) -> list[str]:
-    """A label value: like a name, but it may be empty."""
+    """Check a label value, which is either empty or in the format of an unprefixed label key."""
     errs = [max_len_message(63, "bytes")] if _too_long(value, 63) else []
     if not _value_re.fullmatch(value):
         errs.append(regex_message(_VALUE_MESSAGE, _VALUE, "MyValue", "my_value", "12345"))
@@ -120,14 +121,14 @@ def is_label_value(value: str) -> list[str]:
 
 
 def is_valid_percent(value: str) -> list[str]:
-    """A percentage such as ``25%``."""
+    """Check that a string is a percentage, such as ``25%``."""
     if _percent_re.fullmatch(value):
         return []
     return [regex_message(_PERCENT_MESSAGE, _PERCENT, "1%", "93%")]
 
 
 def is_valid_port_name(value: str) -> list[str]:
-    """The name of a port: short, lower case, with a letter in it."""
+    """Check a port name: lowercase, at most 15 characters, and with at least one letter."""
     errs = [max_len_message(15)] if _too_long(value, 15) else []
     if not re.fullmatch("[-a-z0-9]+", value):
         errs.append("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)")
@@ -141,12 +142,12 @@ def is_valid_port_name(value: str) -> list[str]:
 
 
 def is_valid_port_num(value: int) -> list[str]:
-    """A port number."""
+    """Check that a port number is between 1 and 65535."""
     return [] if 1 <= value <= 65535 else [range_message(1, 65535)]
 
 
 def is_config_map_key(value: str) -> list[str]:
-    """A key of a ConfigMap, which becomes a file name."""
+    """Check a ConfigMap key, which must be usable as a file name."""
     errs = [max_len_message(253)] if _too_long(value, 253) else []
     if not re.fullmatch("[-._a-zA-Z0-9]+", value):
         message = "a valid config key must consist of alphanumeric characters, '-', '_' or '.'"
@@ -161,12 +162,12 @@ def is_config_map_key(value: str) -> list[str]:
 
 
 def is_path_segment(value: str) -> list[str]:
-    """A name that can stand in a URL."""
+    """Check that a name can be used as a URL path segment."""
     if value in (".", ".."):
         return [f"may not be '{value}'"]
     return [f"may not contain '{part}'" for part in "/%" if part in value]
 
 
 def mask_trailing_dash(name: str) -> str:
-    """Return a ``generateName`` prefix as a name could be: a last dash stands for more to come."""
+    """Mask a trailing dash, so that a ``generateName`` prefix can be validated as a name."""
     return name[:-2] + "a" if len(name) > 1 and name.endswith("-") else name

@@ -1,4 +1,4 @@
-"""Leases. See: kubernetes ``pkg/apis/coordination/validation``."""
+"""Validate Leases. See: kubernetes ``pkg/apis/coordination/validation``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kcm_lite.api.validation.meta import nonnegative
 
 
 def check_lease(lease: Lease) -> Causes:
-    """Check a Lease; anybody may take it over."""
+    """Check a Lease's spec. Validation does not restrict who can become the holder."""
     causes: Causes = []
     seconds, transitions = lease.spec.lease_duration_seconds, lease.spec.lease_transitions
     if seconds is not None and seconds <= 0:

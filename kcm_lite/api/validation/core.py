@@ -1,4 +1,4 @@
-"""Core kinds other than pods.
+"""Validate core kinds other than pods.
 
 See: kubernetes ``pkg/apis/core/validation``.
 """
@@ -59,7 +59,7 @@ Amounts = Mapping[str, str | int | float]
 
 
 def is_long_name(name: str) -> list[str]:
-    """The same rule as for other kinds; only the message of a long name differs."""
+    """Check a DNS subdomain name, reporting the length limit in bytes instead of characters."""
     return is_dns1123_subdomain(name, "bytes")
 
 
@@ -113,7 +113,7 @@ def _validate_taints(taints: tuple[Taint, ...]) -> Causes:
     causes: Causes = []
     seen: set[tuple[str, str]] = set()
     for i, taint in enumerate(taints):
-        path = f"metadata.taints[{i}]"  # where upstream says they are
+        path = f"metadata.taints[{i}]"  # upstream reports this path, not spec.taints
         causes += all_invalid(f"{path}.key", taint.key, is_qualified_name(taint.key))
         if messages := is_label_value(taint.value):
             causes.append(invalid(f"{path}.value", taint.value, ";".join(messages)))
@@ -138,7 +138,7 @@ def validate_namespace(namespace: Namespace) -> Causes:
 
 
 def validate_namespace_status_update(new: Namespace, old: Namespace) -> Causes:
-    """Check that the phase fits the deletion timestamp."""
+    """Check that a namespace's phase is consistent with its deletion timestamp."""
     causes = validate_meta_update(new.metadata, old.metadata)
     phase, deleted = new.status.phase, new.metadata.deletion_timestamp is not None
     only, how = ("Terminating", "not empty") if deleted else ("Active", "empty")
@@ -172,7 +172,7 @@ def check_resource_quota(quota: ResourceQuota) -> Causes:
 
 
 def same_scopes(new: ResourceQuota, old: ResourceQuota) -> Causes:
-    """Check that an update keeps the scopes."""
+    """Check that an update does not change a quota's scopes."""
     if set(new.spec.scopes) == set(old.spec.scopes):
         return []
     return [invalid("spec.scopes", new.spec.scopes, IMMUTABLE)]
@@ -187,13 +187,13 @@ def _validate_amounts(amounts: Amounts, path: str) -> Causes:
 
 
 def check_quota_status(quota: ResourceQuota) -> Causes:
-    """Check what is used, of what."""
+    """Check the limits and usage in a quota's status."""
     causes = _validate_amounts(quota.status.hard, "status.hard")
     return causes + _validate_amounts(quota.status.used, "status.used")
 
 
 def check_quota_spec(quota: ResourceQuota) -> Causes:
-    """Check what is allowed, and of which pods."""
+    """Check a quota's hard limits and scopes."""
     spec = quota.spec
     causes = _validate_amounts(spec.hard, "spec.hard")
     for scope in spec.scopes:
@@ -238,12 +238,12 @@ def validate_config_map(config: ConfigMap) -> Causes:
         causes += all_invalid(f"binaryData[{key}]", key, is_config_map_key(key))
     values = (*config.data.values(), *config.binary_data.values())
     if sum(len(value.encode()) for value in values) > MAX_DATA:
-        causes.append(too_long("[]", MAX_DATA))  # Go writes the whole object so
+        causes.append(too_long("[]", MAX_DATA))  # upstream's field path for the whole object
     return causes
 
 
 def validate_config_map_update(new: ConfigMap, old: ConfigMap) -> Causes:
-    """Check an update: an immutable ConfigMap stays as it is."""
+    """Check a ConfigMap update. An immutable ConfigMap's data cannot change."""
     causes = validate_meta_update(new.metadata, old.metadata)
     if old.immutable:
         detail = "field is immutable when `immutable` is set"
@@ -265,7 +265,7 @@ def validate_new_event(event: Event) -> Causes:
 
 
 def check_event(event: Event) -> Causes:
-    """Check what holds for new and for updated events."""
+    """Run the Event checks that apply to both creates and updates."""
     causes: Causes = []
     involved, namespace = event.involved_object.namespace, event.metadata.namespace
     path = "involvedObject.namespace"

@@ -1,4 +1,4 @@
-"""CronJobs: their schedule, their time zone, and the Job that they make.
+"""Validate a CronJob's schedule, time zone and Job template.
 
 See: kubernetes ``pkg/apis/batch/validation``.
 """
@@ -15,7 +15,7 @@ from kcm_lite.api.validation.job import validate_job_spec
 from kcm_lite.api.validation.meta import nonnegative, validate_meta, validate_meta_update
 
 LONGEST_NAME = 52
-"""Characters of a name: its Jobs add eleven, and theirs have 63 at most."""
+"""The maximum CronJob name length. Job names add 11 characters and are limited to 63."""
 
 _ZONE_PART = re.compile(r"[A-Za-z.\-_0-9+]{1,14}")
 
@@ -31,7 +31,7 @@ def validate_cron_job(cron_job: CronJob) -> Causes:
 
 
 def validate_cron_job_update(new: CronJob, old: CronJob) -> Causes:
-    """Check an update; what was allowed once, such as a schedule with a zone, may stay."""
+    """Check a CronJob update. Existing legacy values, such as ``TZ`` in a schedule, are allowed."""
     return validate_meta_update(new.metadata, old.metadata) + _validate_spec(new.spec, old.spec)
 
 

@@ -1,4 +1,4 @@
-"""DaemonSets.
+"""Validate DaemonSets.
 
 See: kubernetes ``pkg/apis/apps/validation`` (``ValidateDaemonSet``).
 """
@@ -27,7 +27,7 @@ from kcm_lite.api.validation.statefulset import ON_DELETE, ROLLING_UPDATE, not_d
 
 
 def validate_daemon_set_update(new: DaemonSet, old: DaemonSet) -> Causes:
-    """Check an update: the selector must stay."""
+    """Check a DaemonSet update. The selector is immutable."""
     causes = validate_meta_update(new.metadata, old.metadata)
     return causes + same_selector(new, old) + check_daemon_set(new)
 
@@ -40,7 +40,7 @@ def check_daemon_set(ds: DaemonSet) -> Causes:
     try:
         matches = label_selector_as_selector(wanted).matches(labels)
     except SelectorError:
-        matches = True  # what is wrong has been said
+        matches = True  # the invalid selector was reported above
     if not matches:
         detail = "`selector` does not match template `labels`"
         causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
@@ -75,7 +75,7 @@ def _check_strategy(strategy: DaemonSetUpdateStrategy, path: str) -> Causes:
 
 
 def _check_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
-    """Check that pods may either be away or be there twice, not both, not neither."""
+    """Check ``maxUnavailable`` and ``maxSurge``. Exactly one of them must be nonzero."""
     away, twice = rolling.max_unavailable or 0, rolling.max_surge or 0
     limits = ((away, f"{path}.maxUnavailable"), (twice, f"{path}.maxSurge"))
     causes: Causes = []
@@ -91,7 +91,7 @@ def _check_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
 
 
 def validate_daemon_set_status_update(new: DaemonSet, old: DaemonSet) -> Causes:
-    """Check that no number of a status is negative and that collisions are not uncounted."""
+    """Check that status counts are non-negative and ``collisionCount`` does not decrease."""
     status = new.status
     numbers = {
         "currentNumberScheduled": status.current_number_scheduled,

@@ -1,4 +1,4 @@
-"""Deployments.
+"""Validate Deployments.
 
 See: kubernetes ``pkg/apis/apps/validation``.
 """
@@ -25,11 +25,11 @@ from kcm_lite.api.validation.podspecdiff import show_internal
 
 RECREATE, ROLLING_UPDATE = "Recreate", "RollingUpdate"
 ROLLBACK_TO = "deprecated.deployment.rollback.to"
-"""The annotation that asks for a rollback to a revision; it holds the number."""
+"""The annotation that requests a rollback. Its value is the target revision number."""
 
 
 def validate_deployment_status_update(new: Deployment, old: Deployment) -> Causes:
-    """Check that the counts of a status fit together and that collisions are not uncounted."""
+    """Check that status counts are consistent and ``collisionCount`` does not decrease."""
     causes = validate_meta_update(new.metadata, old.metadata) + _validate_status(new.status)
     count, before = new.status.collision_count, old.status.collision_count
     if before is not None and (count or 0) < before:
@@ -38,7 +38,7 @@ def validate_deployment_status_update(new: Deployment, old: Deployment) -> Cause
 
 
 def check_deployment(d: Deployment) -> Causes:
-    """Check the spec of a Deployment, and its request for a rollback."""
+    """Check a Deployment's spec and rollback annotation."""
     spec = d.spec
     causes = nonnegative(spec.replicas, "spec.replicas")
     causes += validate_selector_and_template(spec.selector, spec.template)
@@ -55,7 +55,7 @@ def check_deployment(d: Deployment) -> Causes:
 
 
 def _validate_rollback(revision: str) -> Causes:
-    """Check the number in the annotation; upstream reads it into a field of the spec."""
+    """Check the rollback annotation, which upstream converts to an internal spec field."""
     try:
         return nonnegative(parse_int(revision), "spec.rollback.version") if revision else []
     except ValueError as error:
@@ -63,7 +63,7 @@ def _validate_rollback(revision: str) -> Causes:
 
 
 def validate_strategy(strategy: DeploymentStrategy, path: str) -> Causes:
-    """Check the kind of update, and that only a rolling one has limits."""
+    """Check the strategy type, and that ``rollingUpdate`` is set only for rolling updates."""
     rolling = strategy.rolling_update
     if strategy.type == RECREATE:
         if rolling is None:
@@ -90,14 +90,14 @@ def _validate_rolling_update(rolling: RollingUpdateDeployment, path: str) -> Cau
 
 
 def validate_positive_int_or_percent(value: IntOrString, path: str) -> Causes:
-    """A number that is not negative, or a percentage."""
+    """Check that a value is a non-negative integer or a percentage."""
     if isinstance(value, int):
         return nonnegative(value, path)
     return all_invalid(path, value, is_valid_percent(value))
 
 
 def validate_not_more_than_100_percent(value: IntOrString, path: str) -> Causes:
-    """A percentage must not be of more than everything; numbers may be as large as they like."""
+    """Check that a percentage is at most 100%. Integers have no upper limit."""
     if isinstance(value, int) or is_valid_percent(value):
         return []
     digits = value[:-1].lstrip("0")
@@ -106,7 +106,7 @@ def validate_not_more_than_100_percent(value: IntOrString, path: str) -> Causes:
 
 
 def number_of(value: IntOrString) -> int:
-    """Return the number in front of the percent sign if there is one; otherwise 0."""
+    """Return the numeric part of an integer or percentage, or 0 if it is malformed."""
     if isinstance(value, int):
         return value
     try:

@@ -1,4 +1,4 @@
-"""Environment variables, and where their values come from.
+"""Validate environment variables and their value sources.
 
 See: kubernetes ``pkg/apis/core/validation`` (``ValidateEnv``, ``ValidateEnvFrom``).
 """
@@ -29,7 +29,7 @@ ENV_FIELDS = (
     *("spec.nodeName", "spec.serviceAccountName"),
     *("status.hostIP", "status.hostIPs", "status.podIP", "status.podIPs"),
 )
-"""Fields of a pod that a variable can have."""
+"""The pod fields that the downward API can expose as environment variables."""
 
 _OTHER_FIELDS = (
     *("metadata.annotations", "metadata.labels", "spec.restartPolicy", "spec.schedulerName"),
@@ -43,12 +43,12 @@ _AMOUNTS = tuple(
 
 
 def is_env_name(name: str) -> list[str]:
-    """The name of a variable: nearly anything but ``=``."""
+    """Check an environment variable name, which can use any printable ASCII except ``=``."""
     return [] if re.fullmatch(r"[ -<>-~]*", name) else [_NAME_MESSAGE]
 
 
 def validate_env(variable: EnvVar, path: str) -> Causes:
-    """Check a variable; two of the same name are allowed, and the last one counts."""
+    """Check an environment variable. Duplicate names are allowed, and the last one wins."""
     causes: Causes = []
     if not variable.name:
         causes.append(required(f"{path}.name"))
@@ -91,7 +91,7 @@ def _validate_source(source: EnvSource, value: str, path: str) -> Causes:
 
 
 def validate_field_ref(ref: FieldRef, path: str, fields: tuple[str, ...] = ENV_FIELDS) -> Causes:
-    """Check the path of a pod's field, such as ``metadata.labels['app']``."""
+    """Check a downward API field path, such as ``metadata.labels['app']``."""
     if not ref.field_path:
         return [required(f"{path}.fieldPath")]
     match = _SUBSCRIPT.fullmatch(ref.field_path)
@@ -145,7 +145,7 @@ def _validate_file(ref: FileRef, path: str) -> Causes:
 
 
 def validate_env_from(sources: tuple[EnvFrom, ...], path: str) -> Causes:
-    """Check sources of many variables."""
+    """Check a container's ``envFrom`` sources."""
 
     def check(source: EnvFrom, at: str) -> Causes:
         causes = all_invalid(f"{at}.prefix", source.prefix, is_env_name(source.prefix))

@@ -1,4 +1,4 @@
-"""Jobs: their spec, and what of it may change.
+"""Validate Job specs and updates.
 
 See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 """
@@ -53,7 +53,7 @@ def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
     """Check a new Job.
 
     Args:
-        prefixed_labels: Whether the template must have the labels with a domain as well.
+        prefixed_labels: Whether to also require the ``batch.kubernetes.io/`` template labels.
     """
     causes = validate_meta(job.metadata)
     causes += _validate_generated_selector(job, prefixed_labels)
@@ -68,7 +68,7 @@ def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
 
 
 def validate_job_update(new: Job, old: Job) -> Causes:
-    """Check an update; of the template only little may change, and only while suspended."""
+    """Check a Job update. A few template fields can change, but only while it is suspended."""
     labels = old.spec.template.metadata.labels
     causes = validate_job(new, prefixed_labels=JOB_NAME in labels and CONTROLLER_UID in labels)
     causes += validate_meta_update(new.metadata, old.metadata)
@@ -108,7 +108,7 @@ def _validate_generated_selector(job: Job, prefixed: bool) -> Causes:
             detail = "`selector` not auto-generated"
             causes.append(invalid("spec.selector", spec.selector, detail))
     except SelectorError:
-        pass  # told by the check of the selector itself
+        pass  # reported when the selector itself is validated
     return causes
 
 
@@ -140,7 +140,7 @@ def _validate_spec_with_selector(spec: JobSpec) -> Causes:
 
 
 def validate_job_spec(spec: JobSpec) -> Causes:
-    """Check everything but the selector; a CronJob's template is checked so, too."""
+    """Check a Job spec except for its selector. CronJob templates use this check too."""
     causes: Causes = []
     for value, name in (
         (spec.parallelism, "parallelism"),
@@ -257,7 +257,10 @@ def _validate_completions_update(new: JobSpec, old: JobSpec) -> Causes:
 
 
 def may_change_template(job: Job) -> bool:
-    """Whether a Job is at rest: suspended, without active pods, and known to be so."""
+    """Return whether a Job is fully suspended, which makes parts of its template mutable.
+
+    It must have no active pods, and must either have the Suspended condition or never have started.
+    """
     status = job.status
     known = status.start_time is None or is_condition_true(job, "Suspended")
     return bool(job.spec.suspend) and known and status.active == 0
@@ -277,7 +280,7 @@ def _validate_template_update(new: Job, old: Job) -> Causes:
 
 
 def _with_directives(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Return the old spec with what tells a scheduler where to put pods taken from the new."""
+    """Return the old spec with the scheduling directives copied from the new spec."""
     return replace(
         old,
         affinity=_node_affinity_of(new.affinity, old.affinity),
@@ -298,7 +301,7 @@ def _node_affinity_of(
 
 
 def _with_resources(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Return the old spec with the resources of the new one's containers."""
+    """Return the old spec with the container resources copied from the new spec."""
     changes = {}
     for name in ("containers", "init_containers"):
         was, now = getattr(old, name), getattr(new, name)

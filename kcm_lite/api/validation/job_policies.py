@@ -1,4 +1,4 @@
-"""The policies of Jobs, and the indexes that they name.
+"""Validate a Job's pod failure, pod replacement and success policies, and its index lists.
 
 See: kubernetes ``pkg/apis/batch/validation``.
 """
@@ -45,7 +45,7 @@ LONGEST_INDEXES = 64 * 1024
 
 
 def _one_of(value: str, allowed: tuple[str, ...], path: str) -> Causes:
-    """Check a value that must be there; the message for a missing one lists what can be."""
+    """Check a required enum value, listing the valid values if it is missing."""
     return one_of(value, allowed, path, f"valid values: [{' '.join(map(quote, allowed))}]")
 
 
@@ -54,7 +54,7 @@ def _at_most(items: Sized, limit: int, path: str) -> Causes:
 
 
 def validate_pod_failure_policy(spec: JobSpec, policy: PodFailurePolicy) -> Causes:
-    """Check what is to become of failed pods."""
+    """Check the rules in a Job's ``podFailurePolicy``."""
     path = "spec.podFailurePolicy.rules"
     causes = _at_most(policy.rules, MOST_RULES, path)
     return causes + each(policy.rules, partial(_validate_rule, spec), path)
@@ -112,7 +112,7 @@ def _validate_exit_codes(spec: JobSpec, codes: OnExitCodes, path: str) -> Causes
 
 
 def validate_pod_replacement_policy(spec: JobSpec) -> Causes:
-    """Check when a pod on its way out is replaced; with a failure policy only Failed will do."""
+    """Check ``podReplacementPolicy``, which must be Failed if there is a pod failure policy."""
     policy, path = spec.pod_replacement_policy, "spec.podReplacementPolicy"
     allowed = REPLACEMENT_POLICIES if spec.pod_failure_policy is None else ("Failed",)
     if policy is None or policy in allowed:
@@ -121,7 +121,7 @@ def validate_pod_replacement_policy(spec: JobSpec) -> Causes:
 
 
 def validate_success_policy(spec: JobSpec, policy: SuccessPolicy) -> Causes:
-    """Check what is enough of a success; only Indexed Jobs can say that."""
+    """Check ``successPolicy``, which is allowed only for Indexed Jobs."""
     path = "spec.successPolicy"
     if spec.completion_mode != INDEXED:
         shown = show_internal(policy, "SuccessPolicy")
@@ -164,10 +164,10 @@ def _validate_success_rule(spec: JobSpec, rule: SuccessPolicyRule, path: str) ->
 
 
 def check_indexes(text: str, completions: int) -> int:
-    """Return how many indexes a text such as ``1,3-5`` names.
+    """Validate an index list such as ``1,3-5``, and return the number of indexes in it.
 
     Raises:
-        ValueError: It is not in order, not numbers, or an index is too large.
+        ValueError: An index is out of order, not an integer, or too large.
     """
     total, last = 0, -(2**31)
     for part in text.split(",") if text else ():
@@ -179,7 +179,7 @@ def check_indexes(text: str, completions: int) -> int:
 
 
 def index_interval(text: str, completions: int) -> tuple[int, int]:
-    """Return the ends of ``3-5``, or ``3`` twice.
+    """Parse an index interval: ``3-5`` becomes (3, 5), and ``3`` becomes (3, 3).
 
     Raises:
         ValueError: See `check_indexes`.
@@ -204,7 +204,7 @@ def index_interval(text: str, completions: int) -> tuple[int, int]:
 
 
 def overlap_of(completed: str, failed: str, completions: int) -> int | None:
-    """Return the first index that both texts name; intervals that cannot be read are skipped."""
+    """Return the first index that appears in both lists, ignoring malformed intervals."""
 
     def intervals(text: str) -> list[tuple[int, int]]:
         found = []

@@ -1,7 +1,7 @@
-"""The status of Jobs: counts that fit together, and conditions that do not go back.
+"""Validate Job status: counts must be consistent, and terminal conditions cannot be reverted.
 
-A rule looks only where an update changes something, so that a status with an old fault can still
-be written. See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
+A rule applies only when its fields change, so a status that is already invalid can still be
+updated. See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _CONDITIONS, _COMPLETION_TIME = "status.conditions", "status.completionTime"
 
 
 def validate_job_status_update(new: Job, old: Job) -> Causes:
-    """Check a status that the controller, or somebody in its place, wants to write."""
+    """Check a status update from the Job controller or an external controller."""
     causes = validate_meta_update(new.metadata, old.metadata)
     if new.status is old.status:
         return causes
@@ -39,12 +39,12 @@ def validate_job_status_update(new: Job, old: Job) -> Causes:
 
 
 def _holds(job: Job, name: str) -> bool:
-    """Whether a condition is True; Finished means one of the two last ones."""
+    """Return whether a condition is True. Finished means either Complete or Failed."""
     return is_job_finished(job) if name == FINISHED else is_condition_true(job, name)
 
 
 def _changed(new: Job, old: Job, *names: str) -> bool:
-    """Whether one of these fields or conditions is another one now."""
+    """Return whether any of the named fields or conditions changed."""
     return any(
         getattr(new.status, name) != getattr(old.status, name)
         if name in JobStatus.__struct_fields__
@@ -70,7 +70,7 @@ def _validate_counts(status: JobStatus) -> Causes:
 
 
 def _of_end(new: Job, old: Job) -> Iterator[Cause]:
-    """Complete and Failed exclude each other, need their forerunners, and have their time."""
+    """Check Complete and Failed: mutual exclusion, interim conditions and ``completionTime``."""
     status, complete, failed = new.status, _holds(new, COMPLETE), _holds(new, FAILED)
     end = status.completion_time
     if _changed(new, old, COMPLETE, FAILED) and complete and failed:
@@ -95,7 +95,7 @@ def _of_end(new: Job, old: Job) -> Iterator[Cause]:
 
 
 def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
-    """A finished Job has started, and nothing of it is left to run or to count."""
+    """Check that a finished Job has a start time and no active or uncounted pods."""
     status = new.status
     if not is_job_finished(new):
         return
@@ -114,7 +114,7 @@ def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
 
 
 def _of_indexes(new: Job, old: Job) -> Iterator[Cause]:
-    """Indexes can be read, belong to an Indexed Job, and are not done and failed at once."""
+    """Check that index lists are well-formed, disjoint and used only by Indexed Jobs."""
     status, spec = new.status, new.spec
     done, failed, completions = status.completed_indexes, status.failed_indexes, spec.completions
     per_index = spec.backoff_limit_per_index is not None
@@ -149,7 +149,7 @@ def _unreadable(text: str, completions: int, name: str) -> Iterator[Cause]:
 
 
 def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
-    """No pod of a finished Job is on its way out; no pod is ready without being active."""
+    """Check that a finished Job has no terminating pods, and that ``ready <= active``."""
     status = new.status
     ready, terminating = status.ready or 0, status.terminating or 0
     if _changed(new, old, FINISHED, "terminating") and terminating > 0 and is_job_finished(new):
@@ -160,7 +160,7 @@ def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
 
 
 def _of_criteria(new: Job, old: Job) -> Iterator[Cause]:
-    """What is a success is not a failure."""
+    """Check that SuccessCriteriaMet is consistent with the other conditions."""
     met = _holds(new, MET)
     if met and _holds(new, FAILED):
         yield omitted(_CONDITIONS, "cannot set SuccessCriteriaMet=True and Failed=true conditions")
@@ -175,7 +175,7 @@ def _of_criteria(new: Job, old: Job) -> Iterator[Cause]:
 
 
 def _of_change(new: Job, old: Job) -> Iterator[Cause]:
-    """What has been said stays said, and counts only rise."""
+    """Check that terminal conditions and timestamps are kept, and counters do not decrease."""
     now, was = new.status, old.status
     for name in (FAILED, COMPLETE, TARGET):
         if _holds(old, name) and not _holds(new, name):

@@ -1,4 +1,4 @@
-"""LimitRanges: the bounds of each type, and that they agree with each other.
+"""Validate that a LimitRange's bounds and defaults are well-formed and consistent.
 
 See: kubernetes ``pkg/apis/core/validation`` (ValidateLimitRange).
 """
@@ -36,7 +36,7 @@ _ORDER = (
     ),
     ("default", "min", "default", "min value {} is greater than default value {}"),
     ("default", "default", "max", "default value {} is greater than max value {}"),
-)  # field to name, what must not be more than what, the text
+)  # (field to report, lower value, upper value, message)
 _WIRE = {"default_request": "defaultRequest", "max_limit_request_ratio": "maxLimitRequestRatio"}
 
 

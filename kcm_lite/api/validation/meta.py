@@ -1,4 +1,4 @@
-"""Metadata: names, labels, annotations, owners, finalizers; and selectors.
+"""Validate label selectors and object metadata: names, labels, annotations, owners, finalizers.
 
 See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 """
@@ -39,22 +39,22 @@ TOTAL_ANNOTATION_SIZE = 256 * 1024
 
 
 def all_invalid(path: str, value: Any, messages: list[str]) -> Causes:
-    """One cause per message, all for the same value."""
+    """Return an invalid value error for each message."""
     return [invalid(path, value, message) for message in messages]
 
 
 def nonnegative(value: int | None, path: str) -> Causes:
-    """A number must not be negative."""
+    """Check that a number is not negative."""
     return [invalid(path, value, NEGATIVE)] if value is not None and value < 0 else []
 
 
 def immutable(new: Any, old: Any, path: str) -> Causes:
-    """A value must stay as it is."""
+    """Check that an immutable field has not changed."""
     return [] if new == old else [invalid(path, new, IMMUTABLE)]
 
 
 def validate_labels(labels: Mapping[str, str], path: str) -> Causes:
-    """Check keys and values; upstream names the whole map, not the key."""
+    """Check label keys and values. As upstream, error paths refer to the map, not the key."""
     causes: Causes = []
     for key, value in sorted(labels.items()):
         if messages := is_qualified_name(key):
@@ -77,7 +77,7 @@ def validate_annotations(annotations: Mapping[str, str], path: str) -> Causes:
 
 
 def validate_owner_references(references: tuple[OwnerReference, ...], path: str) -> Causes:
-    """Check each reference, and that at most one is the controller's."""
+    """Check each owner reference, and that at most one sets ``controller``."""
     causes: Causes = []
     controller = ""
     for reference in references:
@@ -111,7 +111,7 @@ def _validate_owner_reference(reference: OwnerReference, path: str) -> Causes:
 
 
 def validate_finalizers(finalizers: tuple[str, ...], path: str) -> Causes:
-    """Check the names, and that the garbage collector's two are not both there."""
+    """Check finalizer names. ``orphan`` and ``foregroundDeletion`` are mutually exclusive."""
     causes: Causes = []
     for finalizer in finalizers:
         causes += all_invalid(path, finalizer, is_qualified_name(finalizer))
@@ -122,7 +122,7 @@ def validate_finalizers(finalizers: tuple[str, ...], path: str) -> Causes:
 
 
 def validate_finalizer_is_known(finalizer: str, path: str) -> Causes:
-    """A name without a domain must be one of Kubernetes' own."""
+    """Check that a finalizer either has a domain prefix or is a standard finalizer."""
     if "/" in finalizer or finalizer in STANDARD_FINALIZERS:
         return []
     detail = "name is neither a standard finalizer name nor is it fully qualified"
@@ -136,7 +136,7 @@ def _validate_known_finalizers(meta: ObjectMeta) -> Causes:
 def validate_generic_meta(
     meta: ObjectMeta, namespaced: bool, rule: NameRule = is_path_segment
 ) -> Causes:
-    """Check what holds for every kind (``ValidateObjectMetaAccessor``)."""
+    """Run the metadata checks common to all kinds (``ValidateObjectMetaAccessor``)."""
     causes: Causes = []
     if meta.generate_name and (messages := _wrong_with_prefix(meta.generate_name, rule)):
         causes += all_invalid("metadata.generateName", meta.generate_name, messages)
@@ -157,7 +157,7 @@ def validate_generic_meta(
 
 @lru_cache(4096)
 def _wrong_with_prefix(prefix: str, rule: NameRule) -> list[str]:
-    """Check what names that the server completes begin with; all pods of a set have the same."""
+    """Check a ``generateName`` prefix. Cached, because a ReplicaSet's pods all share one."""
     return rule(prefix if rule is is_path_segment else mask_trailing_dash(prefix))
 
 
@@ -165,7 +165,7 @@ _shared: dict[tuple[int, ...], tuple[Any, Causes]] = {}
 
 
 def _validate_shared(meta: ObjectMeta) -> Causes:
-    """Check what thousands of pods have from one template: once, if nobody can change it."""
+    """Check the metadata that pods share with their template, caching the result if frozen."""
     parts = meta.labels, meta.annotations, meta.owner_references, meta.finalizers
     key = (id(parts[0]), id(parts[1]), id(parts[2]), id(parts[3]))
     if (found := _shared.get(key)) is not None:
@@ -175,19 +175,19 @@ def _validate_shared(meta: ObjectMeta) -> Causes:
     causes += validate_owner_references(meta.owner_references, "metadata.ownerReferences")
     causes += validate_finalizers(meta.finalizers, "metadata.finalizers")
     try:
-        hash(parts)  # an ordinary map or list refuses
+        hash(parts)  # raises for a mutable dict or list
     except TypeError:
         return causes
     if len(_shared) >= MOST_KNOWN:
         _shared.clear()
-    _shared[key] = parts, causes  # which keeps them alive, so that no other has their address
+    _shared[key] = parts, causes  # keep the parts alive, so that their ids are not reused
     return causes
 
 
 def validate_meta(
     meta: ObjectMeta, *, namespaced: bool = True, rule: NameRule = is_dns1123_subdomain
 ) -> Causes:
-    """Check the metadata of a new object of a kind whose names follow ``rule``."""
+    """Check a new object's metadata, using ``rule`` to validate its name."""
     causes = validate_generic_meta(meta, namespaced, rule)
     return causes + _validate_known_finalizers(meta) if meta.finalizers else causes
 
@@ -195,14 +195,14 @@ def validate_meta(
 def new(
     check: Callable[[O], Causes], *, namespaced: bool = True, rule: NameRule = is_dns1123_subdomain
 ) -> Callable[[O], Causes]:
-    """Return the check of a new object: its metadata, then what ``check`` says of the rest."""
+    """Return a create validator that checks the metadata and then calls ``check``."""
     return lambda obj: validate_meta(obj.metadata, namespaced=namespaced, rule=rule) + check(obj)
 
 
 def updated(
     check: Callable[[O], Causes], *rules: Callable[[O, O], Causes]
 ) -> Callable[[O, O], Causes]:
-    """Return the check of an update that may change all that ``check`` and the rules allow."""
+    """Return an update validator that checks the metadata, then calls ``check`` and ``rules``."""
 
     def validate(new: O, old: O) -> Causes:
         causes = validate_meta_update(new.metadata, old.metadata) + check(new)
@@ -214,7 +214,7 @@ def updated(
 
 
 def validate_generic_meta_update(new: ObjectMeta, old: ObjectMeta) -> Causes:
-    """Check what no update may change (``ValidateObjectMetaAccessorUpdate``)."""
+    """Check the immutable metadata common to all kinds (``ValidateObjectMetaAccessorUpdate``)."""
     causes: Causes = []
     if old.deletion_timestamp is not None:
         extra = sorted(set(new.finalizers) - set(old.finalizers))
@@ -250,14 +250,14 @@ _IMMUTABLE = (
 
 
 def validate_meta_update(new: ObjectMeta, old: ObjectMeta) -> Causes:
-    """Check an update of the metadata of any kind."""
+    """Check a metadata update for any kind."""
     if new is old:
         return []
     return validate_generic_meta_update(new, old) + _validate_known_finalizers(new)
 
 
 def validate_label_selector(selector: LabelSelector | None, path: str) -> Causes:
-    """Check a spec's selector, label by label and expression by expression."""
+    """Check a selector's ``matchLabels`` and ``matchExpressions``."""
     if selector is None:
         return []
     causes = validate_labels(selector.match_labels, f"{path}.matchLabels")

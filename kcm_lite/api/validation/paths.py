@@ -1,4 +1,4 @@
-"""Paths within volumes.
+"""Validate paths within volumes.
 
 See: kubernetes ``pkg/apis/core/validation`` (``ValidateLocalNonReservedPath``).
 """
@@ -9,14 +9,14 @@ from kcm_lite.api.validation.field import Causes, invalid
 
 
 def no_steps_back(target: str, path: str) -> Causes:
-    """A path must not lead out of its volume."""
+    """Reject ``..`` segments, which could escape the volume."""
     if ".." in target.split("/"):
         return [invalid(path, target, "must not contain '..'")]
     return []
 
 
 def descending(target: str, path: str) -> Causes:
-    """A path below the root of a volume."""
+    """Check that a path is relative and stays within its volume."""
     causes: Causes = []
     if target.startswith("/"):
         causes.append(invalid(path, target, "must be a relative path"))
@@ -24,7 +24,7 @@ def descending(target: str, path: str) -> Causes:
 
 
 def not_reserved(target: str, path: str) -> Causes:
-    """A path at which a file can be projected; names that begin with ``..`` are the kubelet's."""
+    """Check a projected file's path. Names starting with ``..`` are reserved for the kubelet."""
     causes = descending(target, path)
     if target.startswith("..") and not target.startswith("../"):
         causes.append(invalid(path, target, "must not start with '..'"))

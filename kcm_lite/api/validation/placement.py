@@ -1,4 +1,4 @@
-"""Where a pod may run: affinity to nodes and pods, and how pods are spread.
+"""Validate node affinity, inter-pod affinity and topology spread constraints.
 
 See: kubernetes ``pkg/apis/core/validation`` (``validateAffinity``,
 ``validateTopologySpreadConstraints``).
@@ -35,7 +35,7 @@ INCLUSION = ("Honor", "Ignore")
 
 
 def validate_affinity(affinity: Raw, path: str) -> Causes:
-    """Check which nodes and which other pods a pod wants near it or not."""
+    """Check a pod's node affinity, pod affinity and pod anti-affinity."""
     causes = _validate_node_affinity(affinity.get("nodeAffinity") or {}, f"{path}.nodeAffinity")
     for kind in ("podAffinity", "podAntiAffinity"):
         terms = affinity.get(kind) or {}
@@ -82,7 +82,7 @@ def _validate_node_term(term: Raw, path: str) -> Causes:
 
 
 def _validate_expression(raw: Raw, path: str) -> Causes:
-    """Labels of nodes can also be compared as numbers."""
+    """Check a node selector requirement, which also allows the numeric operators Gt and Lt."""
     if raw.get("operator") not in ("Gt", "Lt"):
         return validate_requirement(convert(raw, LabelSelectorRequirement), path)
     key, causes = raw.get("key") or "", Causes()
@@ -107,7 +107,10 @@ def _validate_pod_term(term: Raw, path: str) -> Causes:
 
 
 def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
-    """Check how evenly pods are to be spread; two rules of the same kind contradict each other."""
+    """Check topology spread constraints.
+
+    Each pair of ``topologyKey`` and ``whenUnsatisfiable`` must be unique.
+    """
     causes: Causes = []
     kinds = [(c.get("topologyKey") or "", c.get("whenUnsatisfiable") or "") for c in constraints]
     for i, (constraint, (key, action)) in enumerate(zip(constraints, kinds, strict=True)):
@@ -131,7 +134,7 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
 
 
 def _validate_spread_options(constraint: Raw, path: str, action: str) -> Causes:
-    """Check the least number of places, and which nodes count."""
+    """Check ``minDomains`` and the node inclusion policies."""
     causes: Causes = []
     if (least := constraint.get("minDomains")) is not None:
         if least <= 0:

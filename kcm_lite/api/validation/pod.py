@@ -1,7 +1,9 @@
-"""Pods and pod templates.
+"""Validate pods and pod templates.
 
-See: kubernetes ``pkg/apis/core/validation``. Checked are the fields that a controller, the
-scheduler or a kubelet of this package reads, and those beside them that cost nothing.
+Validation covers the fields that kcm-lite's controllers, scheduler and kubelet read, plus related
+fields that are cheap to check.
+
+See: kubernetes ``pkg/apis/core/validation``.
 """
 
 from __future__ import annotations
@@ -138,7 +140,7 @@ def _validate_scheduling_gates(spec: PodSpec, path: str) -> Causes:
 
 
 def validate_tolerations(tolerations: tuple[Toleration, ...], path: str) -> Causes:
-    """Check which taints a pod puts up with."""
+    """Check a pod's tolerations."""
     return each(tolerations, _validate_toleration, path)
 
 
@@ -174,7 +176,7 @@ def _validate_toleration(toleration: Toleration, path: str) -> Causes:
 
 
 def validate_pod_annotations(annotations: Mapping[str, str], spec: PodSpec, path: str) -> Causes:
-    """Check the annotations that mean something for a pod."""
+    """Check the mirror pod and pod deletion cost annotations."""
     causes: Causes = []
     if MIRROR_POD in annotations and not spec.node_name:
         detail = "must set spec.nodeName if mirror pod annotation is set"
@@ -186,7 +188,7 @@ def validate_pod_annotations(annotations: Mapping[str, str], spec: PodSpec, path
 
 
 def is_deletion_cost(text: str) -> bool:
-    """Whether the text is a 32-bit number without plus sign or leading zeros."""
+    """Return whether a string is a 32-bit integer with no plus sign or leading zeros."""
     if not (text == "0" or text[:1] in tuple("-123456789")):
         return False
     try:
@@ -210,7 +212,7 @@ def validate_pod_template(template: PodTemplateSpec, path: str) -> Causes:
 
 
 def validate_pod_content(pod: Pod) -> Causes:
-    """Check what holds for new and for updated pods."""
+    """Run the pod checks that apply to both creates and updates."""
     causes = validate_meta(pod.metadata)
     annotations = pod.metadata.annotations
     if annotations:

@@ -1,4 +1,4 @@
-"""Updates of pods and of their status.
+"""Validate pod updates and pod status updates.
 
 See: kubernetes ``pkg/apis/core/validation`` (``ValidatePodUpdate``, ``ValidatePodStatusUpdate``).
 """
@@ -33,7 +33,7 @@ _UPDATABLE = (
 
 
 def validate_pod_update(new: Pod, old: Pod) -> Causes:
-    """Check an update: nearly all of a pod's spec is fixed once it is created."""
+    """Check a pod update. Most of the spec is immutable after creation."""
     if new.spec is old.spec and new.metadata is old.metadata:
         return []
     causes = validate_meta_update(new.metadata, old.metadata)
@@ -68,7 +68,10 @@ def _validate_image(container: Container, path: str) -> Causes:
 
 
 def _validate_deadline(new: PodSpec, old: PodSpec) -> tuple[Causes, bool]:
-    """The deadline may be set once and then shortened. Also returns whether to stop there."""
+    """Check that ``activeDeadlineSeconds`` is only added or reduced.
+
+    Return the errors and whether to stop validating.
+    """
     path, now, was = (
         "spec.activeDeadlineSeconds",
         new.active_deadline_seconds,
@@ -108,7 +111,7 @@ def _validate_deleted_gates(new: PodSpec, old: PodSpec) -> Causes:
 
 
 def _munge(new: PodSpec, old: PodSpec) -> PodSpec:
-    """Return the new spec with what may change as it was."""
+    """Return the new spec with its mutable fields reset to their old values."""
     grace = new.termination_grace_period_seconds
     if grace == 1 and (old.termination_grace_period_seconds or 0) < 0:
         grace = old.termination_grace_period_seconds
@@ -148,7 +151,7 @@ _SYSTEM_CONDITIONS = ("PodScheduled", "Ready", "Initialized")
 
 
 def validate_pod_status_update(new: Pod, old: Pod) -> Causes:
-    """Check what a kubelet or a controller says about a pod."""
+    """Check a pod status update from a kubelet or controller."""
     causes: Causes = []
     if new.metadata is not old.metadata:
         causes += validate_meta_update(new.metadata, old.metadata)
@@ -179,7 +182,7 @@ def validate_pod_status_update(new: Pod, old: Pod) -> Causes:
     return causes
 
 
-@by_identity  # pods that start in one second share them
+@by_identity  # pods that start in the same second share their conditions
 def _validate_conditions(conditions: tuple[Condition, ...]) -> Causes:
     causes: Causes = []
     for i, condition in enumerate(conditions):
@@ -201,7 +204,7 @@ def _validate_transition(
     spec: PodSpec,
     path: str,
 ) -> Causes:
-    """A container that ended may run again only if its restart policy says so."""
+    """Check that a terminated container restarts only if its restart policy allows it."""
     causes: Causes = []
     for i, before in enumerate(was):
         ended = before.state.terminated

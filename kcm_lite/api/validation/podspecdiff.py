@@ -1,7 +1,9 @@
-"""The differences between two pod specs, as the API server's message shows them.
+"""Format the difference between two pod specs as it appears in API server errors.
 
-Upstream prints the JSON of its internal type: every field, in Go's order, with Go's names, null
-where nothing is set. See: k8s.io/apimachinery ``pkg/util/diff``, kubernetes ``pkg/apis/core``.
+Upstream prints its internal type as JSON, so every field appears in declaration order under its Go
+name, with null for unset values.
+
+See: k8s.io/apimachinery ``pkg/util/diff``, kubernetes ``pkg/apis/core``.
 """
 
 from __future__ import annotations
@@ -19,8 +21,8 @@ from kcm_lite.api.golang import to_json
 from kcm_lite.api.serial import to_wire
 from kcm_lite.api.validation.field import Shown
 
-# A field is null when it is not set, unless its zero follows "="; after ":" comes the type of its
-# value or of the items of its list; "!" marks a struct that is always there.
+# An unset field prints as null unless "=" gives its zero value. ":" gives the type of the value or
+# of its list items, and "!" marks a struct that is always printed.
 _TYPES = {
     "PodSpec": (
         'Volumes InitContainers:Container Containers:Container EphemeralContainers RestartPolicy=""'
@@ -80,12 +82,12 @@ def _internal(spec: PodSpec) -> Any:
 
 
 def show_template(template: PodTemplateSpec) -> Shown:
-    """Return a template as messages show it: metadata under wire names, then the spec."""
+    """Format a template for an error message: metadata with JSON field names, then the spec."""
     return Shown(to_json(to_wire(template.metadata) | {"Spec": _internal(template.spec)}))
 
 
 def show_internal(value: msgspec.Struct, kind: str) -> Shown:
-    """Return a part of an object as messages show it that print upstream's type ``kind``."""
+    """Format a struct for an error message, as upstream's internal type ``kind``."""
     return Shown(to_json(_with_go_names(to_wire(value), kind)))
 
 
@@ -98,12 +100,12 @@ def _with_go_names(raw: Any, kind: str) -> Any:
 
 
 def _rename(raw: Any, kind: str) -> Any:
-    """Return a wire value with Go's field names, in the order of its type."""
+    """Rename a value's fields to their Go names and put them in declaration order."""
     if isinstance(raw, list):
         return [_rename(item, kind) for item in raw]
     if not isinstance(raw, Mapping) or kind == "map":
         return raw
-    if not kind:  # carried as it is: no more is known than what is given
+    if not kind:  # an unmodelled type: print only the fields that are present
         return {key[:1].upper() + key[1:]: _rename(item, "") for key, item in raw.items()}
     out: dict[str, Any] = {}
     for name, zero, mark, inner in _FIELD.findall(_TYPES[kind]):
@@ -118,7 +120,7 @@ def _rename(raw: Any, kind: str) -> Any:
 
 
 def _wire_name(name: str) -> str:
-    """Return the wire name of a Go field: its leading capitals in lower case (``dnsPolicy``)."""
+    """Convert a Go field name to JSON by lowercasing its leading capitals (``dnsPolicy``)."""
     head = re.match("[A-Z]+(?![a-z])|[A-Z]", name)
     assert head is not None
     return head[0].lower() + name[head.end() :]

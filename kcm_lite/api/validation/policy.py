@@ -1,4 +1,4 @@
-"""Disruption budgets. See: kubernetes ``pkg/apis/policy/validation``."""
+"""Validate PodDisruptionBudgets (PDBs). See: kubernetes ``pkg/apis/policy/validation``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kcm_lite.api.validation.meta import nonnegative, validate_label_selector
 
 
 def check_budget(pdb: PodDisruptionBudget) -> Causes:
-    """Check the spec of a budget: one limit, not two."""
+    """Check a PDB's spec. ``minAvailable`` and ``maxUnavailable`` are mutually exclusive."""
     spec, causes = pdb.spec, Causes()
     limits = {"minAvailable": spec.min_available, "maxUnavailable": spec.max_unavailable}
     if None not in limits.values():
@@ -30,7 +30,7 @@ def check_budget(pdb: PodDisruptionBudget) -> Causes:
 
 
 def check_budget_status(pdb: PodDisruptionBudget) -> Causes:
-    """Check that no number of a status is negative."""
+    """Check that the counts in a PDB's status are non-negative."""
     status = pdb.status
     return (
         nonnegative(status.disruptions_allowed, "status.disruptionsAllowed")

@@ -1,4 +1,4 @@
-"""Probes and lifecycle hooks.
+"""Validate probes and lifecycle hooks.
 
 See: kubernetes ``pkg/apis/core/validation`` (``validateProbe``, ``validateLifecycle``).
 """
@@ -20,7 +20,7 @@ _HEADER, _HEADER_MESSAGE = (
 
 
 def validate_port(port: int | str, path: str) -> Causes:
-    """A port by its number or by its name."""
+    """Check a port number or port name."""
     rule = is_valid_port_name(port) if isinstance(port, str) else is_valid_port_num(port)
     return all_invalid(path, port, rule)
 
@@ -38,7 +38,7 @@ def _validate_http(action: HTTPGetAction, path: str) -> Causes:
 
 
 def validate_handler(handler: Handler, grace: int | None, path: str) -> Causes:
-    """Check what a probe or a hook does: exactly one thing."""
+    """Check a probe or hook handler, which must specify exactly one action."""
     found: list[tuple[str, Causes]] = []
     if handler.exec is not None:
         command = [] if handler.exec.command else [required(f"{path}.exec.command")]
@@ -90,10 +90,10 @@ def _validate_lifecycle(lifecycle: Lifecycle, grace: int | None, path: str) -> C
 
 
 def validate_probes(parts: Parts, grace: int | None, path: str) -> Causes:
-    """Check hooks and probes of a container that goes on running.
+    """Check the lifecycle hooks and probes of an app container or sidecar.
 
     Args:
-        grace: How many seconds the pod has to end.
+        grace: The pod's termination grace period in seconds.
     """
     causes: Causes = []
     if parts.lifecycle is not None:
@@ -107,14 +107,14 @@ def validate_probes(parts: Parts, grace: int | None, path: str) -> Causes:
             if own is not None:
                 where = f"{path}.{name}.terminationGracePeriodSeconds"
                 causes.append(invalid(where, own, "must not be set for readinessProbes"))
-        elif probe.success_threshold not in (0, 1):  # 0 is filled in as 1
+        elif probe.success_threshold not in (0, 1):  # 0 defaults to 1
             where = f"{path}.{name}.successThreshold"
             causes.append(invalid(where, probe.success_threshold, "must be 1"))
     return causes
 
 
 def refuse_probes(parts: Parts, path: str) -> Causes:
-    """Refuse hooks and probes of an init container that is to end."""
+    """Reject lifecycle hooks and probes on an init container that is not a sidecar."""
     detail = "may not be set for init containers without restartPolicy=Always"
     found = ((parts.lifecycle, "lifecycle"), *_probes(parts))
     return [forbidden(f"{path}.{name}", detail) for part, name in found if part is not None]

@@ -1,4 +1,4 @@
-"""Resources: their names, and amounts of them.
+"""Validate resource names and quantities.
 
 See: kubernetes ``pkg/apis/core/helper`` and ``pkg/apis/core/validation``.
 """
@@ -25,7 +25,7 @@ COUNTED = frozenset(
         "services.loadbalancers",
     }
 )
-"""Resources that come in whole numbers."""
+"""Resources whose quantities must be integers."""
 
 STANDARD_QUOTA = COUNTED | {
     *COMPUTE,
@@ -36,7 +36,7 @@ STANDARD = STANDARD_QUOTA | {"storage"}
 
 
 def is_huge_page(name: str) -> bool:
-    """Whether the resource is memory in pages of some large size."""
+    """Return whether this is a huge page resource."""
     return name.startswith("hugepages-")
 
 
@@ -45,24 +45,24 @@ def _is_quota_huge_page(name: str) -> bool:
 
 
 def is_standard_quota_resource(name: str) -> bool:
-    """Whether a quota knows what this name means."""
+    """Return whether this is a standard ResourceQuota resource name."""
     return name in STANDARD_QUOTA or _is_quota_huge_page(name)
 
 
 def is_native(name: str) -> bool:
-    """Whether the name is Kubernetes' own."""
+    """Return whether a resource is native: unprefixed or in the ``kubernetes.io`` domain."""
     return "/" not in name or "kubernetes.io/" in name
 
 
 def is_extended(name: str) -> bool:
-    """Whether the name is somebody else's, such as a device's."""
+    """Return whether this is an extended resource, such as a device."""
     if is_native(name) or name.startswith("requests."):
         return False
     return not is_qualified_name(f"requests.{name}")
 
 
 def validate_amount(name: str, quantity: Quantity, path: str) -> Causes:
-    """An amount must not be negative, and whole where things are counted."""
+    """Check that a quantity is non-negative, and an integer for counts and extended resources."""
     causes: Causes = []
     if quantity.nanos < 0:
         causes.append(invalid(path, str(quantity), NEGATIVE))
@@ -72,7 +72,7 @@ def validate_amount(name: str, quantity: Quantity, path: str) -> Causes:
 
 
 def validate_resource_name(name: str, path: str) -> Causes:
-    """A name must be qualified or one that Kubernetes knows."""
+    """Check that a resource name is standard or fully qualified."""
     causes = all_invalid(path, name, is_qualified_name(name))
     if not causes and "/" not in name and not (name in STANDARD or _is_quota_huge_page(name)):
         causes.append(invalid(path, name, "must be a standard resource type or fully qualified"))
@@ -80,7 +80,7 @@ def validate_resource_name(name: str, path: str) -> Causes:
 
 
 def validate_quota_resource_name(name: str, path: str) -> Causes:
-    """A name that a quota can limit."""
+    """Check that a resource name is valid in a ResourceQuota."""
     causes = validate_resource_name(name, path)
     if "/" not in name and not is_standard_quota_resource(name):
         causes.append(invalid(path, name, "must be a standard resource for quota"))
@@ -88,7 +88,7 @@ def validate_quota_resource_name(name: str, path: str) -> Causes:
 
 
 def validate_container_resource_name(name: str, path: str) -> Causes:
-    """Check that a container can ask for a resource of this name."""
+    """Check that a resource name is valid in a container's requests or limits."""
     causes = validate_resource_name(name, path)
     if "/" not in name:
         if name not in COMPUTE and not is_huge_page(name):
@@ -104,7 +104,7 @@ def _validate_container_amount(name: str, quantity: Quantity, path: str) -> Caus
 
 
 def validate_requirements(resources: ResourceRequirements, path: str) -> Causes:
-    """Check a container's requests and limits, and the first against the second."""
+    """Check that a container's requests and limits are valid and consistent with each other."""
     causes: Causes = []
     limits = {name: parse_quantity(text) for name, text in sorted(resources.limits.items())}
     requests = {name: parse_quantity(text) for name, text in sorted(resources.requests.items())}

@@ -1,4 +1,4 @@
-"""Users and groups of security contexts.
+"""Validate the user and group IDs in security contexts.
 
 See: kubernetes ``pkg/apis/core/validation`` (``ValidateSecurityContext``).
 """
@@ -15,7 +15,7 @@ MAX_ID = 2**31 - 1
 
 
 def validate_ids(context: Mapping[str, Any], path: str) -> Causes:
-    """Check the numbers of users and groups."""
+    """Check that user and group IDs are within range."""
     groups = [
         (f"supplementalGroups[{i}]", group)
         for i, group in enumerate(context.get("supplementalGroups") or ())

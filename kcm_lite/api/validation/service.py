@@ -1,4 +1,4 @@
-"""Services and slices of their endpoints.
+"""Validate Services and EndpointSlices.
 
 See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation``.
 """
@@ -27,7 +27,7 @@ from kcm_lite.api.validation.meta import all_invalid, immutable, validate_labels
 from kcm_lite.api.validation.probes import validate_port
 
 MAX_ENDPOINTS, MAX_PORTS = 1000, 20_000
-"""How much one slice may hold."""
+"""The maximum numbers of endpoints and ports in an EndpointSlice."""
 
 AFFINITIES = ("ClientIP", "None")
 DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
@@ -57,12 +57,12 @@ def check_slice(found: EndpointSlice) -> Causes:
 
 
 def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
-    """Check that the addresses of a slice stay of one type."""
+    """Check that an EndpointSlice's ``addressType`` has not changed."""
     return immutable(new.address_type, old.address_type, "addressType")
 
 
 def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
-    """Check the spec of a Service as it is written."""
+    """Check a Service spec in wire format."""
     kind, ports = spec.get("type") or "ClusterIP", spec.get("ports") or ()
     causes: Causes = []
     if not ports and spec.get("clusterIP") != "None" and kind != "ExternalName":
@@ -85,7 +85,7 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
 
 
 def _validate_ports(ports: Sequence[Mapping[str, Any]], path: str, kind: str) -> Causes:
-    """Check the ports one by one, and that no two are the same."""
+    """Check each Service port, and reject duplicates."""
     causes: Causes = []
     names: set[str] = set()
     taken: set[tuple[str, int]] = set()
@@ -126,10 +126,10 @@ def _validate_node_port(port: int, path: str, kind: str) -> Causes:
 
 
 def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
-    """Check where connections may go: to every pod, or only to those nearby."""
+    """Check the load balancer source ranges, traffic policies and traffic distribution."""
     causes: Causes = []
     if ranges := spec.get("loadBalancerSourceRanges"):
-        at = f"{path}.LoadBalancerSourceRanges"  # so it is spelled upstream
+        at = f"{path}.LoadBalancerSourceRanges"  # capitalized as in upstream's message
         if kind != "LoadBalancer":
             causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
         causes += each(map(str.strip, ranges), validate_network, at)
@@ -156,7 +156,7 @@ def _is_address(text: str) -> bool:
 
 
 def validate_network(text: str, path: str) -> Causes:
-    """Check a range of addresses: ``10.0.0.0/8``."""
+    """Check a CIDR, such as ``10.0.0.0/8``."""
     try:
         ip_interface(text if "/" in text else "")
     except ValueError:

@@ -1,4 +1,4 @@
-"""StatefulSets.
+"""Validate StatefulSets.
 
 See: kubernetes ``pkg/apis/apps/validation`` (``ValidateStatefulSet``).
 """
@@ -44,7 +44,7 @@ CHANGEABLE = (
 
 
 def validate_stateful_set(sts: StatefulSet) -> Causes:
-    """Check a new StatefulSet; its pods need names without dots."""
+    """Check a new StatefulSet. Its name cannot contain dots, because pod hostnames cannot."""
     spec = sts.spec
     causes = validate_meta(sts.metadata, rule=is_dns1123_label) + _check_policies(spec)
     for i, claim in enumerate(spec.volume_claim_templates):
@@ -58,9 +58,9 @@ def validate_stateful_set(sts: StatefulSet) -> Causes:
 
 
 def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
-    """Check an update: what names the pods and their claims must stay.
+    """Check a StatefulSet update. Fields that determine pod identity and storage are immutable.
 
-    A template that was wrong before is not held against the update.
+    Full template validation is skipped if the stored spec was already invalid.
     """
     causes = validate_meta_update(new.metadata, old.metadata)
     whole = not _check_spec(old.spec, whole=True)
@@ -125,7 +125,7 @@ def _check_numbers(spec: StatefulSetSpec) -> Causes:
 
 
 def _check_pods(spec: StatefulSetSpec, *, whole: bool) -> Causes:
-    """Check the selector and the template; with ``whole`` all that a template holds."""
+    """Check the selector and template. ``whole`` enables full validation of the pod spec."""
     causes: Causes = []
     wanted, template, path = spec.selector, spec.template, "spec.template"
     if wanted is None:
@@ -151,7 +151,7 @@ def _check_pods(spec: StatefulSetSpec, *, whole: bool) -> Causes:
 
 
 def _as_made(spec: StatefulSetSpec) -> PodTemplateSpec:
-    """Return the template as pods are made from it: claims are volumes, and go first."""
+    """Return the effective pod template, in which claim templates override same-named volumes."""
     claims: dict[str, Any] = {c.metadata.name: c for c in spec.volume_claim_templates}
     claimed = [{"name": n, "persistentVolumeClaim": {"claimName": n}} for n in claims]
     pod = spec.template.spec
@@ -165,7 +165,7 @@ def _as_made(spec: StatefulSetSpec) -> PodTemplateSpec:
 def _check_template(
     template: PodTemplateSpec, selector: Selector, path: str, *, whole: bool
 ) -> Causes:
-    """Check a template; what is wrong with its metadata is said twice, as upstream does."""
+    """Check a pod template. Metadata errors are reported twice, as they are upstream."""
     causes: Causes = []
     labels, annotations = template.metadata.labels, template.metadata.annotations
     if not selector.empty and not selector.matches(labels):
@@ -179,7 +179,7 @@ def _check_template(
 
 
 def validate_stateful_set_status_update(new: StatefulSet, old: StatefulSet) -> Causes:
-    """Check that the counts of a status fit together and that collisions are not uncounted."""
+    """Check that status counts are consistent and ``collisionCount`` does not decrease."""
     status = new.status
     total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
     parts = {
@@ -204,7 +204,7 @@ def validate_stateful_set_status_update(new: StatefulSet, old: StatefulSet) -> C
 
 
 def not_decremented(now: int | None, before: int | None) -> Causes:
-    """Check that collisions are not uncounted."""
+    """Check that ``collisionCount`` does not decrease."""
     if before is None or (now or 0) >= before:
         return []
     return [invalid("status.collisionCount", now or 0, "cannot be decremented")]

@@ -1,7 +1,7 @@
-"""Kinds that are only stored: what a server would refuse of them all the same.
+"""Validate kinds that kcm-lite stores but does not act on.
 
-Every kind has its fields, what it cannot do without, and its words checked by the table of
-`kcm_lite.api.fields`. Here is what no table says, for the kinds that people write most.
+The table in `kcm_lite.api.fields` already checks field types, required fields and enum values for
+every kind. This module adds rules that the table cannot express, for the most common kinds.
 See: kubernetes ``pkg/apis/*/validation``.
 """
 
@@ -48,16 +48,17 @@ Raw = Mapping[str, Any]
 
 
 def validate_stored(raw: Raw) -> Causes:
-    """Check an object whose fields have the right types.
+    """Validate a raw object that has already passed the field type checks.
 
     Raises:
-        DecodeError: A field has not.
+        DecodeError: A field has the wrong type.
     """
     try:
-        meta = replace(convert(raw.get("metadata"), ObjectMeta), namespace="")  # it may have none
+        # Ignore the namespace, which a manifest can omit.
+        meta = replace(convert(raw.get("metadata"), ObjectMeta), namespace="")
     except DecodeError as error:
         raise error.inside("metadata") from None
-    if meta.generate_name and not meta.name:  # the server names it first
+    if meta.generate_name and not meta.name:  # the server generates the name before validating
         meta = replace(meta, name=f"{meta.generate_name}x")
     kind = (raw["apiVersion"], raw["kind"])
     if kind not in kinds():  # a custom resource: its finalizers may have any name
@@ -67,7 +68,7 @@ def validate_stored(raw: Raw) -> Causes:
 
 
 def name_rule(api_version: str, kind: str) -> NameRule:
-    """Return the check of the names of a kind."""
+    """Return the name validator for a kind."""
     if api_version == RBAC:
         return is_path_segment
     return NAMES.get((api_version, kind), is_dns1123_subdomain)
@@ -144,7 +145,7 @@ INGRESS_CLASS = "kubernetes.io/ingress.class"
 
 
 def _validate_ingress_class(raw: Raw, meta: ObjectMeta) -> Causes:
-    """Check that the old way to name a class and the new one agree."""
+    """Check that the legacy class annotation matches ``ingressClassName``."""
     old, new = meta.annotations.get(INGRESS_CLASS), (raw.get("spec") or {}).get("ingressClassName")
     if old is None or new is None or old == new:
         return []
@@ -179,7 +180,7 @@ NO_SOURCE = (
     "volumeAttributesClassName",
     "volumeMode",
 )
-"""The fields of a volume that do not say where it is."""
+"""The PersistentVolume spec fields that are not volume sources."""
 
 
 def _validate_volume(spec: Raw, path: str) -> Causes:
@@ -199,7 +200,7 @@ def _validate_volume(spec: Raw, path: str) -> Causes:
     return causes
 
 
-# --- secrets, rights, priorities ----------------------------------------------------------------
+# --- Secrets, RBAC, priorities ------------------------------------------------------------------
 
 SECRET_KEYS: dict[str, tuple[str, ...]] = {
     "kubernetes.io/dockercfg": (".dockercfg",),
@@ -207,7 +208,7 @@ SECRET_KEYS: dict[str, tuple[str, ...]] = {
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),
     "kubernetes.io/tls": ("tls.crt", "tls.key"),
 }
-"""What secrets of a type must hold."""
+"""The required data keys for each Secret type."""
 
 
 def _validate_secret(raw: Raw, meta: ObjectMeta) -> Causes:
@@ -220,12 +221,12 @@ def _validate_secret(raw: Raw, meta: ObjectMeta) -> Causes:
 
 
 def _decoded_size(text: Any) -> int:
-    """Return how many bytes base64 stands for."""
+    """Return the decoded size of a base64 string in bytes."""
     return len(str(text)) * 3 // 4 - str(text)[-2:].count("=")
 
 
 def _validate_binding(raw: Raw, meta: ObjectMeta) -> Causes:
-    """Check who gets the rights: an account is in a namespace, users and groups are in none."""
+    """Check a role binding's subjects. Service accounts are namespaced, unlike users and groups."""
     causes: Causes = []
     for i, subject in enumerate(raw.get("subjects") or ()):
         at, kind, group = f"subjects[{i}]", subject.get("kind") or "", subject.get("apiGroup")
@@ -254,7 +255,7 @@ NAMES: dict[tuple[str, str], NameRule] = {
     ("networking.k8s.io/v1", "IPAddress"): is_path_segment,
     ("v1", "Service"): is_dns1123_label,
 }
-"""The rules for names of kinds whose names are not DNS names."""
+"""Name validators for kinds whose names are not DNS subdomains."""
 
 RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
@@ -263,7 +264,7 @@ RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
     ("v1", "PersistentVolume"): _validate_volume,
     ("v1", "Service"): validate_service_spec,
 }
-"""What is checked of the spec."""
+"""Spec validators, by API version and kind."""
 
 WHOLE: dict[tuple[str, str], Callable[[Raw, ObjectMeta], Causes]] = {
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress_class,
@@ -272,4 +273,4 @@ WHOLE: dict[tuple[str, str], Callable[[Raw, ObjectMeta], Causes]] = {
     ("scheduling.k8s.io/v1", "PriorityClass"): _validate_priority,
     ("v1", "Secret"): _validate_secret,
 }
-"""What is checked of kinds without a spec, or beside it."""
+"""Validators that need the whole object, because they check fields outside the spec."""

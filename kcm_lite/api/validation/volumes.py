@@ -1,7 +1,8 @@
-"""A pod's volumes, and where its containers mount them.
+"""Validate a pod's volumes and its containers' volume mounts.
 
-See: kubernetes ``pkg/apis/core/validation`` (``ValidateVolumes``, ``ValidateVolumeMounts``). Of the
-sources are checked what they cannot do without, file modes, and paths.
+For volume sources, validation covers required fields, file modes and paths.
+
+See: kubernetes ``pkg/apis/core/validation`` (``ValidateVolumes``, ``ValidateVolumeMounts``).
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ SOURCES = {
     "ephemeral": "volumeClaimTemplate",
     "image": "reference",
 }
-"""The sources of a volume, in upstream's order, and the fields that each must have."""
+"""The volume source types in upstream's order, with the required fields of each."""
 
 HOST_PATH_TYPES = (
     *("", "BlockDevice", "CharDevice", "Directory", "DirectoryOrCreate", "File", "FileOrCreate"),
@@ -72,7 +73,7 @@ _MODE = "must be a number between 0 and 0777 (octal), both inclusive"
 
 
 def validate_volumes(volumes: Iterable[Mapping[str, Any]], path: str) -> tuple[Volumes, Causes]:
-    """Check volumes; return those that can be mounted, and what is wrong with the others."""
+    """Check a pod's volumes. Return the valid volumes and the errors for the rest."""
     good: dict[str, Mapping[str, Any]] = {}
     causes: Causes = []
     for i, volume in enumerate(volumes):
@@ -93,7 +94,7 @@ def validate_volumes(volumes: Iterable[Mapping[str, Any]], path: str) -> tuple[V
 def _validate_source(volume: Mapping[str, Any], path: str) -> Causes:
     found = [name for name in SOURCES if volume.get(name) is not None]
     if not found:
-        return []  # an emptyDir is filled in
+        return []  # defaults to emptyDir
     first, *more = found
     causes = _validate_fields(first, volume[first], f"{path}.{first}")
     return causes + [
@@ -144,7 +145,7 @@ def _validate_mode(source: Mapping[str, Any], field: str, path: str) -> Causes:
 
 
 def validate_mounts(parts: Parts, volumes: Volumes, privileged: bool, path: str) -> Causes:
-    """Check where a container mounts which volumes, as directories and as devices."""
+    """Check a container's ``volumeMounts`` and ``volumeDevices``."""
     causes: Causes = []
     devices = {device.name: device.device_path for device in parts.volume_devices}
     taken: set[str] = set()
