@@ -1,10 +1,11 @@
 id: case-cron-100-missed-deadline
-title: "A starting deadline ends the counting"
+title: startingDeadlineSeconds limits how many missed runs are counted
 controller: cronjob
 reference: https://github.com/kubernetes/kubernetes/issues/42649, https://github.com/kubernetes/website/pull/44525
 lesson: >-
-  With startingDeadlineSeconds only so much of the past is looked at. An outage of nearly two hours
-  then looks like one of 200 seconds, and there is no warning.
+  If startingDeadlineSeconds is set, the controller only counts the runs that it missed within that
+  period. In this case the outage lasts nearly two hours, but only the last 200 seconds count, so
+  there is no TooManyMissedTimes warning.
 kubelet: {exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,12 @@
 id: case-cron-100-missed
-title: "More than 100 missed starts"
+title: A CronJob recovers after missing more than 100 runs
 controller: cronjob
 reference: https://github.com/kubernetes/kubernetes/issues/42649, https://github.com/kubernetes/kubernetes/pull/93370
 lesson: >-
-  After an outage of any length only the latest missed run is made up for, at once. More than 100
-  missed runs bring the warning TooManyMissedTimes, because a wrong clock looks the same. Up to 1.20
-  the CronJob stood still from then on.
+  After an outage of any length, the controller immediately starts the most recent missed run and
+  skips the others. If it missed more than 100 runs, it emits a TooManyMissedTimes warning, because
+  the cause could be clock skew. In Kubernetes 1.20 and earlier, such a CronJob stopped creating
+  Jobs altogether.
 kubelet: {exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,10 +1,10 @@
 id: case-cron-dst-gap
-title: "An hour that does not come has no run"
+title: A run is skipped when daylight saving time begins
 controller: cronjob
 reference: https://github.com/kubernetes/kubernetes/issues/121594 (open)
 lesson: >-
-  When summer time begins, clocks go from two o'clock to three. A run at half past two is left out
-  that day, without an event.
+  When daylight saving time begins in Berlin, clocks jump from 02:00 to 03:00. A run that is
+  scheduled for 02:30 is skipped on that day, and the controller emits no warning.
 start: 2023-03-25T12:00:00Z
 kubelet: {exit: {after: 5, code: 0}}
 objects:

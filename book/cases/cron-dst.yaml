@@ -1,10 +1,11 @@
 id: case-cron-dst
-title: "An hour that comes twice has two runs"
+title: A CronJob runs twice when daylight saving time ends
 controller: cronjob
 reference: https://github.com/kubernetes/kubernetes/issues/121594 (open)
 lesson: >-
-  When summer time ends, clocks show two o'clock twice, and a run at two happens twice, an hour apart.
-  The names differ, as they come from the time in UTC.
+  When daylight saving time ends in Berlin, 02:00 occurs twice, so a CronJob that is scheduled for
+  02:00 runs twice, one hour apart. The two Jobs have different names because a Job's name is
+  derived from its scheduled time in UTC.
 start: 2023-10-28T12:00:00Z
 kubelet: {exit: {after: 5, code: 0}}
 objects:

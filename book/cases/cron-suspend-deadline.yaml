@@ -1,10 +1,10 @@
 id: case-cron-suspend-deadline
-title: "With a deadline, what was missed stays missed"
+title: A resumed CronJob skips a run whose starting deadline has passed
 controller: cronjob
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/#schedule-suspension
 lesson: >-
-  startingDeadlineSeconds says how late a run may start. When the CronJob is resumed later than
-  that, it waits for its next time.
+  startingDeadlineSeconds limits how late a run can start. If you resume a CronJob after the
+  deadline for its last missed run, the controller waits for the next scheduled time.
 kubelet: {exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

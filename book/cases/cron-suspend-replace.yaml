@@ -1,10 +1,11 @@
 id: case-cron-suspend-replace
-title: "Replace deletes the run before"
+title: The Replace concurrency policy deletes the previous Job
 controller: cronjob
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/#concurrency-policy
 lesson: >-
-  With concurrencyPolicy Replace a Job that still runs when the next one is due is deleted, with its
-  pods. What takes longer than the interval never ends.
+  If concurrencyPolicy is Replace and a Job is still running when the next one is due, the
+  controller deletes the running Job and its pods. A Job that takes longer than the schedule's
+  interval therefore never completes.
 objects:
 - apiVersion: batch/v1
   kind: CronJob

@@ -1,10 +1,10 @@
 id: case-cron-suspend
-title: "Resume runs the last missed slot"
+title: A resumed CronJob starts its most recent missed run
 controller: cronjob
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/#schedule-suspension
 lesson: >-
-  A CronJob that is resumed makes up for the latest run that it missed while it was suspended, at
-  once. The others are lost.
+  When you resume a suspended CronJob, the controller immediately creates a Job for the most recent
+  missed run. It skips all earlier missed runs.
 kubelet: {exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

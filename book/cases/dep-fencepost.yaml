@@ -1,11 +1,12 @@
 id: case-dep-fencepost
-title: 'Percentages: surge rounds up, unavailable rounds down, both 0 becomes 1 unavailable'
+title: maxSurge rounds up and maxUnavailable rounds down
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/21922
 lesson: >-
-  A percentage of maxSurge rounds up and one of maxUnavailable rounds down, so 25 % of ten pods
-  are three more and two fewer. If both come out as 0 the rollout could never move, and
-  maxUnavailable becomes 1. With one replica and no surge that means a moment without any pod.
+  Percentages are rounded up for maxSurge and down for maxUnavailable, so 25% of 10 replicas allows
+  3 extra pods and 2 unavailable pods. If both values resolve to 0, the controller uses a
+  maxUnavailable of 1 so that the rolling update can make progress. For a Deployment with one
+  replica and no surge, this causes a brief outage.
 kubelet: {startAfter: 0, readyAfter: 1}
 objects:
 - apiVersion: apps/v1
@@ -32,9 +33,9 @@ actions:
 - {at: 10, do: setImage, kind: Deployment, name: one, image: 'app:2'}
 until: 40
 expect:
-- {within: [10, 11], pods: {labels: {app: ten}, deleting: false}, equals: 13}      # 10 and 3
+- {within: [10, 11], pods: {labels: {app: ten}, deleting: false}, equals: 13}  # 10 replicas plus a surge of 3
 - {always: [5, 40], pods: {labels: {app: ten}, ready: true, deleting: false}, atLeast: 8}
 - {within: [10, 12], pods: {labels: {app: one}, ready: true, deleting: false}, equals: 0}
-- {always: [0, 40], pods: {labels: {app: one}, deleting: false}, atMost: 1}        # a gap
+- {always: [0, 40], pods: {labels: {app: one}, deleting: false}, atMost: 1}  # No surge, so the old pod is deleted first
 - {object: Deployment/ten, verdict: complete}
 - {object: Deployment/one, verdict: complete}

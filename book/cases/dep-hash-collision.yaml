@@ -1,12 +1,13 @@
 id: case-dep-hash-collision
-title: A name clash on the new ReplicaSet bumps collisionCount
+title: A ReplicaSet name collision increments collisionCount
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/29735, https://github.com/kubernetes/kubernetes/issues/43449
 lesson: >-
-  The name of a ReplicaSet is a hash of the pod template. When that name is taken by a
-  ReplicaSet that is not the Deployment's own, the controller counts the clash in
-  status.collisionCount, which goes into the hash, and tries again. A ReplicaSet whose labels no
-  longer match is let go and keeps its pods: four pods run where two were wanted.
+  A ReplicaSet's name contains a hash of the pod template. If a ReplicaSet that the Deployment does
+  not own already has that name, the controller increments status.collisionCount, which changes the
+  hash, and retries. In this case the collision occurs because the Deployment has released a
+  ReplicaSet whose labels no longer match. That ReplicaSet keeps its pods, so four pods run instead
+  of the desired two.
 objects:
 - apiVersion: apps/v1
   kind: Deployment
@@ -28,7 +29,7 @@ expect:
 - {at: 19, pods: {}, count: 2}
 - {at: 19, object: Deployment/web, path: status.collisionCount, equals: 0}
 - {object: Deployment/web, path: status.collisionCount, equals: 1}
-- {writes: {resource: replicasets, verb: create, code: 409}, count: 1}      # the clash
+- {writes: {resource: replicasets, verb: create, code: 409}, count: 1}  # The name collision
 - {writes: {resource: replicasets, verb: create, code: 201}, count: 2}
 - {object: ReplicaSet/web-7c4c765858, path: 'metadata.ownerReferences[0].name', exists: false}
 - {pods: {ready: true, owner: web-7c4c765858}, count: 2}

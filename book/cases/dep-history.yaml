@@ -1,11 +1,13 @@
 id: case-dep-history
-title: History clean-up goes by revision, not by age
+title: Old ReplicaSets are cleaned up in revision order
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/82570
 lesson: >-
-  revisionHistoryLimit keeps the old ReplicaSets with the highest revisions. Since 1.21 a
-  ReplicaSet that was made first but rolled back to last is new again and stays; before, the
-  oldest by creation time went. A limit of 0 keeps nothing, and nothing can be undone.
+  The controller keeps the old ReplicaSets with the highest revision numbers, up to
+  revisionHistoryLimit. A rollback gives a ReplicaSet a new revision number, so even the oldest
+  ReplicaSet is kept if you recently rolled back to it. Before Kubernetes 1.21, the controller
+  deleted ReplicaSets in creation order. With a limit of 0, no history is kept and you cannot roll
+  back.
 kubelet: {startAfter: 0, readyAfter: 1}
 objects:
 - apiVersion: apps/v1
@@ -28,13 +30,13 @@ until: 70
 expect:
 - {at: 35, object: ReplicaSet/web-9cd4bb7d6, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '2'}
 - {at: 35, object: ReplicaSet/web-8d44d6c56, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '3'}
-- {at: 35, object: ReplicaSet/web-657b995c6d, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '4'}   # A again
+- {at: 35, object: ReplicaSet/web-657b995c6d, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '4'}  # Rolling back to app:a creates revision 4
 - {at: 55, object: ReplicaSet/web-9cd4bb7d6, exists: false}
 - {at: 55, object: ReplicaSet/web-8d44d6c56, exists: true}
 - {at: 55, object: ReplicaSet/web-657b995c6d, exists: true}
 - {at: 55, object: ReplicaSet/web-75984f487b, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '5'}
 - {at: 55, object: Deployment/web, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '5'}
-- {object: ReplicaSet/web-8d44d6c56, exists: false}       # a limit of 0 keeps nothing
+- {object: ReplicaSet/web-8d44d6c56, exists: false}  # A limit of 0 deletes all old ReplicaSets
 - {object: ReplicaSet/web-657b995c6d, exists: false}
 - {object: ReplicaSet/web-75984f487b, exists: true}
 - {object: Deployment/web, verdict: complete}

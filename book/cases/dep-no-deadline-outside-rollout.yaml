@@ -1,11 +1,11 @@
 id: case-dep-no-deadline-outside-rollout
-title: A finished Deployment whose pods break later is never "stuck"
+title: The progress deadline does not apply after a rollout completes
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/106054
 lesson: >-
-  progressDeadlineSeconds watches over a rollout only. Once the Deployment has been complete,
-  pods that break later change the condition Available, while Progressing stays as it was.
-  Whoever alerts on a stuck rollout must alert on Available too.
+  progressDeadlineSeconds applies only during a rollout. If pods become unhealthy after the rollout
+  has completed, the Available condition changes but the Progressing condition does not. If you
+  alert on stuck rollouts, alert on the Available condition too.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

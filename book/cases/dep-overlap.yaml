@@ -1,12 +1,12 @@
 id: case-dep-overlap
-title: Two Deployments with one selector do not fight
+title: Two Deployments with the same selector do not delete each other's pods
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/24152
 lesson: >-
-  A controller counts the pods and ReplicaSets whose owner reference names it, and adopts only
-  those that have no controller. Two Deployments with one selector therefore live side by side
-  and neither removes the other's pods. Before 1.6 labels alone decided, and the two fought
-  without end.
+  A controller counts only the pods and ReplicaSets whose owner references point to it, and adopts
+  only objects that have no controller. Two Deployments with the same selector can therefore
+  coexist. Before Kubernetes 1.6, ownership was based on labels alone, and the two Deployments kept
+  undoing each other's changes.
 objects:
 - apiVersion: apps/v1
   kind: Deployment
@@ -35,7 +35,7 @@ until: 60
 expect:
 - {always: [2, 50], pods: {deleting: false}, count: 5}
 - {at: 49, object: Deployment/a, verdict: complete}
-- {at: 49, writes: {since: 5}, count: 0}              # nobody fights
+- {at: 49, writes: {since: 5}, count: 0}  # Both Deployments are stable
 - {at: 49, object: Deployment/b, verdict: complete}
 - {always: [5, 49], object: Deployment/a, path: status.replicas, equals: 2}
 - {object: Deployment/b, verdict: complete}

@@ -1,11 +1,12 @@
 id: case-dep-progress-deadline
-title: A bad image times out but nothing is rolled back
+title: Exceeding the progress deadline does not trigger a rollback
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/34458, https://github.com/kubernetes/kubernetes/issues/49637
 lesson: >-
-  A rollout that does not get on is reported and not undone. The deadline counts from the last
-  progress and is noticed about a second later; the old pods stay as far as maxUnavailable
-  demands. Going back is the job of a person or a pipeline that reads the condition Progressing.
+  The controller reports a stalled rollout but does not roll it back. The deadline is measured from
+  the last time that the rollout made progress, and the status is updated about one second after the
+  deadline expires. Enough old pods keep running to satisfy maxUnavailable. You or your deployment
+  pipeline must check the Progressing condition and roll back.
 kubelet:
   readyAfter: 1
   overrides: [{match: {image: 'app:bad'}, neverReady: true}]
@@ -41,7 +42,7 @@ expect:
 - {at: 180, object: Deployment/web, path: status.unavailableReplicas, equals: 1}
 - {at: 180, object: Deployment/web, path: status.updatedReplicas, equals: 1}
 - {at: 180, object: Deployment/web, verdict: failing}
-- {at: 199, writes: {since: 163}, count: 0}          # nobody does anything
+- {at: 199, writes: {since: 163}, count: 0}  # No automatic rollback
 - {always: [163, 199], pods: {}, count: 4}
 - {always: [163, 199], pods: {ready: true}, count: 3}
 - {object: Deployment/web, path: 'status.conditions[type=Progressing].reason', equals: NewReplicaSetAvailable}

@@ -1,12 +1,12 @@
 id: case-dep-recreate
-title: Recreate waits for old pods only on a template change
+title: Recreate waits for old pods only when the template changes
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/27362, https://github.com/kubernetes/kubernetes/issues/58814
 lesson: >-
-  With the strategy Recreate a new template waits until every old pod is really gone, grace
-  period included. That holds between two revisions only: a pod that somebody deletes is
-  replaced at once, by the ReplicaSet, while the old one still ends. Two pods of one revision
-  may overlap.
+  With the Recreate strategy, pods for a new template are not created until all old pods have
+  terminated, which can take the whole grace period. This guarantee applies only between revisions.
+  If you delete a pod, the ReplicaSet replaces it immediately, so the replacement can run while the
+  deleted pod is still terminating.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1
@@ -28,5 +28,5 @@ expect:
 - {within: [130, 131], pods: {deleting: false}, count: 3}
 - {always: [132, 299], object: Deployment/web, verdict: complete}
 - {within: [300, 301], pods: {deleting: false}, count: 3}
-- {at: 310, pods: {}, count: 4}       # the replacement and the one that goes
+- {at: 310, pods: {}, count: 4}  # Three active pods and one terminating pod
 - {pods: {}, count: 3}

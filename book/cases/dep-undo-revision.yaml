@@ -1,11 +1,12 @@
 id: case-dep-undo-revision
-title: Undo gives the old ReplicaSet a new number
+title: A rollback gives the old ReplicaSet a new revision number
 controller: deployment
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/deployment/#rolling-back-a-deployment
 lesson: >-
-  An undo makes an old template the newest. No ReplicaSet is made: the old one is scaled up
-  again, gets the next revision number and remembers its former one in the annotation
-  revision-history. So the number that was rolled back to no longer exists afterwards.
+  A rollback restores an earlier pod template without creating a ReplicaSet. The controller scales
+  the old ReplicaSet back up, gives it the next revision number, and records its previous number in
+  the revision-history annotation. As a result, the revision number that you rolled back to
+  disappears from the rollout history.
 kubelet: {startAfter: 0, readyAfter: 1}
 objects:
 - apiVersion: apps/v1
@@ -28,5 +29,5 @@ expect:
 - {object: Deployment/web, path: "metadata.annotations['deployment.kubernetes.io/revision']", equals: '3'}
 - {event: {reason: ScalingReplicaSet, object: Deployment/web, message: ' from 0 to 1'}, count: 3}
 - {object: Deployment/web, verdict: complete}
-- {writes: {resource: replicasets, verb: create}, count: 2}      # none for the undo
+- {writes: {resource: replicasets, verb: create}, count: 2}  # The rollback creates no ReplicaSet
 - {pods: {owner: web-657b995c6d, ready: true}, count: 1}

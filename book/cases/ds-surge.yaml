@@ -1,11 +1,11 @@
 id: case-ds-surge
-title: With maxSurge the new pod comes first
+title: With maxSurge, a DaemonSet starts the new pod before deleting the old one
 controller: daemonset
 reference: https://github.com/kubernetes/enhancements/issues/1591
 lesson: >-
-  By default an update deletes the old pod of a node before the new one is made. With maxSurge the
-  new pod starts beside the old one, which goes when the new one is available: no node is without a
-  pod. The two limits exclude each other, and one of them must not be 0.
+  By default, a rolling update deletes a node's old pod before it creates the new one. With
+  maxSurge, the old pod keeps running until the new pod is available, so every node always has an
+  available pod. Exactly one of maxSurge and maxUnavailable must be greater than 0.
 nodes: 2
 kubelet: {startAfter: 0, readyAfter: 10, terminationGrace: 5}
 objects:

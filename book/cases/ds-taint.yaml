@@ -1,11 +1,11 @@
 id: case-ds-taint
-title: A new taint lets the pod of a DaemonSet stay, or not
+title: A NoExecute taint evicts a DaemonSet pod, but a NoSchedule taint does not
 controller: daemonset
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/daemonset/#taints-and-tolerations
 lesson: >-
-  A taint with the effect NoSchedule is about new pods. The pod that runs on the node stays, though
-  the DaemonSet no longer wants one there; once it is gone, it does not come back. NoExecute drives
-  the running pod out as well.
+  A NoSchedule taint affects only new pods. The existing DaemonSet pod keeps running even though its
+  node is no longer eligible, but the pod is not replaced if you delete it. A NoExecute taint also
+  evicts the running pod.
 nodes: 2
 objects:
 - apiVersion: apps/v1

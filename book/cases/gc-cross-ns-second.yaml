@@ -1,11 +1,11 @@
 id: case-gc-cross-ns-second
-title: A bad reference beside a good one is taken off, and the object stays
+title: An object with one valid owner survives an invalid owner reference
 controller: garbage-collector
 reference: https://github.com/kubernetes/kubernetes/pull/92743
 lesson: >-
-  One owner that is there keeps an object. References to owners that are not there, and one across
-  namespaces is such a reference, are removed by a patch, so that the rest of the ownership stays
-  true.
+  The garbage collector keeps an object as long as at least one of its owners exists. It patches the
+  object to remove references to missing owners, including owners in other namespaces, and leaves
+  the valid references in place.
 objects:
 - apiVersion: v1
   kind: ConfigMap
@@ -35,4 +35,4 @@ expect:
 - {always: true, object: ConfigMap/a/owner, exists: true}
 - event: {reason: OwnerRefInvalidNamespace, type: Warning, object: ConfigMap/b/child}
   count: 1
-- {object: ConfigMap/b/child, exists: false}        # its last owner went at 20
+- {object: ConfigMap/b/child, exists: false}  # Its last owner was deleted at 20 s

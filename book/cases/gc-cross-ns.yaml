@@ -3,9 +3,9 @@ title: An owner in another namespace counts as missing
 controller: garbage-collector
 reference: https://github.com/kubernetes/kubernetes/issues/65200
 lesson: >-
-  An owner reference has no namespace: it means an owner in the object's own one. A reference across
-  namespaces therefore points to nothing, and the collector deletes the dependent, owner or no
-  owner. Since 1.20 it says so first, with the event OwnerRefInvalidNamespace.
+  An owner reference has no namespace field, so a namespaced owner must be in the same namespace as
+  its dependent. If the owner is in another namespace, the garbage collector treats it as missing
+  and deletes the dependent. Since Kubernetes 1.20, it also emits an OwnerRefInvalidNamespace event.
 objects:
 - apiVersion: v1
   kind: ConfigMap
@@ -23,4 +23,4 @@ expect:
 - {always: true, object: ConfigMap/a/owner, exists: true}
 - event: {reason: OwnerRefInvalidNamespace, type: Warning, object: ConfigMap/b/child}
   count: 1
-- {writes: {agent: garbage-collector-controller}, count: 1}          # the one deletion
+- {writes: {agent: garbage-collector-controller}, count: 1}  # The only write deletes the dependent

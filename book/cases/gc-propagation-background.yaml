@@ -1,11 +1,11 @@
 id: case-gc-propagation-background
-title: 'Background deletion: the owner goes at once, its dependents follow'
+title: Background deletion removes the owner before its dependents
 controller: garbage-collector
 reference: https://kubernetes.io/docs/concepts/architecture/garbage-collection/
 lesson: >-
-  Background deletion removes the owner at once. The collector then finds dependents whose only
-  owner is gone and deletes them. For the grace period the pods still run although nothing that
-  owns them can be seen.
+  With background deletion, the API server removes the owner immediately. The garbage collector then
+  deletes the dependents that have no other owner. The pods keep running during their grace period,
+  even though their owner no longer exists.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1

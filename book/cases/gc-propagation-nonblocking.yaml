@@ -1,11 +1,10 @@
 id: case-gc-propagation-nonblocking
-title: Foreground deletion waits only for dependents that block it
+title: Foreground deletion waits only for blocking dependents
 controller: garbage-collector
 reference: https://kubernetes.io/docs/concepts/architecture/garbage-collection/
 lesson: >-
-  The owner of a foreground deletion waits for the dependents whose reference says
-  blockOwnerDeletion. A dependent without it is deleted as well and holds nothing up: the owner is
-  gone while that pod still runs out its grace period.
+  Foreground deletion waits only for dependents whose owner reference sets blockOwnerDeletion. Other
+  dependents are deleted too, but the owner can be removed while they are still terminating.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30, overrides: [{match: {labels: {who: blocks}}, terminationGrace: 10}]}
 objects:
 - apiVersion: v1

@@ -1,11 +1,11 @@
 id: case-gc-propagation-orphan
-title: 'Orphan deletion: the dependents stay and lose their owner'
+title: Orphan deletion keeps the dependents running
 controller: garbage-collector
 reference: https://kubernetes.io/docs/concepts/architecture/garbage-collection/
 lesson: >-
-  With the policy Orphan the collector first takes the owner reference off every dependent and
-  only then lets the owner go. The pods go on running, without anybody who replaces them; a new
-  ReplicaSet with the same selector adopts them.
+  With the Orphan policy, the garbage collector removes the owner reference from every dependent
+  before the owner is removed. The pods keep running, but no controller replaces them if they fail.
+  A new ReplicaSet with the same selector would adopt them.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1

@@ -1,11 +1,12 @@
 id: case-hpa-missing-down
-title: "Pods without metrics damp the way down"
+title: Missing metrics can prevent a scale-down
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Pods that run and have no metrics are taken for idle when the others have too much to do, and
-  for fully busy when they have too little. Two of four pods at 10 % would ask for one; with the
-  two others at 100 % the ratio is above 1, and nothing changes.
+  Before it scales down, the HorizontalPodAutoscaler (HPA) assumes that running pods without metrics
+  use 100% of their CPU request. In this case, two of four pods report 10% utilization against a
+  target of 50%, which alone would justify scaling down to one replica. Counting the other two pods
+  at 100% puts the average above the target, so the HPA does not scale.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -1,11 +1,11 @@
 id: case-hpa-missing-one
-title: "One pod without metrics counts as busy"
+title: One pod without metrics limits a scale-down
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Pods that run and have no metrics are taken for idle when the others have too much to do, and
-  for fully busy when they have too little. Three of four pods at 10 % and one at 100 % make 32 %:
-  three pods are asked for, and not one.
+  Before it scales down, the HPA assumes that running pods without metrics use 100% of their CPU
+  request. Three pods at 10% and one pod at an assumed 100% give an average utilization of 32%. With
+  a target of 50%, the HPA scales down to three replicas instead of one.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -1,11 +1,12 @@
 id: case-hpa-missing
-title: "Pods without metrics damp the way up"
+title: Missing metrics can prevent a scale-up
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Pods that run and have no metrics are taken for idle when the others have too much to do, and
-  for fully busy when they have too little. Two of four pods at 90 % would ask for eight; with the
-  two others at 0 % the ratio is below 1, and nothing changes.
+  Before it scales up, the HorizontalPodAutoscaler (HPA) assumes that running pods without metrics
+  are idle. In this case, two of four pods report 90% utilization against a target of 50%, which
+  alone would justify scaling up to eight replicas. Counting the other two pods at 0% puts the
+  average below the target, so the HPA does not scale.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

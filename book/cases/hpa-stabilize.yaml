@@ -1,11 +1,12 @@
 id: case-hpa-stabilize
-title: "Up and down windows together"
+title: Scale-up and scale-down stabilization windows apply together
 controller: horizontal-pod-autoscaler
 reference: https://github.com/kubernetes/kubernetes/issues/96671, https://github.com/kubernetes/kubernetes/pull/97348
 lesson: >-
-  With a window in both directions the number of pods stays between the lowest and the highest
-  recent recommendation. Two, three and one within two minutes leave it at two. Up to 1.20 it went
-  to three.
+  With a stabilization window in both directions, the HPA keeps the current replica count as long as
+  it is between the lowest and highest recent recommendations. In this case, the HPA recommends 2, 3
+  and then 1 replica within two minutes, and the Deployment stays at 2. Kubernetes 1.20 and earlier
+  scaled it up to 3.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

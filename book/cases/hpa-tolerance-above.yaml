@@ -1,10 +1,11 @@
 id: case-hpa-tolerance-above
-title: "One percent more counts in full"
+title: Outside the tolerance, the HPA scales by the full ratio
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Outside the band the number of pods follows the whole ratio, not what is beyond the band: 56 %
-  of 50 % are 1.12, and 1.12 times 10 pods are 12.
+  Once a metric is outside the 10% tolerance, the HPA scales by the full ratio of the metric to its
+  target, without subtracting the tolerance. A utilization of 56% against a target of 50% gives a
+  ratio of 1.12, so 10 replicas become 12 after rounding up.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

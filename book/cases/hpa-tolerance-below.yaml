@@ -1,10 +1,10 @@
 id: case-hpa-tolerance-below
-title: "Ten percent below the target is on target"
+title: The HPA does not scale down at 10% below the target
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  The band around the target has two sides. With ten percent less to do, too, nothing
-  changes, and no pod is removed.
+  The HPA's tolerance applies in both directions. A utilization of 45% is exactly 10% below the
+  target of 50%, so the HPA does not remove any pods.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -1,10 +1,10 @@
 id: case-hpa-tolerance
-title: "The 10 % band is inclusive"
+title: The HPA does not scale up at 10% above the target
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  A metric that is 10 % above its target changes nothing: the limit itself belongs to the
-  band. So ten pods stay ten.
+  The HPA's 10% tolerance includes the boundary value. A utilization of 55% is exactly 10% above the
+  target of 50%, so the Deployment stays at 10 replicas.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

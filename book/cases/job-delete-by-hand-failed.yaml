@@ -1,11 +1,11 @@
 id: case-job-delete-by-hand-failed
-title: "A pod deleted by hand is replaced when it has ended, if the policy says so"
+title: podReplacementPolicy can delay a replacement until the old pod terminates
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3939
 lesson: >-
-  With podReplacementPolicy Failed a pod that is being deleted has not failed yet. It counts
-  when its containers have ended, and the back-off starts then. Use it where two pods of one
-  index must never run at a time.
+  If podReplacementPolicy is Failed, a deleted pod does not count as failed until its containers
+  have exited. The backoff delay starts at that point. Use this policy if two pods with the same
+  index must never run concurrently.
 kubelet: {startAfter: 0, readyAfter: 0, terminationGrace: 30, exit: {after: 1000, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,11 @@
 id: case-job-delete-by-hand
-title: "A pod deleted by hand counts as failed at once and is replaced"
+title: A manually deleted pod immediately counts as failed
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/117015
 lesson: >-
-  By default a Job takes a pod that is being deleted as failed from that moment: it counts
-  towards backoffLimit and is replaced after the back-off, while the old pod may still run out
-  its grace period. status.terminating tells how many such pods there are.
+  By default, the Job controller treats a pod as failed as soon as it starts terminating. The pod
+  counts toward backoffLimit and is replaced after the backoff delay, even if it is still running
+  during its grace period. The status.terminating field reports the number of terminating pods.
 kubelet: {startAfter: 0, readyAfter: 0, terminationGrace: 30, exit: {after: 1000, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,11 @@
 id: case-job-failjob
-title: "podFailurePolicy FailJob skips all retries"
+title: The FailJob action fails a Job without retries
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3329
 lesson: >-
-  Some failures cannot be mended by trying again. A podFailurePolicy with the action FailJob
-  ends the Job with the first pod that exits with such a code, whatever backoffLimit says;
-  FailureTarget comes first, Failed when all pods have ended.
+  Some failures cannot be fixed by retrying. If a pod's exit code matches a podFailurePolicy rule
+  with the FailJob action, the Job fails regardless of backoffLimit. The controller adds the
+  FailureTarget condition first, and adds the Failed condition once all pods have terminated.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 5, code: 42}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,12 @@
 id: case-job-ignore-backoff-one
-title: One ignored disruption delays its replacement by ten seconds
+title: One ignored disruption delays the replacement pod by 10 seconds
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/130881 (open)
 lesson: >-
-  One evicted pod that the policy ignores waits ten seconds for its replacement, as a pod that
-  counts would. With three at a time it is forty: the back-off counts pods. The defect is open
-  in 1.36 and reproduced here.
+  Even if the pod failure policy ignores an evicted pod, the controller waits 10 seconds before
+  replacing it, as it does for any other failure. The delay doubles with each failed pod, so three
+  simultaneous evictions cause a 40-second delay. This bug is still open in Kubernetes 1.36, and
+  kcm-lite reproduces it.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 1000, code: 0}, overrides: [{match: {index: 1}, exit: {after: 100, code: 137, podConditions: [{type: DisruptionTarget, status: 'True'}]}}]}
 objects:
 - apiVersion: batch/v1

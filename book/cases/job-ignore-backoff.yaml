@@ -1,11 +1,12 @@
 id: case-job-ignore-backoff
-title: "Ignored disruptions still lengthen the back-off"
+title: Ignored disruptions still increase the backoff delay
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/130881 (open)
 lesson: >-
-  The action Ignore of a podFailurePolicy keeps a failed pod out of status.failed, and still
-  lets it lengthen the back-off: three pods that are evicted at a time come back after 40
-  seconds. The defect is open in 1.36 and reproduced here.
+  A podFailurePolicy rule with the Ignore action excludes a failed pod from status.failed, but the
+  failure still increases the backoff delay. If three pods are evicted together, their replacements
+  are created 40 seconds later. This bug is still open in Kubernetes 1.36, and kcm-lite reproduces
+  it.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 100, code: 137, podConditions: [{type: DisruptionTarget, status: 'True'}]}, overrides: [{match: {indexFrom: 4}, exit: {after: 1000, code: 0}}]}
 objects:
 - apiVersion: batch/v1

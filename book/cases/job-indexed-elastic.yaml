@@ -1,10 +1,10 @@
 id: case-job-indexed-elastic
-title: "An Indexed Job shrunk while it runs"
+title: A running Indexed Job can be scaled down
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3715
 lesson: >-
-  An Indexed Job can shrink while it runs if completions and parallelism change together. The
-  pods of the indexes that are now too high are removed and do not count as failed.
+  You can scale down a running Indexed Job by changing completions and parallelism together. The
+  controller deletes the pods whose indexes are now out of range, and does not count them as failed.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 100, code: 0}}
 objects:
 - apiVersion: batch/v1

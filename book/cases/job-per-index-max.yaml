@@ -1,10 +1,10 @@
 id: case-job-per-index-max
-title: "maxFailedIndexes 0 ends the Job with the first index that fails"
+title: With maxFailedIndexes set to 0, one failed index fails the Job
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3850
 lesson: >-
-  maxFailedIndexes limits how many indexes may fail for good. With 0 the first one ends the Job,
-  and the pods of all other indexes are stopped.
+  maxFailedIndexes limits how many indexes can fail permanently. If it is 0, the Job fails as soon
+  as one index runs out of retries, and the controller terminates the pods of all other indexes.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 60, code: 0}, overrides: [{match: {jobIndex: 1}, exit: {after: 10, code: 1}}]}
 objects:
 - apiVersion: batch/v1

@@ -1,10 +1,11 @@
 id: case-job-per-index
-title: "backoffLimitPerIndex isolates one bad index"
+title: backoffLimitPerIndex isolates a failing index
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3850
 lesson: >-
-  backoffLimitPerIndex gives each index retries and a back-off of its own. One bad index cannot
-  use up the retries of the others; the Job fails, naming the index, when all others have ended.
+  backoffLimitPerIndex gives each index its own retry limit and backoff delay, so one failing index
+  cannot use up the retries of the others. The Job lists that index in status.failedIndexes and
+  fails only after all other indexes have finished.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 60, code: 0}, overrides: [{match: {jobIndex: 1}, exit: {after: 10, code: 1}}]}
 objects:
 - apiVersion: batch/v1

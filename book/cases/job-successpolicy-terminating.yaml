@@ -1,11 +1,11 @@
 id: case-job-successpolicy-terminating
-title: "Complete waits until the remaining pods are gone"
+title: A Job is not Complete until its remaining pods terminate
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/123775
 lesson: >-
-  When a successPolicy is met the Job stops the pods that are left, and it is Complete only when
-  these have ended. Before 1.31 it was Complete at once, and a pod could still work after the
-  Job's end.
+  When a Job meets its successPolicy, the controller deletes the remaining pods and waits for them
+  to terminate before it adds the Complete condition. Before Kubernetes 1.31, it added the condition
+  immediately, so a completed Job could still have running pods.
 kubelet: {startAfter: 0, readyAfter: 0, terminationGrace: 20, exit: {after: 1000, code: 0}, overrides: [{match: {jobIndex: 0}, exit: {after: 10, code: 0}}]}
 objects:
 - apiVersion: batch/v1
@@ -27,4 +27,4 @@ expect:
 - {object: Job/j, path: status.succeeded, equals: 1}
 - {object: Job/j, path: status.failed, equals: 0}
 - {object: Job/j, path: status.completedIndexes, equals: '0'}
-- {object: Job/j, path: status.completionTime, equals: '2026-01-01T00:00:32Z'}     # that moment
+- {object: Job/j, path: status.completionTime, equals: '2026-01-01T00:00:32Z'}  # After the last pod has terminated

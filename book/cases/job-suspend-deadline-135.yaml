@@ -1,11 +1,11 @@
 id: case-job-suspend-deadline-135
-title: Up to 1.35 a suspended Job kept its old start time
+title: Before 1.36, a suspended Job kept its start time
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/98727, https://github.com/kubernetes/kubernetes/issues/134521
 lesson: >-
-  Up to 1.35 startTime kept its old value while the Job was suspended and was set anew by the
-  resume, if that came before the old deadline. Only who reads startTime in between sees a
-  difference from today.
+  In Kubernetes 1.35 and earlier, a Job kept its startTime while it was suspended. The controller
+  reset the field when the Job was resumed, provided that the original deadline had not passed. In
+  this case, the only difference from 1.36 is the value of startTime during the suspension.
 release: "1.35"
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 50, code: 0}}
 objects:

@@ -1,11 +1,11 @@
 id: case-job-suspend-deadline-late
-title: Up to 1.35 a long suspension made the Job fail when it was resumed
+title: Before 1.36, a Job could fail when resumed after a long suspension
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/98727, https://github.com/kubernetes/kubernetes/issues/134521
 lesson: >-
-  Up to 1.35 startTime kept its old value while the Job was suspended, and a resume looked at
-  the deadline before it set startTime anew. A Job that had been suspended for longer than its
-  activeDeadlineSeconds therefore failed in the moment of its resume.
+  In Kubernetes 1.35 and earlier, a Job kept its startTime while it was suspended, and the
+  controller checked the deadline before resetting that field. A Job that was suspended for longer
+  than its activeDeadlineSeconds therefore failed as soon as it was resumed.
 release: "1.35"
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 50, code: 0}}
 objects:

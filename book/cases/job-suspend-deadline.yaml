@@ -1,11 +1,11 @@
 id: case-job-suspend-deadline
-title: "Suspending resets the deadline clock"
+title: Suspending a Job resets its active deadline
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/98727, https://github.com/kubernetes/kubernetes/issues/134521
 lesson: >-
-  A suspended Job has no running clock: a resume sets startTime anew, and activeDeadlineSeconds
-  counts from there. Pods that are stopped by a suspension do not count as failed. Since 1.36
-  startTime is empty while the Job is suspended.
+  The activeDeadlineSeconds timer does not run while a Job is suspended. Resuming the Job resets
+  startTime, which restarts the timer. Pods that are terminated because of the suspension do not
+  count as failed. Since Kubernetes 1.36, startTime is unset while the Job is suspended.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 50, code: 0}}
 objects:
 - apiVersion: batch/v1

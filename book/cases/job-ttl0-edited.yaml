@@ -1,11 +1,11 @@
 id: case-job-ttl0-edited
-title: "ttlSecondsAfterFinished raised while it runs down"
+title: You can extend ttlSecondsAfterFinished before it expires
 controller: job
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/ttlafterfinished/
 lesson: >-
-  Before it deletes a finished Job the controller reads the Job again from the server. A
-  ttlSecondsAfterFinished that was raised in time therefore counts, although the old timer still
-  goes off.
+  The controller checks a finished Job's current TTL, and confirms it with the API server, before
+  deleting the Job. If you increase ttlSecondsAfterFinished before it expires, the original timer
+  still fires, but the Job is kept until the new TTL expires.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

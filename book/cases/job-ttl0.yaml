@@ -1,11 +1,11 @@
 id: case-job-ttl0
-title: "ttlSecondsAfterFinished 0"
+title: A Job with a TTL of 0 is deleted as soon as it finishes
 controller: job
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/ttlafterfinished/
 lesson: >-
-  ttlSecondsAfterFinished 0 deletes a Job as soon as it has finished, and its pods with it.
-  Whoever wants to read the result or the logs must do so before, or allow some time. The clock
-  starts when the condition Complete or Failed is set, not when the last pod exits.
+  If ttlSecondsAfterFinished is 0, a Job and its pods are deleted as soon as the Job finishes. Set a
+  longer TTL if you need to read the status or logs afterward. The TTL starts when the Complete or
+  Failed condition is set, which can be later than when the last pod exits.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,11 @@
 id: case-job-waves
-title: "Parallel failures: each failed pod counts towards the next delay"
+title: Each failed pod of a parallel Job doubles the backoff delay
 controller: job
 reference: https://github.com/kubernetes/website/pull/54415
 lesson: >-
-  The back-off doubles with every failed pod and not with every round of retries. Two pods that
-  fail together count as two, so the waits are 20, 80 and 320 seconds: much more than a first
-  reading of the documentation suggests.
+  The backoff delay doubles with each failed pod, rather than with each round of retries. If pods
+  fail in pairs, the delays are 20, 80 and 320 seconds, which is much longer than you might expect
+  from the documentation.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 30, code: 42}}
 objects:
 - apiVersion: batch/v1

@@ -1,11 +1,11 @@
 id: case-node-all-down
-title: All nodes are silent, and nothing is evicted
+title: No pods are evicted when all nodes are unreachable
 controller: node-lifecycle
 reference: https://github.com/kubernetes/kubernetes/issues/24597, https://github.com/kubernetes/kubernetes/issues/70501
 lesson: >-
-  When no node answers any more, the controller suspects its own network. It takes the taints
-  NoExecute off all nodes and evicts nothing. When the nodes answer again, each gets its whole grace
-  period once more.
+  If all nodes stop sending heartbeats, the node lifecycle controller assumes that the control plane
+  has lost connectivity. It removes its NoExecute taints from all nodes, so no pods are evicted.
+  When heartbeats resume, the controller restarts the grace period for every node.
 nodes: 3
 objects:
 - apiVersion: apps/v1

@@ -1,12 +1,11 @@
 id: case-node-evict
-title: 'One dead node: from silence to replacement'
+title: Replacing the pods of a failed node takes almost six minutes
 controller: node-lifecycle
 reference: https://github.com/kubernetes/kubernetes/issues/120815
 lesson: >-
-  A machine that dies is missed for almost six minutes. Its node may be silent for 50 s before it
-  counts as lost. The taint that follows drives pods away, but by default every pod tolerates it for
-  300 s. Only then is the pod deleted and replaced. The old pod stays, Terminating, because only its
-  kubelet could say that it has ended.
+  A node is marked unreachable after 50 seconds without a heartbeat. It then gets a NoExecute taint,
+  which pods tolerate for 300 seconds by default. Only then are its pods evicted and replaced. The
+  old pods stay in the Terminating state because the kubelet cannot confirm that they have stopped.
 nodes: 3
 objects:
 - apiVersion: apps/v1

@@ -1,11 +1,11 @@
 id: case-node-rate
-title: Two dead nodes of five are emptied 10 s apart
+title: Two failed nodes get their NoExecute taints 10 seconds apart
 controller: node-lifecycle
 reference: https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction
 lesson: >-
-  No new pod should come to a node in trouble, so the taint NoSchedule is put on at once. The taint
-  NoExecute empties the node and may wait: a zone gets one such taint every 10 s. If the controller
-  is wrong about many nodes, this leaves time to notice.
+  An unhealthy node immediately gets a NoSchedule taint, so that no new pods are scheduled to it.
+  The NoExecute taint causes evictions, so it is rate-limited to one node per zone every 10 seconds.
+  This limit leaves time to react if the controller wrongly marks many nodes as unhealthy.
 nodes: 5
 actions:
 - {at: 100, do: setNodeReady, node: 1, ready: false, stopHeartbeat: true}

@@ -1,10 +1,10 @@
 id: case-node-toleration-edit-forever
-title: A toleration without an end saves the pod
+title: Removing tolerationSeconds cancels a pending eviction
 controller: taint-eviction
 reference: https://github.com/kubernetes/kubernetes/issues/102993, https://github.com/kubernetes/kubernetes/issues/108268
 lesson: >-
-  A toleration without tolerationSeconds holds for ever. Added in time, it cancels the eviction, and an
-  event says so.
+  A toleration without tolerationSeconds never expires. If you remove the field before the pod is
+  evicted, the controller cancels the eviction and records an event.
 nodes: 1
 node: {taints: [{key: k, value: v, effect: NoExecute}]}
 kubelet: {scheduleAfter: 0, startAfter: 0, terminationGrace: 1}

@@ -1,10 +1,11 @@
 id: case-node-toleration-edit-restart
-title: A restart of the manager starts the time anew
+title: Restarting the controller manager resets the eviction timer
 controller: taint-eviction
 reference: https://github.com/kubernetes/kubernetes/issues/102993, https://github.com/kubernetes/kubernetes/issues/108268
 lesson: >-
-  The controller keeps its countdowns in memory only. A manager that starts later sees a tainted node
-  and a pod that tolerates the taint for 100 s, and begins to count: the pod stays for 150 s.
+  The taint eviction controller keeps its timers only in memory, so they start over after a restart.
+  In this case, the pod tolerates the taint for 100 seconds and the controller manager restarts
+  after 50 seconds, so the pod is evicted after 150 seconds.
 nodes: 1
 node: {taints: [{key: k, value: v, effect: NoExecute}]}
 kubelet: {scheduleAfter: 0, startAfter: 0, terminationGrace: 1}

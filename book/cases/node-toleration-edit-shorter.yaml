@@ -1,10 +1,10 @@
 id: case-node-toleration-edit-shorter
-title: A shorter tolerationSeconds comes too late, too
+title: Decreasing tolerationSeconds does not speed up a pending eviction
 controller: taint-eviction
 reference: https://github.com/kubernetes/kubernetes/issues/102993, https://github.com/kubernetes/kubernetes/issues/108268
 lesson: >-
-  Lowering tolerationSeconds while the time runs does not make the pod leave sooner. To get rid of it
-  now, delete it or take the toleration away.
+  Once the eviction timer has started, decreasing tolerationSeconds does not change when the pod is
+  evicted. To remove the pod sooner, delete it yourself.
 nodes: 1
 node: {taints: [{key: k, value: v, effect: NoExecute}]}
 kubelet: {scheduleAfter: 0, startAfter: 0, terminationGrace: 1}

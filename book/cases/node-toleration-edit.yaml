@@ -1,10 +1,10 @@
 id: case-node-toleration-edit
-title: A longer tolerationSeconds comes too late
+title: Increasing tolerationSeconds does not postpone a pending eviction
 controller: taint-eviction
 reference: https://github.com/kubernetes/kubernetes/issues/102993, https://github.com/kubernetes/kubernetes/issues/108268
 lesson: >-
-  The time that a pod may stay is fixed when its node is tainted, or when the pod comes to the node.
-  Whoever raises tolerationSeconds afterwards gains nothing: the pod is deleted at the old time.
+  The controller schedules an eviction when a node is tainted or when a pod is assigned to a tainted
+  node. If you increase tolerationSeconds after that, the pod is still evicted at the original time.
 nodes: 1
 node: {taints: [{key: k, value: v, effect: NoExecute}]}
 kubelet: {scheduleAfter: 0, startAfter: 0, terminationGrace: 1}

@@ -1,14 +1,16 @@
 id: case-ns-order-132
-title: Until 1.32 everything goes at once
+title: Before 1.33, namespace deletion did not wait for pods to terminate
 controller: namespace
 reference: https://github.com/kubernetes/kubernetes/issues/126587, https://github.com/kubernetes/kubernetes/pull/130035
 release: "1.32"
 lesson: >-
-  The same up to 1.32: what protects the pods goes in the first pass, 25 seconds before the
-  last pod does. For that time the pods run without it.
+  In Kubernetes 1.32 and earlier, the namespace controller deleted all kinds of objects in a single
+  pass. In this case, a ConfigMap that stands in for a NetworkPolicy is removed 25 seconds before
+  the last pod terminates. With a real NetworkPolicy, the pods would be unprotected during that
+  time.
 objects:
 - {apiVersion: v1, kind: Namespace, metadata: {name: team}}
-- {apiVersion: v1, kind: ConfigMap, metadata: {name: policy, namespace: team}}    # for a NetworkPolicy
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: policy, namespace: team}}  # Stands in for a NetworkPolicy
 - apiVersion: apps/v1
   kind: Deployment
   metadata: {name: web, namespace: team}

@@ -1,14 +1,15 @@
 id: case-ns-order
-title: Pods go before everything else
+title: Namespace deletion removes pods first
 controller: namespace
 reference: https://github.com/kubernetes/kubernetes/issues/126587, https://github.com/kubernetes/kubernetes/pull/130035
 lesson: >-
-  A namespace used to lose its contents in any order, so a network policy could go while the pods
-  that it protects still ran. Since 1.33 pods go first, and nothing else is touched until the last
-  of them is gone. Controllers that want to replace them are refused.
+  The contents of a namespace used to be deleted in no particular order, so a NetworkPolicy could be
+  removed while the pods that it protected were still running. Since Kubernetes 1.33, the controller
+  deletes the pods first and waits until they are gone before it deletes anything else. Meanwhile,
+  the API server rejects requests to create replacement pods.
 objects:
 - {apiVersion: v1, kind: Namespace, metadata: {name: team}}
-- {apiVersion: v1, kind: ConfigMap, metadata: {name: policy, namespace: team}}    # for a NetworkPolicy
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: policy, namespace: team}}  # Stands in for a NetworkPolicy
 - apiVersion: apps/v1
   kind: Deployment
   metadata: {name: web, namespace: team}
@@ -27,6 +28,6 @@ expect:
 - {within: [56, 81], pods: {}, count: 0}
 - {always: [0, 80], object: ConfigMap/team/policy, exists: true}
 - {always: [0, 80], object: Deployment/team/web, exists: true}
-- {writes: {resource: pods, verb: create, code: 201}, count: 2}                # none is replaced
+- {writes: {resource: pods, verb: create, code: 201}, count: 2}  # The deleted pods are not replaced
 - {writes: {resource: pods, verb: create, code: 403}, atLeast: 1}
 - {within: [80, 115], object: Namespace/team, exists: false}

@@ -1,10 +1,10 @@
 id: case-podgc-node-gone-back
-title: The Node comes back in time
+title: Pods survive if their Node is recreated in time
 controller: pod-garbage-collector
 reference: https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#pod-garbage-collection
 lesson: >-
-  A Node that is created again within the 40 s of quarantine keeps its pods: the garbage collector
-  looks once more before it deletes anything.
+  If a deleted Node is recreated within the 40-second quarantine period, its pods are kept, because
+  the pod garbage collector checks for the Node again before it deletes them.
 nodes: 1
 objects:
 - apiVersion: v1

@@ -1,11 +1,12 @@
 id: case-podgc-node-gone
-title: The pods of a deleted Node
+title: The pods of a deleted Node are garbage collected
 controller: pod-garbage-collector
 reference: https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#pod-garbage-collection
 lesson: >-
-  A pod whose Node object is gone has no kubelet that could end it. The pod garbage collector looks
-  every 20 s, waits for another 40 s in case the node is only late, and asks the API server itself.
-  Then it sets the pod to Failed, with the condition DisruptionTarget, and deletes it at once.
+  After a Node is deleted, there is no kubelet to terminate its pods. The pod garbage collector
+  checks for such pods every 20 seconds. It waits another 40 seconds in case the Node appears, and
+  confirms with the API server that the Node does not exist. It then marks each pod as Failed, adds
+  the DisruptionTarget condition, and force-deletes the pod.
 nodes: 1
 objects:
 - apiVersion: v1

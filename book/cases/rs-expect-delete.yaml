@@ -1,12 +1,12 @@
 id: case-rs-expect-delete
-title: A graceful deletion lowers the expectation once
+title: Expectations count a graceful deletion only once
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/22599
 lesson: >-
-  A pod that is deleted gracefully shows up twice in the watch: when it gets its deletion timestamp,
-  and when it is gone. The controller notes by name which deletions it waits for, so the second
-  message cannot lower the count again. Counting both made it believe that a later deletion was
-  done, and delete too much.
+  A graceful deletion produces two watch events: one when the pod gets its deletion timestamp, and
+  one when the pod is removed. The controller tracks expected deletions by pod name, so it counts
+  each deletion only once. Early versions counted both events, so they could mistake the second
+  event for another pod's deletion and delete too many pods.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1

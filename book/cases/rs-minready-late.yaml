@@ -1,11 +1,12 @@
 id: case-rs-minready-late
-title: Up to 1.33 the second pod became available late
+title: Before 1.34, pods could be reported as available late
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/101319, https://github.com/kubernetes/kubernetes/issues/108266
 lesson: >-
-  Up to 1.33 every look planned the next one a full minReadySeconds later. The delayed addition of a
-  key keeps only its earliest time, so the look for the first pod swallowed that for the second; the
-  second pod was counted a minute after the first although it was ready 30 seconds later.
+  In Kubernetes 1.33 and earlier, the controller always requeued a ReplicaSet with a delay of the
+  full minReadySeconds. The work queue keeps only the earliest delayed requeue for each key, so the
+  requeue for the second pod was dropped. In this case, the two pods become ready 30 seconds apart
+  but are reported as available 60 seconds apart.
 release: "1.33"
 kubelet: {startAfter: 0, readyAfter: 10, overrides: [{match: {index: 2}, readyAfter: 40}]}
 objects:

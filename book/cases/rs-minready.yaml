@@ -5,10 +5,11 @@ reference: >-
   https://github.com/kubernetes/kubernetes/issues/101319,
   https://github.com/kubernetes/kubernetes/issues/108266
 lesson: >-
-  A pod is available when it has been ready for minReadySeconds, and nothing
-  tells the controller when that time has come: it must look again by itself.
-  Since 1.34 each look plans the next for the pod whose time comes first, so
-  both pods become available on time.
+  A pod becomes available once it has been ready for minReadySeconds. No watch
+  event occurs at that moment, so the controller must requeue the ReplicaSet
+  with a delay. Since Kubernetes 1.34, it schedules the requeue for the time
+  when the next pod will become available, so both pods in this case are
+  reported on time.
 kubelet:
   startAfter: 0
   readyAfter: 10

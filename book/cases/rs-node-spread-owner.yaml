@@ -1,11 +1,12 @@
 id: case-rs-node-spread-owner
-title: A sibling's pods count too when a scale-down looks for the fuller node
+title: Scale-down also counts the pods of sibling ReplicaSets
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/4301
 lesson: >-
-  The rank of a pod is the number of active pods on its node that belong to any ReplicaSet with the
-  same controller. Each node has one pod of the new ReplicaSet here; node 2 also has the old one's
-  pods, so the new pod on node 2 goes. The ReplicaSet's own pods alone would have been a tie.
+  When it scales down, the controller ranks each pod by the number of active pods on the same node,
+  counting all ReplicaSets that have the same owner. In this case, the new ReplicaSet has one pod on
+  each node, so its own pods would tie. Node 2 also runs the old ReplicaSet's pods, so the
+  controller deletes the new pod on node 2.
 nodes: 2
 kubelet: {startAfter: 0, readyAfter: 0}
 objects:

@@ -1,11 +1,12 @@
 id: case-rs-node-spread
-title: Scale-down removes from the node with more related pods
+title: Scale-down deletes pods from the node with the most replicas
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/4301
 lesson: >-
-  Of pods that are otherwise alike the one on the fuller node goes, so that a scale-down does not
-  pile the survivors onto one machine. Only active pods count that the ReplicaSet, or another one
-  of the same owner, runs there. Readiness and the deletion cost come first in the comparison.
+  If pods are otherwise equal, the controller deletes one from the node with the most replicas, so
+  that the remaining pods stay spread across nodes. It counts only active pods that belong to this
+  ReplicaSet or to another ReplicaSet with the same owner. Readiness and pod deletion cost take
+  precedence over this rule.
 kubelet: {startAfter: 0, readyAfter: 0}
 objects:
 - apiVersion: v1

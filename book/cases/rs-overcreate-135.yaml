@@ -1,12 +1,12 @@
 id: case-rs-overcreate-135
-title: Up to 1.35 a silent pod watch makes the ReplicaSet create duplicates
+title: Before 1.36, a stalled pod watch could cause duplicate pods
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/129795, https://github.com/kubernetes/enhancements/issues/5647
 lesson: >-
-  A controller that has created pods waits until its watch shows them, for five minutes at most.
-  Nothing happens when the five minutes are over; the next event for the ReplicaSet finds the
-  wait expired and a cache without pods, and all are created a second time. The surplus goes
-  when the watch catches up.
+  After creating pods, the controller waits up to five minutes to observe them through its watch.
+  Its expectations then expire, but expiry does not trigger a sync. When the next event for the
+  ReplicaSet arrives, the controller finds no pods in its stale cache and creates all of them again.
+  It deletes the excess pods once the watch catches up.
 release: "1.35"
 faults:
 - {fault: stallWatch, resource: pods, until: 330}
@@ -26,8 +26,8 @@ actions:
 until: 400
 expect:
 - {within: 1, writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 3}
-- {at: 101, syncs: {controller: replicaset-controller, since: 100}, count: 1}     # it looked
-- {always: [1, 309.9], writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 3}                        # and waited; 300 is no alarm
+- {at: 101, syncs: {controller: replicaset-controller, since: 100}, count: 1}  # The patch triggers a sync
+- {always: [1, 309.9], writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 3}  # Expiry at 300 s does not trigger a sync
 - {at: 309.9, syncs: {controller: replicaset-controller, since: 101}, count: 0}
 - {within: [310, 311], writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 6}
 - {within: [310, 330], pods: {}, count: 6}

@@ -1,12 +1,12 @@
 id: case-rs-overcreate
-title: A silent pod watch of more than five minutes no longer makes duplicates
+title: Since 1.36, a stalled pod watch no longer causes duplicate pods
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/129795, https://github.com/kubernetes/enhancements/issues/5647
 lesson: >-
-  A controller that has created pods waits until its watch shows them, for five minutes at most.
-  When the watch is silent for longer, older releases believe their cache and create all pods a
-  second time. Since 1.36 the controller remembers the version of its last write and refuses to
-  work with a cache that is older: it fails and tries again until the watch has caught up.
+  After creating pods, the controller waits up to five minutes to observe them through its watch. If
+  the watch stalls for longer, older releases act on the stale cache and create all the pods again.
+  Since Kubernetes 1.36, the controller records the resourceVersion of its last write. If the cache
+  is older than that write, the sync fails and is retried until the watch catches up.
 faults:
 - {fault: stallWatch, resource: pods, until: 330}
 objects:
@@ -27,7 +27,7 @@ expect:
 - {within: 1, writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 3}
 - {always: [1, 400], writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 3}
 - {always: [1, 329.9], pods: {}, count: 3}
-- at: 311                                     # the cache is older than its own last write
+- at: 311  # The cache is older than the controller's last write
   syncs: {controller: replicaset-controller, name: web, failed: true, since: 310}
   atLeast: 1
 - {writes: {resource: pods, verb: delete, agent: replicaset-controller}, count: 0}

@@ -1,12 +1,12 @@
 id: case-rs-recreate-same-name
-title: A ReplicaSet of the same name does not inherit old expectations
+title: A recreated ReplicaSet does not inherit old expectations
 controller: replicaset
 reference: kubernetes/kubernetes, the test TestExpectationsOnRecreate
 lesson: >-
-  What a controller still expects to see is filed under namespace and name. A ReplicaSet that is
-  deleted and made again under the same name would inherit it and wait up to five minutes for
-  pods of its predecessor; so the expectations go when the ReplicaSet goes. The new one creates
-  its pods at once, though the watch of pods is silent.
+  Expectations are keyed by namespace and name, so the controller clears them when a ReplicaSet is
+  deleted. Otherwise, a new ReplicaSet with the same name would wait up to five minutes for its
+  predecessor's pods. In this case, the new ReplicaSet creates its pods immediately, even though the
+  pod watch is stalled.
 faults:
 - {fault: stallWatch, resource: pods, until: 7}
 objects:

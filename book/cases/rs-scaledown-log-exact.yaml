@@ -1,11 +1,12 @@
 id: case-rs-scaledown-log-exact
-title: Scale-down by the exact ready time, as up to 1.20
+title: In 1.20, scale-down compared exact ready times
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/111443
 lesson: >-
-  Up to 1.20 the exact time decided: of two ready pods the one that became ready later goes, here b
-  after 101 seconds and not c after 111. An upgrade changed which pods survive a scale-down, which
-  surprised those who had relied on it.
+  Kubernetes 1.20 and earlier compared exact timestamps and deleted the pod that became ready most
+  recently. In this case, the controller deletes pod b, which has been ready for 101 seconds, and
+  keeps pod c, which has been ready for 111 seconds. Later releases can choose differently, which
+  surprised users who relied on this order.
 release: "1.20"
 seed: 2
 kubelet: {startAfter: 0, readyAfter: 0}
@@ -45,7 +46,7 @@ actions:
 - {at: 111, do: scale, kind: ReplicaSet, name: web, replicas: 1}
 until: 120
 expect:
-- {at: 109, pods: {owner: web, ready: true}, count: 3}           # adopted, none made
+- {at: 109, pods: {owner: web, ready: true}, count: 3}  # The ReplicaSet adopts all three pods
 - {within: [110, 110.9], pods: {name: a, deleting: true}, count: 1}
 - {at: 110.9, pods: {deleting: true}, count: 1}
 - {within: [111, 112], pods: {name: b, deleting: true}, count: 1}

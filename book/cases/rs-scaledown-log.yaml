@@ -1,13 +1,14 @@
 id: case-rs-scaledown-log
-title: Scale-down compares ready ages in powers of two, then UIDs
+title: Scale-down compares ready times on a logarithmic scale
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/111443
 lesson: >-
-  A scale-down prefers the pod that became ready last, but it looks at the age only roughly: ages
-  between two powers of two (of nanoseconds) are one class, and in it the smaller UID decides. The
-  second victim here is the oldest pod. The coarse comparison spreads the loss over zones; whoever
-  needs an order says so with the annotation pod-deletion-cost.
-seed: 2                       # in this run c has the smaller uid of b and c
+  When it scales down, the controller prefers to delete the pod that has been ready for the shortest
+  time. It rounds these durations down to a power of two (in nanoseconds) and breaks ties by
+  deleting the pod with the smaller UID. In this case, the oldest of three pods is therefore deleted
+  second. The coarse comparison helps to spread deletions across zones. If you need a specific
+  order, use the pod-deletion-cost annotation.
+seed: 2  # With this seed, pod c has a smaller UID than pod b
 kubelet: {startAfter: 0, readyAfter: 0}
 objects:
 - apiVersion: v1
@@ -45,9 +46,9 @@ actions:
 - {at: 111, do: scale, kind: ReplicaSet, name: web, replicas: 1}
 until: 120
 expect:
-- {at: 109, pods: {owner: web, ready: true}, count: 3}           # adopted, none made
-- {within: [110, 110.9], pods: {name: a, deleting: true}, count: 1}   # 30 s: 17 to 34 s
+- {at: 109, pods: {owner: web, ready: true}, count: 3}  # The ReplicaSet adopts all three pods
+- {within: [110, 110.9], pods: {name: a, deleting: true}, count: 1}  # Ready for 30 s, which is in the 17-34 s bucket
 - {at: 110.9, pods: {deleting: true}, count: 1}
-- {within: [111, 112], pods: {name: c, deleting: true}, count: 1}     # 111 and 101 s: 69 to 137 s
+- {within: [111, 112], pods: {name: c, deleting: true}, count: 1}  # c (111 s) and b (101 s) share the 69-137 s bucket
 - {always: true, pods: {name: b, deleting: true}, count: 0}
 - {writes: {resource: pods, verb: create, agent: replicaset-controller}, count: 0}

@@ -1,13 +1,13 @@
 id: case-rs-slowstart-quota
-title: Quota failures do not cause one create call per missing replica
+title: Slow start limits failed requests when a quota is exceeded
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/49145
 lesson: >-
-  A controller that wants a hundred pods does not ask for all at once. It asks for one, then two,
-  then four, and stops after the first batch in which a request is refused: 7 requests instead of
-  100 when a quota has room for 5. Later tries ask for one pod, with growing pauses. The
-  expectations of the creations that were left out are taken back at once, or nothing would be
-  tried for five minutes.
+  The controller creates pods in batches of 1, 2, 4 and so on, and stops after the first batch that
+  has a rejected request. With 100 desired replicas and a quota of 5 pods, the first sync sends 7
+  requests instead of 100. Retries use exponential backoff and send one request each. The controller
+  immediately lowers its expectations for the pods that it skipped; otherwise, it would wait five
+  minutes for them.
 objects:
 - apiVersion: v1
   kind: ResourceQuota
@@ -24,7 +24,7 @@ objects:
       spec: {containers: [{name: c, image: 'app:1'}]}
 until: 5
 expect:
-- at: 0.04                                    # the first try: 1, 2 and 4
+- at: 0.04  # The first sync sends batches of 1, 2 and 4
   writes: {resource: pods, verb: create, agent: replicaset-controller}
   count: 7
 - at: 0.04
@@ -34,10 +34,10 @@ expect:
   writes: {resource: pods, verb: create, agent: replicaset-controller, code: 403}
   count: 2
 - {at: 0.04, syncs: {controller: replicaset-controller, name: web}, atMost: 1}
-- within: 0.1                                 # so nothing is expected any more
+- within: 0.1  # The skipped pods do not block the retry
   writes: {resource: pods, verb: create, agent: replicaset-controller, code: 403}
   atLeast: 3
-- always: [0.7, 1]                            # 170, 330 and 650 ms after the one before
+- always: [0.7, 1]  # Retries are 170, 330 and 650 ms apart
   writes: {resource: pods, verb: create, agent: replicaset-controller, since: 0.1}
   count: 3
 - {always: [0.1, 5], pods: {owner: web}, count: 5}

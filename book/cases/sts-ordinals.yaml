@@ -1,11 +1,12 @@
 id: case-sts-ordinals
-title: Pods are counted from another number
+title: Changing the start ordinal of a StatefulSet replaces its pods
 controller: statefulset
 reference: https://github.com/kubernetes/enhancements/issues/3335
 lesson: >-
-  spec.ordinals.start says which number the first pod has. When it moves, the set first makes the
-  pods with the new numbers, in order, and only then takes away those that no longer have one, the
-  highest first. So a set can hand its pods to another one, number by number.
+  spec.ordinals.start sets the ordinal of the first pod. If you change it, the controller first
+  creates the missing pods in the new range, in ascending order. It then deletes the pods outside
+  that range, in descending order. You can use this field to migrate replicas to another StatefulSet
+  one at a time.
 kubelet: {startAfter: 0, readyAfter: 10}
 objects:
 - apiVersion: apps/v1

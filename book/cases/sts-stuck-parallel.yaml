@@ -1,11 +1,12 @@
 id: case-sts-stuck-parallel
-title: In parallel a bad update ends with the good template
+title: A Parallel StatefulSet recovers when you revert a bad update
 controller: statefulset
 reference: https://github.com/kubernetes/kubernetes/issues/137409
 lesson: >-
-  A StatefulSet with podManagementPolicy Parallel does not wait for its pods before it goes on. The
-  broken pod is of an old revision as soon as the template is put right, and the update takes the
-  last pod of an old revision first, ready or not. Nobody has to help.
+  If podManagementPolicy is Parallel, the controller does not wait for all pods to be ready before
+  it continues. Once you revert the template, the broken pod belongs to an outdated revision. The
+  rolling update replaces the outdated pod with the highest ordinal first, even if that pod is not
+  ready, so no manual intervention is needed.
 kubelet: {startAfter: 0, readyAfter: 5, overrides: [{match: {image: 'app:bad'}, neverReady: true}]}
 objects:
 - apiVersion: apps/v1

@@ -1,11 +1,12 @@
 id: case-sts-stuck
-title: A bad update stays stuck after the template is put right
+title: An OrderedReady StatefulSet stays stuck after you revert a bad update
 controller: statefulset
 reference: https://github.com/kubernetes/kubernetes/issues/67250, https://github.com/kubernetes/kubernetes/issues/60164
 lesson: >-
-  A StatefulSet that goes in order does nothing before every pod is ready. An update stops at a pod
-  that never gets ready, as it should; but the good template does not help either, because the
-  broken pod would have to be ready before it may be replaced. Somebody must delete it.
+  With the default OrderedReady policy, the controller updates a pod only when all pods are ready. A
+  rolling update therefore stops, as intended, if a new pod never becomes ready. Reverting the
+  template is not enough, because the controller still waits for the broken pod to become ready. You
+  must delete that pod manually.
 kubelet: {startAfter: 0, readyAfter: 5, overrides: [{match: {image: 'app:bad'}, neverReady: true}]}
 objects:
 - apiVersion: apps/v1

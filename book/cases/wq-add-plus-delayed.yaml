@@ -1,12 +1,12 @@
 id: case-wq-add-plus-delayed
-title: A plain addition does not cancel the delayed one
+title: Enqueuing a key does not cancel its delayed requeue
 controller: ttlafterfinished
 reference: https://github.com/kubernetes/kubernetes/issues/126027
 lesson: >-
-  A key that waits for its time goes on waiting when it is added plainly and done in between. The
-  controller comes back at the old time too, and must not take that as proof that the time is
-  right: it looks at the object anew. Here a Job's time to live was doubled after an hour; the old
-  alarm still rings at five hours, and the Job stays.
+  A delayed requeue stays scheduled even if the same key is enqueued and processed in the meantime.
+  A controller must therefore check the object's current state instead of assuming that its deadline
+  has arrived. In this case, a Job's TTL is increased from five hours to ten after the first hour.
+  The original requeue still triggers a sync after five hours, but the controller keeps the Job.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

@@ -1,12 +1,13 @@
 id: case-wq-bucket
-title: A burst of failing keys is spread by the shared bucket
+title: A shared token bucket limits retries when many keys fail
 controller: replicaset
 reference: client-go, default rate limiter of controllers
 lesson: >-
-  A controller's queue has two limits for retries, and the longer delay counts: an exponential one
-  for each key, and one bucket for all keys together with 100 tokens and 10 more a second. Each key
-  alone would come back every few milliseconds at first. When many fail together the bucket decides:
-  after the first hundred retries there are ten a second, whatever the keys.
+  The default rate limiter combines per-key exponential backoff with a token bucket that all keys
+  share, and uses the longer of the two delays. The bucket holds 100 tokens and refills at 10 tokens
+  per second. A single failing key is initially retried within milliseconds. When many keys fail
+  together, the first 100 retries empty the bucket, which then limits the whole queue to 10 retries
+  per second.
 objects:
 - apiVersion: v1
   kind: ResourceQuota
@@ -172,10 +173,10 @@ objects:
 - {apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: r150}, spec: *spec}
 until: 60
 expect:
-# 150 first tries, a second one for each own write, 100 tokens
+# 150 initial syncs, one more after each status update, and a burst of 100 retries
 - {within: [0, 1], syncs: {controller: replicaset-controller, failed: true}, atLeast: 250}
 - {at: 10, syncs: {controller: replicaset-controller, failed: true}, atMost: 500}
-# each key alone would come back within 160 ms: that is 900 a second
+# Per-key backoff alone would retry each key within 160 ms, or about 900 retries per second
 - at: 60
   syncs: {controller: replicaset-controller, failed: true, since: 50}
   atLeast: 98

@@ -1,13 +1,13 @@
 id: case-wq-spurious-fails
-title: Events during back-off make the back-off worse
+title: Events during backoff increase the backoff delay
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/132805 (open)
 lesson: >-
-  An event for an object whose sync keeps failing has it tried at once, and each such failure
-  counts: the next delay doubles although little time has passed. After thirty events in thirty
-  seconds the delay is at its maximum of 1000 seconds, and a cause that is mended goes unnoticed for
-  a quarter of an hour. Only a success lowers the count. The defect is open in 1.36 and reproduced
-  here.
+  A watch event triggers an immediate sync even if the object's key is in backoff. If that sync
+  fails, the delay doubles again, no matter how little time has passed. After 30 events in 30
+  seconds, the delay has reached its maximum of 1,000 seconds, so the controller can take more than
+  15 minutes to retry after the problem is fixed. Only a successful sync resets the failure count.
+  This bug is still open in Kubernetes 1.36, and kcm-lite reproduces it.
 objects:
 - apiVersion: v1
   kind: ResourceQuota
@@ -61,7 +61,7 @@ expect:
 - {at: 20, syncs: {controller: replicaset-controller, name: busy, failed: true}, atLeast: 20}
 - {at: 31, syncs: {controller: replicaset-controller, name: busy, failed: true}, atLeast: 30}
 - {at: 31, syncs: {controller: replicaset-controller, name: calm, failed: true}, atMost: 15}
-- {within: [40, 83], pods: {owner: calm}, count: 1}        # its next try was at most 41 s away
+- {within: [40, 83], pods: {owner: calm}, count: 1}  # Its next retry is due within 41 s
 - {always: [31, 1000], syncs: {controller: replicaset-controller, name: busy, since: 31}, count: 0}
 - {always: [0, 1000], pods: {owner: busy}, count: 0}
 - {within: [1000, 1050], pods: {owner: busy}, count: 1}
