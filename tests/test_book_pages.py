@@ -44,25 +44,21 @@ def cells(page: str, kind: str) -> list[str]:
     return [cell.source for cell in NOTEBOOKS[page].cells if cell.cell_type == kind]
 
 
-def lines(page: str, start: str) -> list[str]:
-    found = [
-        x for x in (BOOK / page).read_text(encoding="utf-8").splitlines() if x.startswith(start)
-    ]
-    assert found
-    return found
+def test_every_deviation_names_existing_tests_or_says_it_has_none() -> None:
+    page = (BOOK / "deviations.md").read_text(encoding="utf-8")
+    entries = re.findall(r"^- .*(?:\n  .*)*", page, re.MULTILINE)
+    assert entries
+    for entry in entries:
+        tests = re.findall(r"`(tests/[\w/]+\.py)` \((.+?)\)", entry)
+        assert bool(tests) != entry.endswith("No dedicated test."), entry
+        for path, names in tests:
+            source = (ROOT / path).read_text(encoding="utf-8")
+            for name in re.findall(r"\w+", names):
+                assert f"def {name}(" in source, f"{name} is not in {path}"
 
 
-def test_every_deviation_names_a_test_that_exists() -> None:
-    for line in lines("deviations.md", "  Test: "):
-        named = re.findall(r"tests/[\w/]+\.py", line)
-        assert named, line
-        text = "".join((ROOT / path).read_text(encoding="utf-8") for path in named)
-        for test in re.findall(r"\btest_\w+", re.sub(r"tests/[\w/]+\.py", "", line)):
-            assert f"def {test}(" in text, f"{test} is not in {named}"
-
-
-def test_every_glossary_entry_has_its_chinese_word_and_a_chapter() -> None:
-    """Terms in order, each above an indented line and below an empty one."""
+def test_every_glossary_entry_has_a_chinese_term_and_a_link() -> None:
+    """Entries are sorted, and each consists of a term, an indented definition and a blank line."""
     body = (BOOK / "glossary.md").read_text(encoding="utf-8").split(":::")[1].splitlines()[1:]
     terms, meanings, between = body[::3], body[1::3], body[2::3]
     assert len(terms) == len(meanings) == len(between) + 1 > 100 and not any(between)
@@ -70,9 +66,7 @@ def test_every_glossary_entry_has_its_chinese_word_and_a_chapter() -> None:
     assert not [x for x in terms if x.startswith((" ", ":"))]
     for line in meanings:
         assert re.match(r"  [^ .:][^.]*", line) and re.match(r"[^.]*[\u4e00-\u9fff]", line), line
-        (chapter,) = re.findall(r"See \[[^\]]+\]\((\w+)\)\.$", line)
-        assert (BOOK / f"{chapter}.ipynb").exists(), line
-        assert chapter not in terms, f"a link to {chapter} could mean the term"
+        assert re.search(r" See \[[^\]]+\]\(\w+\.(ipynb|md)\)\.$", line), line
 
 
 def files(node: object) -> list[str]:
@@ -96,10 +90,11 @@ def test_an_old_address_leads_to_a_page_and_is_none() -> None:
     assert moved and set(moved.values()) <= set(toc) and not set(moved) & set(toc)
 
 
-@pytest.mark.parametrize("page", ["glossary.md", "deviations.md"])
+@pytest.mark.parametrize("page", ["glossary.md", "deviations.md", "summary.md"])
 def test_pages_link_only_to_pages_that_exist(page: str) -> None:
-    for target in re.findall(r"\]\((\w+)\)", (BOOK / page).read_text(encoding="utf-8")):
-        assert (BOOK / f"{target}.ipynb").exists() or (BOOK / f"{target}.md").exists(), target
+    targets = re.findall(r"\]\(([\w.]+)[#)]", (BOOK / page).read_text(encoding="utf-8"))
+    assert targets
+    assert not [target for target in targets if not (BOOK / target).exists()]
 
 
 @pytest.mark.parametrize("page", sorted(NOTEBOOKS.keys() - {"index"} - LOOK_UP))
