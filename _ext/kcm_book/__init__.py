@@ -10,6 +10,7 @@
 - ``repository``: where the project lives in public, and the launch links that follow from it
 - ``reference``: the API reference, one entry for each module
 - ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
+- ``search``: the ranking of search results
 - ``light``: what a page need not load
 - ``live``: Python in the reader's browser
 - ``npm``: packages of the npm registry, for what the site serves itself
@@ -42,6 +43,7 @@ from kcm_book import (
     progress,
     reference,
     repository,
+    search,
 )
 from kcm_lite.sim.command import examples
 
@@ -161,6 +163,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     progress.setup(app)
     live.setup(app)
     manual.setup(app)
+    search.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
     return {

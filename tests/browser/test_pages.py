@@ -19,18 +19,6 @@ PAGE_BUDGET = 1_500_000
 """Bytes that a page may weigh without the scripts and styles that all pages share."""
 SHARED_BUDGET = 1_900_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
-TERMS = (
-    "expectations",
-    "reflector",
-    "tombstone",
-    "workqueue",
-    "finalizer",
-    "resourceVersion",
-    "slow start",
-    "adoption",
-    "backoff",
-    "ownerReferences",
-)
 """What a reader may look up; each must lead to a page (Sphinx stems words: plurals do too)."""
 
 
@@ -240,24 +228,8 @@ def test_the_first_address_leads_to_the_book(watched: Watched) -> None:
 
 
 def test_an_old_address_leads_to_its_section(watched: Watched) -> None:
-    watched.page.goto(f"{watched.origin}book/08c_job_pods.html?x=1#which-ones-go")
-    watched.page.wait_for_url("**/book/08b_job_rules.html?x=1#which-ones-go")
-    watched.check()
-
-
-@pytest.mark.parametrize("term", TERMS)
-def test_the_search_finds(watched: Watched, term: str) -> None:
-    watched.page.goto(f"{watched.origin}search.html?q={term.replace(' ', '+')}")
-    result = watched.page.locator("#search-results ul.search li a").first
-    result.wait_for(timeout=60_000)
-    target = result.get_attribute("href") or ""
-    assert re.match(r"book/", target)
-    watched.check()
-
-
-def test_the_search_does_not_find_nonsense(watched: Watched) -> None:
-    watched.page.goto(f"{watched.origin}search.html?q=quuxfrobnicate")
-    watched.page.get_by_text("did not match any documents").wait_for()
+    watched.page.goto(f"{watched.origin}book/08c_job_pods.html?x=1#delete-excess-pods")
+    watched.page.wait_for_url("**/book/08b_job_rules.html?x=1#delete-excess-pods")
     watched.check()
 
 

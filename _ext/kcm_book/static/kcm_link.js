@@ -45,7 +45,8 @@
 
   function recall() {
     const wanted = new URLSearchParams(location.hash.slice(1));
-    const fitting = explorers.filter((explorer) => known(explorer, wanted).length);
+    const matches = (explorer) => known(explorer, wanted).length;
+    const fitting = explorers.filter(matches).sort((a, b) => matches(b) - matches(a));
     const explorer = fitting.find(({ title }) => title === wanted.get("explorer")) ?? fitting[0];
     if (!explorer) return;
     const copies = explorers.filter(({ root }) => originalOf(root) === originalOf(explorer.root));

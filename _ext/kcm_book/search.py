@@ -1,0 +1,45 @@
+"""Rank search results: first the page that explains a term, and the API reference last.
+
+Sphinx gives the same score to every page that contains a word. The glossary already says which page
+explains each term, so its links become index entries, which Sphinx ranks highest.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from docutils import nodes
+from sphinx import addnodes
+from sphinx.application import Sphinx
+from sphinx.config import Config
+
+GLOSSARY = "book/glossary.md"
+ENTRY = re.compile(r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>\w+)\.\w+\)\.$", re.MULTILINE)
+
+
+def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
+    """Add an index entry for each glossary term that links to this page."""
+    glossary = Path(app.srcdir, GLOSSARY)
+    section = next(doctree.findall(nodes.section), None)
+    if section is None or not glossary.exists():
+        return
+    app.env.note_dependency(str(glossary))
+    entries = [
+        ("single", name, section["ids"][0], "main", None)
+        for entry in ENTRY.finditer(glossary.read_text(encoding="utf-8"))
+        if f"book/{entry['page']}" == app.env.docname
+        for name in entry["term"].removesuffix(")").split(" (")  # "PodDisruptionBudget (PDB)"
+    ]
+    section.append(addnodes.index(entries=entries))
+
+
+def use_scorer(app: Sphinx, config: Config) -> None:
+    """Replace Sphinx's default weights."""
+    config.html_search_scorer = str(Path(__file__).with_name("search_scorer.js"))
+
+
+def setup(app: Sphinx) -> None:
+    """Register the listeners."""
+    app.connect("config-inited", use_scorer)
+    app.connect("doctree-read", index_glossary_terms)

@@ -1,0 +1,54 @@
+"""Site search finds the page that explains a term."""
+
+import re
+from urllib.parse import quote_plus
+
+import pytest
+
+pytestmark = pytest.mark.book
+
+PAGES = {
+    "rolling update": "09_deployment",
+    "maxSurge": "09_deployment",
+    "leader election": "01b_leader_election",
+    "finalizer": "04a_deletion",
+    "exponential backoff": "06_work_queue",
+    "workqueue": "06_work_queue",
+    "HPA": "17_autoscaling",
+    "stale cache": "10_expectations",
+    "PodDisruptionBudget": "18_node_dies",
+    "reconcile loop": "index",
+    "desired state": "index",
+    "CrashLoopBackOff": "deviations",
+    "pytest fixture": "guide_pytest",
+    "CRD": "20_your_own_controller",
+    "zero downtime": "09_deployment",
+    "expectations": "10_expectations",
+    "tombstone": "05_informers",
+    "cordonNode": "reference_scenario",
+    "kcm_faults": "reference_pytest",
+}
+
+
+def search(watched, query):
+    watched.page.goto(f"{watched.origin}search.html?q={quote_plus(query)}")
+    watched.page.get_by_text(re.compile("Search finished|did not match any documents")).wait_for()
+    links = watched.page.locator("#search-results ul.search li > a")
+    urls = links.evaluate_all("links => links.map((link) => link.pathname)")
+    watched.check()
+    return [url.removeprefix("/book/").removesuffix(".html") for url in urls]
+
+
+@pytest.mark.parametrize("query", PAGES)
+def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(watched, query):
+    pages = search(watched, query)
+    assert PAGES[query] in pages[:3]
+    assert pages == sorted(pages, key=lambda page: page.startswith("api"))
+
+
+def test_a_function_is_found_in_the_api_reference(watched):
+    assert "api_reconcile" in search(watched, "slow_start_batch")
+
+
+def test_an_unknown_word_has_no_results(watched):
+    assert search(watched, "quuxfrobnicate") == []
