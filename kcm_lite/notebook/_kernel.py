@@ -51,8 +51,10 @@ def apply_cell(source: str) -> None:
             entry = entry.tb_next
         error.__traceback__ = entry or error.__traceback__
         raise
-    for message in messages:
-        print(message)
+    if messages:
+        print(
+            *messages, "Run the cells below again: existing objects can keep old values.", sep="\n"
+        )
 
 
 def current_shell() -> Any:

@@ -165,10 +165,7 @@ class Session:
         messages = []
         unused = [name for name in _names(edited) if self._is_new_and_unused(module, name)]
         if applied := [name for name in _names(edited) if name not in unused]:
-            messages.append(
-                f"{module.__name__} now uses your version of {', '.join(applied)}. Run the cells "
-                "below again, because existing clusters and objects can keep old values."
-            )
+            messages.append(f"{module.__name__} now uses your version of {', '.join(applied)}.")
         if reverted := [n for n in _names(before) if n not in _names(self.edits(module))]:
             messages.append(f"{module.__name__} uses the shipped {', '.join(reverted)} again.")
         if unused:
