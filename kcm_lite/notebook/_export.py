@@ -122,7 +122,7 @@ def _set_local_version(package: Path) -> None:
     for path in sorted(package.rglob("*.py")):
         digest.update(path.read_bytes())
     init = package / "__init__.py"
-    suffix = rf"\g<0>+edit{digest.hexdigest()[:7]}"
+    suffix = rf"\g<0>+edit.{digest.hexdigest()[:7]}"
     source = re.sub(r'__version__ = "[^"]+', suffix, init.read_text(encoding="utf-8"))
     init.write_text(source, encoding="utf-8")
 
