@@ -9,8 +9,14 @@ parts:
       - file: book/live_cells
   - caption: Guides
     chapters:
+      - file: book/guide_simulate
       - file: book/guide_scenarios
       - file: book/guide_faults
+      - file: book/guide_serve
+      - file: book/guide_pytest
+      - file: book/guide_library
+      - file: book/guide_real_api_server
+      - file: book/guide_publish
   - caption: The manager
     chapters:
       - file: book/01_startup
@@ -65,6 +71,7 @@ parts:
       - file: book/glossary
       - file: book/deviations
       - file: book/fidelity
+      - file: book/performance
   - caption: Appendices
     chapters:
       - file: book/03_virtual_time

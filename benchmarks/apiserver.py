@@ -1,9 +1,10 @@
-"""What the API server and the wire cost: the four writes of each pod's life, and a watcher.
+"""Measure the cost of writes to the in-memory API server and its transport.
 
-python -m benchmarks.apiserver [PODS]
+    python -m benchmarks.apiserver [PODS]
 
-Prints CPU time in microseconds a write. Ratios against the bare clock (two timers and one wake-up a
-call, nothing else) say what is ours and what is the machine's.
+Each pod is written four times, while one watcher receives the events. The output shows CPU time in
+microseconds per write. The ratio to the clock alone (two timers and one wake-up per call) separates
+kcm-lite's overhead from the speed of the machine.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ Call = Callable[[Request], Awaitable[Any]]
 
 
 async def life(clock: VirtualClock, call: Call) -> None:
-    """Create a pod, bind it, report it running, then ready."""
+    """Create a pod, bind it, and mark it as running and then ready."""
     meta = ObjectMeta(generate_name="web-", labels=LABELS)
     body = Pod(metadata=meta, spec=SPEC)
     pod = await call(Request(verb="create", type=Pod, namespace="default", body=body))
@@ -49,7 +50,7 @@ async def life(clock: VirtualClock, call: Call) -> None:
 
 
 def server_only(pods: int, trace: Trace | None) -> float:
-    """CPU seconds without a wire: the server's own work."""
+    """Return the CPU seconds that the server uses without a transport."""
     clock = VirtualClock()
     server = APIServer(clock, trace=trace)
     seen: list[WatchEvent] = []
@@ -66,7 +67,7 @@ def server_only(pods: int, trace: Trace | None) -> float:
 
 
 def on_the_wire(pods: int, trace: Trace | None) -> float:
-    """CPU seconds with the wire, a watcher of all pods, and many pods at a time."""
+    """Return the CPU seconds for concurrent writes through the transport, with one pod watcher."""
     clock = VirtualClock()
     server = APIServer(clock, trace=trace)
     wire = InMemoryTransport(server, clock, trace=trace)
@@ -97,7 +98,7 @@ def on_the_wire(pods: int, trace: Trace | None) -> float:
 
 
 def bare_clock(pods: int) -> float:
-    """CPU seconds of the clock alone: as many calls, each two timers and one wake-up."""
+    """Return the CPU seconds that the clock alone uses for the same number of calls."""
     clock = VirtualClock()
 
     async def call() -> None:
@@ -117,7 +118,7 @@ def bare_clock(pods: int) -> float:
 
 
 def cpu(work: Callable[[], object]) -> float:
-    """CPU seconds that work takes."""
+    """Call a function and return the CPU seconds that it used."""
     start = time.process_time()
     work()
     return time.process_time() - start

@@ -1,8 +1,11 @@
-"""How long a day of 24 virtual hours takes, with autoscalers, nightly Jobs and a dying node.
+"""Measure a simulation of 24 hours with autoscalers, nightly Jobs and a node failure.
 
     python benchmarks/busy_day.py [--sizes 24] [--repeat 3] [--json FILE]
 
-Sizes are hours. The scenario is ``examples/busy-day.yaml``. Aim: 60 s of CPU.
+Sizes are in simulated hours. The scenario is ``examples/busy-day.yaml``, and the target for the
+full day is 60 s of CPU time.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ AIMS: Aims = {24: (60.0, 400.0)}
 
 
 def day(hours: int) -> dict[str, Any]:
-    """Run the first hours of the day."""
+    """Simulate the given number of hours from the start of the scenario."""
     from dataclasses import replace
 
     from kcm_lite.api.yaml import load_documents
@@ -30,7 +33,7 @@ def day(hours: int) -> dict[str, Any]:
 
 
 def main() -> int:
-    """Measure, print, compare with the aims."""
+    """Run the benchmark, print the results, and return 1 if a target is missed."""
     args = parser(__doc__, [24]).parse_args()
     runs = [best(args.repeat, day, hours) for hours in args.sizes]
     for run in runs:

@@ -1,12 +1,13 @@
-"""How fast is virtual time? The same model on the virtual clock and on SimPy.
+"""Compare the speed of the virtual clock and SimPy on the same model.
 
     python benchmarks/clock_vs_simpy.py [--keys 10000] [--workers 16] [--repeat 5]
 
-Workers take keys from a queue. For each key they read (one sleep), make two writes at once
-(each a task with two sleeps) and leave a timer behind (the watch event of the write). Both
-programs must count the same events and end at the same virtual time, or there is no figure.
-Times are processor time, the best of some rounds taken in turn, so that a busy machine spoils
-both alike.
+Workers take keys from a queue. For each key, a worker does one read (a sleep) and two concurrent
+writes (each a task with two sleeps), then sets a timer for the watch event. The benchmark fails
+unless both versions count the same events and finish at the same virtual time. It reports the
+lowest CPU time of each, and alternates between them so that background load affects both equally.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ Result = tuple[int, float]  # events, virtual seconds at the end
 
 
 def on_clock(keys: int, workers: int) -> Result:
-    """The model as coroutines on a ``VirtualClock``."""
+    """Run the model as coroutines on a ``VirtualClock``."""
     clock = VirtualClock()
     queue: asyncio.Queue[int] = asyncio.Queue()
     seen: list[int] = []
@@ -54,7 +55,7 @@ def on_clock(keys: int, workers: int) -> Result:
 
 
 def on_simpy(keys: int, workers: int) -> Result:
-    """The model as generators on a SimPy ``Environment``."""
+    """Run the model as generators in a SimPy ``Environment``."""
     env = simpy.Environment()
     queue = simpy.Store(env)
     seen: list[int] = []
@@ -79,7 +80,7 @@ def on_simpy(keys: int, workers: int) -> Result:
 
 
 def timed(model: Callable[[int, int], Result], keys: int, workers: int) -> tuple[float, Result]:
-    """Processor seconds for one run of a model, and what it returned."""
+    """Run a model once, and return its CPU seconds and its result."""
     gc.collect()
     begin = time.process_time()
     result = model(keys, workers)
@@ -87,7 +88,7 @@ def timed(model: Callable[[int, int], Result], keys: int, workers: int) -> tuple
 
 
 def main() -> None:
-    """Print one line for each kernel and the ratio."""
+    """Print the time for each implementation, and their ratio."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )

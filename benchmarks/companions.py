@@ -1,11 +1,12 @@
-"""What a service, a disruption budget or a quota adds to the time of a rollout.
+"""Measure the overhead that a Service, a disruption budget or a quota adds to a rollout.
 
     python benchmarks/companions.py [--sizes 100 1000] [--repeat 3] [--json FILE]
 
-A Deployment is created and rolled with the default limits of clients, so its pods change one by
-one. As upstream, the controllers of the three look at all pods after every change: their part grows
-with the square of the size. At 1,000 pods, a run takes 14 times as long beside a service, 6 times
-beside a budget, and 3 times beside a quota (one run each, Python 3.11).
+A Deployment is created and updated with the default client rate limits, so its pods change one at a
+time. As in Kubernetes, the controllers for these objects examine all matching pods after each
+change, so their cost grows quadratically with the replica count.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ COMPANIONS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def rolled(pods: int, kind: str) -> dict[str, Any]:
-    """Create and roll a Deployment beside an object of this kind, or alone."""
+    """Create and update a Deployment, together with an object of the given kind, if any."""
     from kcm_lite.sim.cluster import Cluster
 
     def run() -> Cluster:

@@ -1,16 +1,20 @@
-"""How fast a Deployment is created and rolled, beside a real control plane and beside SimPy.
+"""Measure a Deployment rollout, and compare it with a real control plane and with SimPy.
 
     python benchmarks/deployment.py [--sizes 1000 3000 10000] [--repeat 3] [--json FILE]
 
-A run creates a Deployment, waits until all pods are available, changes the image (25 %/25 %), and
-waits until the last old pod is gone: no client limits, recording writes only. Every run has a
-process of its own, so that peak memory is that run's alone; of the repeats the fastest counts.
-Beside the seconds on the wall stand those of the CPU: there is one thread, so they are what a quiet
-machine would take, and what the aims are about.
+A run creates a Deployment, waits until all pods are available, changes the image, and waits until
+the last old pod is deleted. maxSurge and maxUnavailable are both 25%. Client rate limiting is
+disabled, and only writes are traced.
 
-``real`` is how long a v1.36.2 control plane took for the same, with fake kubelets. SimPy's bare
-events a second are measured in the same session: one write costs more than one event, as it is
-validated, stored, watched, cached, and answered.
+Each run uses a new process, so that its peak memory is measured separately. The run with the lowest
+CPU time is reported. The simulation uses one thread, so CPU time approximates the elapsed time on
+an idle machine.
+
+``real`` is the recorded time of a v1.36.2 control plane with fake kubelets for the same task.
+SimPy's event rate is measured as a baseline. A write costs more than a SimPy event, because it also
+involves validation, storage, watch delivery, a cache update and a response.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -23,17 +27,17 @@ from runs import HEAD, apart, best, costs, finish, parser, tell, web
 
 AIMS = {1_000: (1.5, 300.0), 3_000: (5.0, 300.0)}
 GROWTH = 1.3
-"""Time per pod at 10,000 pods over that at 1,000: no more than this."""
+"""The maximum ratio of the time per pod at 10,000 pods to that at 1,000."""
 
 REAL = {
     1_000: {"20 qps, the default": 150.0, "1000 qps": 14.0},
     3_000: {"1000 qps": 44.0},
 }
-"""Seconds that a real control plane took, by the limit of its clients."""
+"""The seconds that a real control plane took, by replica count and client rate limit."""
 
 
 def created_and_rolled(pods: int) -> dict[str, Any]:
-    """Create a Deployment, roll it, and measure both."""
+    """Create a Deployment and roll out a new image, and return the combined cost."""
     from kcm_lite.sim.cluster import Cluster
 
     def done(status: Any) -> bool:
@@ -61,7 +65,7 @@ def _run_until(cluster: Any, done: Callable[[Any], bool]) -> None:
 
 
 def simpy_events_per_second(processes: int = 2_000, steps: int = 100) -> float:
-    """Let SimPy do nothing but wait, in so many processes."""
+    """Return SimPy's event rate for processes that only sleep."""
     import simpy
 
     env = simpy.Environment()
@@ -78,7 +82,7 @@ def simpy_events_per_second(processes: int = 2_000, steps: int = 100) -> float:
 
 
 def main() -> int:
-    """Measure, print the table, and return 1 if an aim is missed."""
+    """Run the benchmark, print the table, and return 1 if a target is missed."""
     args = parser(__doc__, [1_000, 3_000, 10_000]).parse_args()
     runs: list[dict[str, Any]] = []
     print(HEAD)

@@ -1,11 +1,15 @@
-"""How long a Job of many completions takes to simulate, and how much memory.
+"""Measure the time and memory needed to simulate a Job with many completions.
 
     python benchmarks/job.py [--sizes 1000 10000] [--parallelism 500] [--repeat 3] [--json FILE]
 
-Every size runs in a process of its own; of the repeats the fastest counts. Of the pods, 5 % fail
-(every twentieth), the others succeed after 10 s. A run goes from the create of the Job to its
-Complete condition, without client limits, recording writes only. Seconds are of the CPU: there is
-one thread, so they are what a quiet machine would take.
+Each pod exits after 10 s, and every twentieth pod fails. A run lasts from the creation of the Job
+until it is Complete. Client rate limiting is disabled, and only writes are traced.
+
+Each run uses a new process, so that its peak memory is measured separately. The run with the lowest
+CPU time is reported. The simulation uses one thread, so CPU time approximates the elapsed time on
+an idle machine.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ AIMS = {10_000: (10.0, 500.0)}
 
 
 def job(completions: int, parallelism: int) -> dict[str, Any]:
-    """A Job that no number of failures ends."""
+    """Return a Job whose backoff limit is high enough to tolerate the failures."""
     spec = {"restartPolicy": "Never", "containers": [{"name": "work", "image": "work:1"}]}
     return {
         "apiVersion": "batch/v1",
@@ -34,7 +38,7 @@ def job(completions: int, parallelism: int) -> dict[str, Any]:
 
 
 def complete(completions: int, parallelism: int) -> dict[str, Any]:
-    """Create a Job and let time pass until it is complete."""
+    """Create a Job and run the cluster until the Job is complete."""
     from kcm_lite.api.batch import is_job_finished
     from kcm_lite.sim.cluster import Cluster
 
@@ -63,7 +67,7 @@ def complete(completions: int, parallelism: int) -> dict[str, Any]:
 
 
 def main() -> int:
-    """Measure, print the table, and return 1 if an aim is missed."""
+    """Run the benchmark, print the table, and return 1 if a target is missed."""
     options = parser(__doc__, [1_000, 10_000])
     options.add_argument("--parallelism", type=int, default=500)
     args = options.parse_args()

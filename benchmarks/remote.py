@@ -1,18 +1,18 @@
-"""How fast our controllers create and roll pods on an API server in another process.
+"""Measure how fast the controller manager creates and replaces pods over HTTP.
 
     python benchmarks/remote.py [--sizes 100 1000] [--kubeconfig FILE] [--json FILE]
 
-By default the server is `kcm-lite serve` without a manager of its own, ten times as fast as real
-time, so that pods are ready 0.2 s after they were created. With a kubeconfig it is the server that
-this names: a cluster for tests, without a manager. Beside the seconds on the wall stand those of
-the CPU, which each process took from its start on.
+By default, the server is `kcm-lite serve` without controllers. It runs at ten times real time, so
+pods become ready 0.2 s after they are created. With --kubeconfig, the benchmark uses that cluster
+instead, which must be a test cluster without a controller manager. The output shows the elapsed
+time and each process's CPU time, including startup.
 
-Each size runs twice: without limits, and with those that clients have by default, upstream's, too:
-20 requests a second, 30 at once. Then "least" is the time that the limits impose on any manager,
-one request for each pod that comes or goes, and "ratio" is how much longer ours took.
+Each size runs twice: once with a rate limit too high to matter, and once with the Kubernetes
+default of 20 requests per second and a burst of 30. For the second run, "least" is the minimum time
+that the limit allows, at one request per pod creation or deletion. "ratio" is the measured time
+divided by that minimum.
 
-1,000 pods on two busy cores: created in 51 s and rolled in 103 s, 1.04 times the least. The manager
-computed for 11 s of that, its start included; the rest was waiting.
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ UNLIMITED = ("--kube-api-qps=5000", "--kube-api-burst=5000")
 
 
 async def complete(client: Client, pods: int) -> float:
-    """Wait until a Deployment's last change is done; return the second."""
+    """Wait for the Deployment's rollout to finish, and return the ``perf_counter`` time."""
     while True:
         found = await client.get(Deployment, "default", "web")
         status = found.status
@@ -79,13 +79,13 @@ async def measure(kubeconfig: Path, pods: int) -> dict[str, Any]:
 
 
 def busy() -> float:
-    """Return the CPU's seconds of all child processes that have ended."""
+    """Return the CPU seconds used by all child processes that have exited."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime
 
 
 def run(kubeconfig: Path | None, pods: int, *, limited: bool) -> dict[str, Any]:
-    """Run server and manager, each in a process of its own, and measure."""
+    """Measure one rollout, with the server and the controller manager in separate processes."""
     before = busy()
     nodes = max(3, pods // 100)
     server: Any = nullcontext()

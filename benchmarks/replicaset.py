@@ -1,21 +1,20 @@
-"""How fast a ReplicaSet gets its pods, and how much memory that takes.
+"""Measure the time and memory needed to start the pods of a ReplicaSet.
 
     python benchmarks/replicaset.py [--sizes 100 1000 10000] [--pods-per-node 100] [--repeat 3]
                                     [--json FILE]
 
-Every size runs in a process of its own, so that peak memory is that run's alone; of the repeats the
-fastest counts. A run goes from the create of the set to the status that says all pods are ready,
-without client limits, recording writes only. Beside the seconds on the wall stand those of the CPU:
-there is one thread, so they are what a quiet machine would take, and what the aims are about.
+A run lasts from the creation of the ReplicaSet until its status reports that all pods are ready.
+Client rate limiting is disabled, and only writes are traced.
 
-A large cluster, with its time per pod beside that of a tenth of it:
+Each run uses a new process, so that its peak memory is measured separately. The run with the lowest
+CPU time is reported. The simulation uses one thread, so CPU time approximates the elapsed time on
+an idle machine.
+
+To compare the time per pod in a large cluster with that in a cluster one tenth the size, run:
 
     python benchmarks/replicaset.py --sizes 15000 150000 --pods-per-node 30 --repeat 1
 
-150,000 pods on 5,000 nodes take 24 s of CPU and 530 MB with all controllers running: the median of
-seven runs from 22 to 30 s, on a virtual machine with two cores (AMD EPYC, third generation,
-Python 3.11). Its speed swings by a third. To compare two commits on such a machine, run both at
-once on one core (``taskset -c 0``).
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -26,11 +25,11 @@ from runs import HEAD, best, costs, finish, parser, tell, web
 
 AIMS = {1_000: (0.5, 400.0), 10_000: (5.0, 400.0), 150_000: (30.0, 800.0)}
 GROWTH = 1.2
-"""Time per pod at 10,000 pods over that at the size before: no more than this."""
+"""The maximum ratio of the time per pod to that at the previous size, for 10,000 pods or more."""
 
 
 def all_ready(pods: int, pods_per_node: int) -> dict[str, Any]:
-    """Create a set and let time pass until all its pods are ready."""
+    """Create a ReplicaSet and run the cluster until all its pods are ready."""
     from kcm_lite.sim.cluster import Cluster
 
     def run() -> Cluster:
@@ -45,7 +44,7 @@ def all_ready(pods: int, pods_per_node: int) -> dict[str, Any]:
 
 
 def main() -> int:
-    """Measure, print the table, and return 1 if an aim is missed."""
+    """Run the benchmark, print the table, and return 1 if a target is missed."""
     options = parser(__doc__, [100, 1_000, 10_000])
     options.add_argument("--pods-per-node", type=int, default=100)
     args = options.parse_args()

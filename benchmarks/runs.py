@@ -1,4 +1,4 @@
-"""What the benchmarks of workloads share: a process for each run, its costs, the aims."""
+"""Shared code for the workload benchmarks: process isolation, measurement and targets."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from collections.abc import Callable
 from typing import Any
 
 Aims = dict[int, tuple[float, float]]
-"""Seconds and megabytes that a size may take on a quiet machine with two cores."""
+"""The target CPU seconds and megabytes for each size, on an idle machine with two cores."""
 
 
 def web(kind: str, pods: int) -> dict[str, Any]:
-    """A Deployment or ReplicaSet of so many small pods."""
+    """Return a minimal Deployment or ReplicaSet manifest with the given replica count."""
     labels = {"app": "web"}
     template = {
         "metadata": {"labels": labels},
@@ -30,7 +30,7 @@ def web(kind: str, pods: int) -> dict[str, Any]:
 
 
 def costs(run: Callable[[], Any]) -> dict[str, Any]:
-    """Return what a run took that returns its cluster."""
+    """Call a function that returns a cluster, and report its time, memory and write count."""
     from kcm_lite.trace import ApiWrite
 
     started, busy = time.perf_counter(), time.process_time()
@@ -60,12 +60,12 @@ def apart(function: Callable[..., Any], *args: Any) -> Any:
 
 
 def best(repeat: int, function: Callable[..., dict[str, Any]], *args: Any) -> dict[str, Any]:
-    """Return the run of several, each in a process of its own, that took the CPU least."""
+    """Repeat a run in separate processes, and return the result with the lowest CPU time."""
     return min((apart(function, *args) for _ in range(repeat)), key=lambda run: run["cpu"])
 
 
 def parser(doc: str | None, sizes: list[int]) -> argparse.ArgumentParser:
-    """Return the parser of a benchmark's options."""
+    """Return a parser for the common benchmark options."""
     options = argparse.ArgumentParser(description=(doc or "").splitlines()[0])
     options.add_argument("--sizes", type=int, nargs="+", default=sizes)
     options.add_argument("--repeat", type=int, default=3)
@@ -77,7 +77,7 @@ HEAD = "   pods   wall s    cpu s     MB   writes  writes/s   us/pod  growth"
 
 
 def tell(run: dict[str, Any], base: dict[str, Any]) -> None:
-    """Print the row of a run, and note its time per pod over that of another size."""
+    """Print a run's table row, and store its time per pod relative to ``base`` as its growth."""
     per_pod = run["cpu"] / run["pods"]
     run["growth"] = per_pod / (base["cpu"] / base["pods"])
     print(
@@ -88,7 +88,7 @@ def tell(run: dict[str, Any], base: dict[str, Any]) -> None:
 
 
 def misses(run: dict[str, Any], unit: str, aims: Aims, growth: float) -> list[str]:
-    """Return which aims a run missed; growth counts from 10,000 pods on."""
+    """Return the targets that a run missed. The growth target applies to 10,000 pods or more."""
     size = run[unit]
     seconds, megabytes = aims.get(size, (float("inf"), float("inf")))
     out = []
@@ -109,7 +109,7 @@ def finish(
     growth: float = float("inf"),
     **more: Any,
 ) -> int:
-    """Print the aims that were missed, write the file if one is wanted, return the exit code."""
+    """Print the missed targets, write the JSON file if requested, and return the exit code."""
     missed = [line for run in runs for line in misses(run, unit, aims, growth)]
     for line in missed:
         print(f"missed: {line}")

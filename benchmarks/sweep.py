@@ -1,12 +1,12 @@
-"""How long 1,000 rollouts of 50 pods take on all cores, and on one.
+"""Measure a sweep of 1,000 rollouts, on all cores and in a single process.
 
     python benchmarks/sweep.py [--seeds 10] [--json FILE]
 
-A rollout: a Deployment of 50 pods gets another image; the run ends a minute later. The grid is 4
-surges x 5 limits of unavailability x 5 times to get ready x the seeds. It is swept twice: by
-`sweep_scenario`, which finds out by itself that a process a core is worth it, and point by point in
-one process. Beside the seconds on the wall stand those of the CPU; divided by the cores they are
-what a quiet machine would take, and what the aim is about.
+Each run changes the image of a Deployment with 50 replicas and continues for one minute. The grid
+combines 4 values of maxSurge, 5 of maxUnavailable and 5 readiness delays with each seed. It runs
+once through `sweep_scenario`, which switches to one process per core automatically, and once
+sequentially. The target applies to half the CPU time, which approximates the elapsed time on two
+idle cores.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import time
 from typing import Any
 
 AIM = 120.0
-"""Seconds that 1,000 rollouts may take on two quiet cores."""
+"""The target for 1,000 rollouts on two idle cores, in seconds."""
 
 SCENARIO = """
 id: sweep
@@ -46,13 +46,13 @@ GRID: dict[str, list[Any]] = {
 
 
 def _cpu() -> float:
-    """Return the seconds of the CPU that this process and its children have used."""
+    """Return the CPU seconds used by this process and its children."""
     used = [resource.getrusage(w) for w in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     return sum(u.ru_utime + u.ru_stime for u in used)
 
 
 def main() -> int:
-    """Measure, print the table, and return 1 if the aim is missed."""
+    """Run the benchmark, print the table, and return 1 if a target is missed."""
     from kcm_lite.sim.scenario.sweep import Variants
     from kcm_lite.viz.sweep import cores, points_of, sweep_scenario
 

@@ -1,14 +1,14 @@
-"""What idle watches cost a served cluster: memory, the time of a write, its end.
+"""Measure how idle watches affect a served cluster's memory, write latency and shutdown time.
 
     python benchmarks/watches.py [--watches 10000] [--seconds 70] [--json FILE]
 
-Server and client are two processes. Half of the watches are of another kind than what is written,
-half of the same kind in another namespace: none is concerned. More than a minute of writes has the
-bookmarks in it that all of them get. Each watch takes an open file on either side, so the system's
-hard limit may allow fewer; the table says how many were open.
+The server and the client run in separate processes. No watch matches the writes: half are for
+another kind, and half are for the same kind in another namespace. The writes continue for over a
+minute, so the measurement includes a bookmark for every watch. Each watch needs a file descriptor
+in both processes, so the system's hard limit can reduce their number. The table shows how many were
+open.
 
-On two quiet cores, 10,000 watches take 56 kB each; a write takes 6.2 ms instead of 3.5, at worst
-28 ms, and the server ends in good order after 6 s.
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -44,13 +44,13 @@ AT_ONCE = 50
 
 
 def megabytes(process: subprocess.Popen[str]) -> float:
-    """Return how much memory a process has now."""
+    """Return a process's current resident memory in megabytes."""
     words = ["ps", "-o", "rss=", "-p", str(process.pid)]
     return int(subprocess.run(words, capture_output=True, text=True, check=True).stdout) / 1024
 
 
 async def write(client: Client, seconds: float) -> dict[str, float]:
-    """Write for some time, 20 times a second; return how long a write took, in milliseconds."""
+    """Write up to 20 times per second, and return the median and maximum latency in ms."""
     took, end = [], time.perf_counter() + seconds
     while (start := time.perf_counter()) < end:
         await client.patch(ConfigMap, "default", "a", {"data": {"at": str(start)}})
@@ -60,7 +60,7 @@ async def write(client: Client, seconds: float) -> dict[str, float]:
 
 
 async def measure(cluster: Served, watches: int, seconds: float) -> list[dict[str, Any]]:
-    """Return what writes and memory are without watches and with them; they stay open."""
+    """Measure latency and memory without and with watches, then time the server's shutdown."""
     transport = HttpTransport(read_access(cluster.kubeconfig))
     client = Client(transport, RealClock(), agent="user", qps=0)
     await client.create(ConfigMap(metadata=ObjectMeta(name="a", namespace="default")))

@@ -1,11 +1,14 @@
-"""How fast is the work queue? Its operations beside a bare deque, in the same run.
+"""Compare the speed of work queue operations with a plain deque.
 
     python benchmarks/workqueue.py [--keys 100000] [--repeat 5]
 
-The deque only appends and pops: it shows what a to-do list costs that keeps no promise. Each
-figure is the best of some rounds, taken in turn, so that a busy machine spoils all alike. The
-last column is client-go's figure for the same loop (go1.27.3, one goroutine, 2 vCPU), measured
-once, on another day: the order of magnitude, no more.
+The deque only appends and pops, so it shows the cost of a queue without the work queue's
+guarantees. Each result is the best of several rounds, which are interleaved so that background load
+affects all operations equally. The last column is client-go's rate for the same loop (go1.27.3, one
+goroutine, 2 vCPUs). It was measured once, in a separate run, so compare only the order of
+magnitude.
+
+See book/performance.md for results.
 """
 
 from __future__ import annotations
@@ -77,7 +80,7 @@ def add_get_done_traced(keys: list[str]) -> None:
 
 
 def worker_that_waits(keys: list[str]) -> None:
-    """Every key finds the worker asleep: a future, a call, a turn of the loop."""
+    """Add each key while the worker is blocked, which costs a future and a loop iteration."""
     clock, queue = VirtualClock(), WorkQueue[str]()
 
     async def work() -> None:
@@ -129,11 +132,11 @@ LOOPS: dict[str, tuple[Loop, float | None]] = {
     "add_after, then all come and go": (add_after_then_drain, 0.70e6),
     "default rate limiter: when": (rate_limiter_when, 2.10e6),
 }
-"""What is measured: the loop, and operations a second of the same loop in Go."""
+"""Each benchmark loop, with client-go's operations per second for the same loop."""
 
 
 def seconds(loop: Loop, keys: list[str]) -> float:
-    """How long one round takes."""
+    """Return the elapsed seconds for one round."""
     gc.collect()
     gc.disable()
     try:
