@@ -232,3 +232,28 @@ def test_add_node_ignores_remove_in_a_taint():
     action = {"at": 1, "do": "addNode", "taints": [taint]}
     check = {"object": "Node/node-4", "path": "spec.taints[key=gpu]", "exists": True}
     assert run_scenario(parse(MINIMAL | {"actions": [action], "expect": [check]})).ok
+
+
+NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}}
+
+
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        {},
+        {"nodes": 0, "objects": [NODE]},
+        {"nodes": 0, "actions": [{"at": 1, "do": "addNode"}]},
+        {"nodes": 0, "actions": [{"at": 1, "do": "create", "object": NODE}]},
+    ],
+)
+def test_a_heartbeat_of_zero_is_rejected(nodes):
+    with pytest.raises(BadInput, match="heartbeat: got 0, want more than 0 seconds"):
+        parse(MINIMAL | nodes | {"heartbeat": 0})
+
+
+@pytest.mark.parametrize("keys", [{"heartbeat": 0.1}, {"heartbeat": 0, "nodes": 0}])
+def test_a_short_or_unused_heartbeat_is_accepted(keys):
+    VALIDATOR.validate(MINIMAL | keys)
+    run = run_scenario(parse(MINIMAL | keys), detail=False)
+    run.cluster.close()
+    assert run.ok

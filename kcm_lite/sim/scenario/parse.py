@@ -32,6 +32,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
 from kcm_lite.api.yaml import Document
 from kcm_lite.controllers.registry import REGISTERED
@@ -238,7 +239,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
         raise BadInput(problems, document)
     if late := expected_too_late(expect, raw["until"]):
         raise BadInput(late, document)
-    return Scenario(
+    scenario = Scenario(
         id=name,
         qps=qps,
         burst=burst,
@@ -254,6 +255,20 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
         node=node,
         load=load,
         **snake({key: raw[key] for key in PLAIN if key in raw}),
+    )
+    # Without nodes the interval is never used, so such a scenario is valid.
+    if scenario.heartbeat == 0 and _has_nodes(scenario):
+        raise BadInput([Problem("heartbeat", "got 0, want more than 0 seconds")], document)
+    return scenario
+
+
+def _has_nodes(scenario: Scenario) -> bool:
+    """Report whether a scenario starts with nodes or adds any later."""
+    objects = (*scenario.objects, *(step.args.get("object") for step in scenario.actions))
+    return (
+        scenario.nodes != 0
+        or any(isinstance(obj, Node) for obj in objects)
+        or any(step.do == "addNode" for step in scenario.actions)
     )
 
 
