@@ -1,6 +1,6 @@
 # Generated from book/92_code_of_1_22.ipynb by tools/tangle.py; edit it there.
 
-"""The queue between reflector and cache as it was in 1.22: by object, not in order.
+"""The 1.22 queue between the reflector and the cache, which groups changes by object.
 
 See: chapter *The code of 1.22*; client-go ``tools/cache/delta_fifo.go``.
 """
@@ -20,7 +20,7 @@ T = TypeVar("T", bound=Object)
 
 
 class Delta(NamedTuple, Generic[T]):
-    """What happened to an object: Added, Updated, Deleted or Replaced."""
+    """A change to an object: Added, Updated, Deleted or Replaced."""
 
     type: str
     object: T | Tombstone[T]
@@ -28,10 +28,10 @@ class Delta(NamedTuple, Generic[T]):
 
 # %% book/92_code_of_1_22.ipynb#c564188e
 class DeltaFIFO(Generic[T]):
-    """A queue of objects, each with all that happened to it since it was last popped.
+    """A queue of objects, each with the deltas that have accumulated since it was last popped.
 
     Args:
-        known: What the consumer has; a replacement is compared with it.
+        known: The consumer's cache, which ``replace`` uses to detect deleted objects.
     """
 
     __slots__ = ("_deltas", "_known")
@@ -44,7 +44,7 @@ class DeltaFIFO(Generic[T]):
         return len(self._deltas)
 
     def add(self, type: str, obj: T | Tombstone[T]) -> None:
-        """Append a delta to the object's list; of two deletions in a row one is kept."""
+        """Append a delta to the object's list, merging consecutive deletions into one."""
         deltas = self._deltas.setdefault(key_of(obj), [])
         if type == "Deleted" and deltas and deltas[-1].type == "Deleted":
             if isinstance(obj, Tombstone):
@@ -53,7 +53,7 @@ class DeltaFIFO(Generic[T]):
         deltas.append(Delta(type, obj))
 
     def replace(self, items: Iterable[T]) -> None:
-        """Queue all ``items``, and a tombstone for what is known or queued and not among them."""
+        """Enqueue ``items``, and a tombstone for every other cached or queued object."""
         listed = {key_of(obj): obj for obj in items}
         for obj in listed.values():
             self.add("Replaced", obj)
@@ -63,7 +63,7 @@ class DeltaFIFO(Generic[T]):
                 self.add("Deleted", Tombstone(key, obj))
 
     def pop(self) -> list[Delta[T]]:
-        """Take out the object that waits longest, with everything that happened to it."""
+        """Remove the object at the front of the queue, and return all of its deltas."""
         return self._deltas.pop(next(iter(self._deltas)))
 
 
@@ -72,14 +72,14 @@ DELTA_TYPES = {"ADDED": "Added", "MODIFIED": "Updated", "DELETED": "Deleted"}
 
 
 class ByObject(Generic[T]):
-    """What filled a cache in 1.22: object after object, each with all its changes."""
+    """Updates an informer cache through a DeltaFIFO, one object at a time, as in 1.22."""
 
     def __init__(self, indexer: Indexer[T], processor: SharedProcessor[T]) -> None:
         self.indexer, self.processor = indexer, processor
         self.fifo = DeltaFIFO(indexer)
 
     def apply(self, events: Sequence[WatchEvent]) -> None:
-        """Queue changes and work the queue off."""
+        """Enqueue watch events, then drain the queue."""
         for event in events:
             if event.type != "BOOKMARK":
                 self.fifo.add(DELTA_TYPES[event.type], cast(T, event.object))
@@ -87,7 +87,7 @@ class ByObject(Generic[T]):
         self.indexer.resource_version = events[-1].resource_version
 
     def replace(self, items: Sequence[T], resource_version: str) -> None:
-        """Queue a list and work the queue off."""
+        """Enqueue the result of a list request, then drain the queue."""
         self.fifo.replace(items)
         self._drain()
         self.indexer.resource_version = resource_version

@@ -1,6 +1,6 @@
 # Generated from book/91_pods.ipynb by tools/tangle.py; edit it there.
 
-"""Creates, deletes and patches pods for a controller, and tells people about it in events.
+"""Create, delete and patch pods on behalf of a controller, and record events.
 
 See: appendix *Pods for controllers*; upstream ``RealPodControl`` in ``controller_utils.go``.
 """
@@ -34,7 +34,7 @@ def new_controller_ref(owner: Object) -> OwnerReference:
 
 @by_identity
 def _owners(ref: OwnerReference) -> tuple[OwnerReference, ...]:
-    return (ref,)  # one for all pods of a batch: what is shared is checked and compared once
+    return (ref,)  # shared by a batch of pods, so it is validated and compared only once
 
 
 def get_pod_from_template(
@@ -44,10 +44,10 @@ def get_pod_from_template(
     ref: OwnerReference,
     generate_name: str = "",
 ) -> Pod:
-    """Cast a pod from a template: its labels, annotations, finalizers and spec, and an owner.
+    """Build a pod with the template's labels, annotations, finalizers and spec, and an owner.
 
-    The server completes the name; it begins as ``generate_name`` says, or like the owner's. The
-    spec is shared, not copied.
+    The API server generates the name from the prefix ``generate_name``, which defaults to the
+    owner's name and a hyphen. The spec is shared with the template, not copied.
     """
     mould = template.metadata
     meta = ObjectMeta(
@@ -63,10 +63,10 @@ def get_pod_from_template(
 
 # %% book/91_pods.ipynb#ee887813
 def validate_controller_ref(ref: OwnerReference) -> None:
-    """Refuse a reference that would not make its object the pod's controller.
+    """Check that ``ref`` is a valid controller reference.
 
     Raises:
-        ValueError: What is missing.
+        ValueError: A required field is not set.
     """
     if not ref.api_version:
         raise ValueError("controllerRef has empty APIVersion")
@@ -79,7 +79,7 @@ def validate_controller_ref(ref: OwnerReference) -> None:
 
 
 class PodControl(Protocol):
-    """What a controller needs to change pods; a test can put something else in its place."""
+    """The interface through which a controller modifies pods. Tests can substitute a fake."""
 
     async def create_pods(
         self,
@@ -104,9 +104,9 @@ class RealPodControl:
     """Changes pods through the API, with an event on the owner for each creation and deletion.
 
     Attributes:
-        client: Whose name and rate limit the calls use.
-        recorder: Where the events go.
-        on_write: Is told every pod that was written, as stored, and its controller.
+        client: The API client, which determines the identity and rate limit of the requests.
+        recorder: The event recorder.
+        on_write: Called after each create or patch with the stored pod and its controller.
     """
 
     client: Client
@@ -121,7 +121,7 @@ class RealPodControl:
         ref: OwnerReference,
         generate_name: str = "",
     ) -> None:
-        """Create one pod; a reference or a template that cannot be right is a ``ValueError``."""
+        """Create one pod. Raise ``ValueError`` if the reference or the template is invalid."""
         validate_controller_ref(ref)
         pod = get_pod_from_template(namespace, template, owner, ref, generate_name)
         if not pod.metadata.labels:
@@ -129,7 +129,7 @@ class RealPodControl:
         await _create(self, pod, owner, ref)
 
     async def delete_pod(self, namespace: str, name: str, owner: Object) -> None:
-        """Delete one pod. ``NotFound`` passes through, other errors come in upstream's words."""
+        """Delete one pod. Errors other than ``NotFound`` are wrapped in upstream's message."""
         await _delete(self, namespace, name, owner)
 
     async def patch_pod(self, namespace: str, name: str, patch: dict[str, Any]) -> None:
@@ -141,17 +141,17 @@ class RealPodControl:
 
 # %% book/91_pods.ipynb#29260e1d
 NAMESPACE_TERMINATING = "NamespaceTerminating"
-"""The cause by which a refused create says that its namespace is going away."""
+"""The status cause of a create request that was rejected because its namespace is terminating."""
 
 
 def is_namespace_terminating(error: Exception) -> bool:
-    """Whether a create was refused because its namespace is being deleted."""
+    """Return whether a create request was rejected because its namespace is being deleted."""
     causes = error.causes if isinstance(error, StatusError) else ()
     return any(cause.reason == NAMESPACE_TERMINATING for cause in causes)
 
 
 async def _create(control: RealPodControl, pod: Pod, owner: Object, ref: OwnerReference) -> None:
-    """Create a pod and say so; a refusal is no news while the namespace is on its way out."""
+    """Create a pod and record the result in an event, unless the namespace is terminating."""
     try:
         created = await control.client.create(pod)
     except (StatusError, OSError) as error:
@@ -165,7 +165,7 @@ async def _create(control: RealPodControl, pod: Pod, owner: Object, ref: OwnerRe
 
 
 async def _delete(control: RealPodControl, namespace: str, name: str, owner: Object) -> None:
-    """Delete a pod and say so; that it is gone already is no news."""
+    """Delete a pod and record the result in an event, unless the pod no longer exists."""
     try:
         await control.client.delete(Pod, namespace, name)
     except NotFound:

@@ -1,6 +1,6 @@
 # Generated from book/91_pods.ipynb by tools/tangle.py; edit it there.
 
-"""How many pods of each state a controller's objects have, without looking at each pod.
+"""Count each owner's pods by state, so that a sync does not have to iterate over them.
 
 See: appendix *Pods for controllers*.
 """
@@ -24,13 +24,13 @@ ACTIVE, TERMINATING, ENDED = "active", "terminating", "ended"
 
 
 class PodState(NamedTuple):
-    """All of a pod that its owner's status depends on.
+    """The properties of a pod that affect its owner's status.
 
     Attributes:
-        labels: Its labels.
-        phase: ACTIVE, TERMINATING (being deleted, not ended) or ENDED.
-        ready: Whether it is ready.
-        since: Since when it is ready, if it is and says so.
+        labels: The pod's labels.
+        phase: ACTIVE, TERMINATING (marked for deletion) or ENDED (Succeeded or Failed).
+        ready: Whether the pod is ready.
+        since: When the pod became ready, or None if it is not ready or the time is unknown.
     """
 
     labels: frozenset[tuple[str, str]]
@@ -45,7 +45,7 @@ def _label_set(labels: Mapping[str, str]) -> frozenset[tuple[str, str]]:
 
 
 def state_of(pod: Pod) -> PodState:
-    """Return what counts of a pod."""
+    """Return the state under which a pod is counted."""
     meta, condition = pod.metadata, pod_ready_condition(pod)
     phase = ENDED
     if pod.status.phase not in TERMINAL:
@@ -63,14 +63,14 @@ class PodTally:
 
     def __init__(self, kind: str) -> None:
         self._kind = kind
-        # by the owner's key in the pod index
+        # indexed by the owner's key in the pod index
         self._counts: defaultdict[str, dict[PodState, int]] = defaultdict(dict)
         self._pods: dict[str, tuple[str, PodState]] = {}  # where each pod was counted
-        self._facts: object = None  # of the last pod; the next one is most often just like it
+        self._facts: object = None  # memoized, because consecutive pods are usually alike
         self._place: tuple[str, PodState] | None = None
 
     def put(self, pod: Pod) -> None:
-        """Count a pod as it is now, and no longer as it was."""
+        """Count a pod under its current state, replacing any previous state."""
         meta, status = pod.metadata, pod.status
         owners, deleted = meta.owner_references, meta.deletion_timestamp
         facts = meta.namespace, owners, meta.labels, deleted, status.phase, status.conditions
@@ -81,7 +81,7 @@ class PodTally:
         self._move(object_key(pod), self._place)
 
     def remove(self, key: str) -> None:
-        """Count a pod no longer."""
+        """Remove a pod from the counts."""
         self._move(key, None)
 
     def _move(self, key: str, now: tuple[str, PodState] | None) -> None:
@@ -107,7 +107,7 @@ class PodTally:
 
 # %% book/91_pods.ipynb#b030daeb
 def keep_tally(informer: SharedInformer[Pod], kind: str) -> PodTally:
-    """Return a tally that follows an informer; subscribe later handlers after this one."""
+    """Return a tally that tracks an informer. Call this before adding handlers that read it."""
     tally = PodTally(kind)
     informer.add_event_handler(
         lambda pod, initial: tally.put(pod),

@@ -1,6 +1,6 @@
 # Generated from book/91_pods.ipynb by tools/tangle.py; edit it there.
 
-"""Questions about one pod, and the index that finds a controller's pods.
+"""Pod state predicates, and an index of pods by controller.
 
 See: appendix *Pods for controllers*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
 """
@@ -22,17 +22,17 @@ TERMINAL = ("Succeeded", "Failed")
 
 
 def is_pod_terminal(pod: Pod) -> bool:
-    """Every container has stopped, and none will start again."""
+    """Return whether all of the pod's containers have stopped and will not be restarted."""
     return pod.status.phase in TERMINAL
 
 
 def is_pod_active(pod: Pod) -> bool:
-    """The pod counts: it has not ended and is not being deleted."""
+    """Return whether the pod has neither finished nor been marked for deletion."""
     return pod.metadata.deletion_timestamp is None and pod.status.phase not in TERMINAL
 
 
 def is_pod_terminating(pod: Pod) -> bool:
-    """The pod is being deleted, and something in it may still run."""
+    """Return whether the pod is marked for deletion but has not finished yet."""
     return pod.metadata.deletion_timestamp is not None and pod.status.phase not in TERMINAL
 
 
@@ -46,7 +46,7 @@ def pod_ready_condition(pod: Pod) -> Condition | None:
 
 
 def is_pod_ready(pod: Pod) -> bool:
-    """The pod's Ready condition says True."""
+    """Return whether the pod's Ready condition is True."""
     for condition in pod.status.conditions:
         if condition.type == "Ready":
             return condition.status == "True"
@@ -54,7 +54,7 @@ def is_pod_ready(pod: Pod) -> bool:
 
 
 def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:
-    """The pod has been ready for at least ``min_ready_seconds``."""
+    """Return whether the pod has been ready for at least ``min_ready_seconds``."""
     condition = pod_ready_condition(pod)
     if condition is None or condition.status != "True":
         return False
@@ -68,7 +68,7 @@ def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:
 def next_availability_check(
     ready_since: datetime | None, min_ready_seconds: int, now: datetime
 ) -> float | None:
-    """Return in how many seconds a ready pod becomes available; None if it is, or never will."""
+    """Return the seconds until a pod becomes available, or None if there is nothing to wait for."""
     if ready_since is None or min_ready_seconds <= 0:
         return None
     due = (add_seconds(ready_since, min_ready_seconds) - now).total_seconds()
@@ -81,14 +81,14 @@ def find_min_next_availability_check(
     evaluated: datetime,
     clock: Clock,
 ) -> float | None:
-    """Return in how many seconds the next of some ready pods becomes available.
+    """Return the number of seconds until the next of these ready pods becomes available.
 
     Args:
-        ready_since: Since when each is ready.
-        min_ready_seconds: How long a pod must be ready.
-        evaluated: When their owner's status was computed: a pod that has become available since
-            still needs a check, at once.
-        clock: Tells how much of the wait is left.
+        ready_since: The time at which each pod became ready.
+        min_ready_seconds: How long a pod must be ready before it is available.
+        evaluated: The time at which the owner's status was computed. If a pod has become
+            available since then, the result is 0.
+        clock: The clock that is used to compute the remaining delay.
     """
     waiting = [
         since
@@ -107,17 +107,17 @@ POD_CONTROLLER_INDEX = "podController"
 
 
 def pod_controller_index_key(namespace: str, ref: OwnerReference | None) -> str:
-    """Return where a pod with this controller is found; without one, where the orphans are."""
+    """Return the index key for a controller's pods, or for the orphans if ``ref`` is None."""
     return namespace if ref is None else f"{namespace}/{ref.kind}/{ref.name}/{ref.uid}"
 
 
 def index_by_pod_controller(pod: Pod) -> tuple[str, ...]:
-    """Give the index `POD_CONTROLLER_INDEX` its one value per pod."""
+    """Return the pod's single key in the `POD_CONTROLLER_INDEX` index."""
     return (pod_controller_index_key(pod.metadata.namespace, controller_of(pod)),)
 
 
 def filter_pods_by_owner(indexer: Indexer[Pod], owner: Object, *, orphans: bool) -> list[Pod]:
-    """Return the pods that ``owner`` controls; with ``orphans`` also those that nobody does."""
+    """Return the pods that ``owner`` controls, and optionally the orphans in its namespace."""
     meta = owner.metadata
     ref = OwnerReference(kind=owner.KIND, name=meta.name, uid=meta.uid)
     key = pod_controller_index_key(meta.namespace, ref)
@@ -129,7 +129,7 @@ def filter_pods_by_owner(indexer: Indexer[Pod], owner: Object, *, orphans: bool)
 
 # %% book/91_pods.ipynb#1e7cafbe
 def filter_active_pods(pods: Iterable[Pod]) -> list[Pod]:
-    """Return the pods that count."""
+    """Return the pods that have neither finished nor been marked for deletion."""
     return [
         pod
         for pod in pods
@@ -138,7 +138,7 @@ def filter_active_pods(pods: Iterable[Pod]) -> list[Pod]:
 
 
 def filter_terminating_pods(pods: Iterable[Pod]) -> list[Pod]:
-    """Return the pods that are on their way out."""
+    """Return the pods that are marked for deletion but have not finished yet."""
     return [
         pod
         for pod in pods

@@ -1,6 +1,6 @@
 # Generated from book/11_owner_references.ipynb by tools/tangle.py; edit it there.
 
-"""Whose object is this? Adopt, release, or leave alone.
+"""Adopt and release objects by managing their controller references.
 
 See: chapter *Owner references*; upstream ``pkg/controller/controller_ref_manager.go``.
 """
@@ -20,7 +20,7 @@ T = TypeVar("T", bound=Object)
 
 
 class Claim(enum.Enum):
-    """What a controller makes of an object."""
+    """How a controller should treat an object."""
 
     MINE = "mine"
     NOT_MINE = "not mine"
@@ -30,9 +30,9 @@ class Claim(enum.Enum):
 
 # %% book/11_owner_references.ipynb#4e8e31ad
 def classify(controller: Object, selector: Selector, obj: Object) -> Claim:
-    """Decide what ``controller`` makes of ``obj``: pure, no API call.
+    """Decide whether ``controller`` keeps, ignores, adopts or releases ``obj``, without API calls.
 
-    See: section *Four answers*; upstream ``BaseControllerRefManager.ClaimObject``.
+    See: section *Deciding who owns a pod*; upstream ``BaseControllerRefManager.ClaimObject``.
     """
     mine, meta = controller.metadata, obj.metadata
     owner = controller_of(obj)
@@ -56,12 +56,12 @@ class ControllerRefManager(Generic[T]):
 
     Attributes:
         controller: The owner, for example a ReplicaSet.
-        selector: What it selects.
-        can_adopt: Re-checks the live owner; raises if adoption is not safe. Asked at most once.
+        selector: The owner's label selector.
+        can_adopt: Checks the live owner, and raises if adoption is unsafe. Called at most once.
         patch: Sends a strategic merge patch to an object.
         finalizers: Added when an object is adopted, removed when it is released.
 
-    See: section *One question to the server*; upstream ``PodControllerRefManager``.
+    See: section *Checking the owner before adoption*; upstream ``PodControllerRefManager``.
     """
 
     controller: Object
@@ -75,10 +75,10 @@ class ControllerRefManager(Generic[T]):
 
 # %% book/11_owner_references.ipynb#298fb95e
 async def check_can_adopt(manager: ControllerRefManager[T], obj: Object) -> None:
-    """Ask ``manager.can_adopt`` once; answer from memory after that.
+    """Call ``manager.can_adopt`` the first time, and reuse its result afterwards.
 
     Raises:
-        RuntimeError: The owner must not adopt; the text names the object.
+        RuntimeError: Adoption is not allowed. The message identifies the object.
     """
     if not manager.asked:
         manager.asked = True
@@ -94,10 +94,10 @@ async def check_can_adopt(manager: ControllerRefManager[T], obj: Object) -> None
 
 # %% book/11_owner_references.ipynb#ad159dc7
 async def recheck_deletion_timestamp(client: Client, owner: Object) -> None:
-    """Ask the server whether ``owner`` still lives: the ``can_adopt`` of every controller.
+    """Verify with the API server that ``owner`` exists. Controllers use this as ``can_adopt``.
 
     Raises:
-        RuntimeError: It is being deleted, it is gone, or another one has its name.
+        RuntimeError: The owner cannot be read, is being deleted, or was deleted or recreated.
     """
     meta, key = owner.metadata, object_key(owner)
     try:
@@ -136,7 +136,7 @@ def adoption_patch(
 def release_patch(
     owners: Iterable[str], uid: str, finalizers: tuple[str, ...] = ()
 ) -> dict[str, Any]:
-    """Return the patch that takes the references to the ``owners`` (UIDs) off object ``uid``."""
+    """Return the patch that removes the references to ``owners`` (UIDs) from object ``uid``."""
     gone = [{"$patch": "delete", "uid": owner} for owner in owners]
     metadata: dict[str, Any] = {"uid": uid, "ownerReferences": gone}
     if finalizers:
@@ -149,8 +149,8 @@ class ClaimError(Exception):
     """Some objects could not be adopted or released.
 
     Attributes:
-        errors: What went wrong, in order.
-        claimed: The objects that were claimed all the same.
+        errors: The errors, in the order in which they occurred.
+        claimed: The objects that were claimed successfully.
     """
 
     def __init__(self, errors: list[Exception], claimed: list[Any]) -> None:
@@ -162,12 +162,12 @@ class ClaimError(Exception):
 
 # %% book/11_owner_references.ipynb#8e57ae00
 async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) -> list[T]:
-    """Adopt matching orphans, release what no longer matches, and return what is owned.
+    """Adopt matching orphans, release objects that no longer match, and return the owned ones.
 
     Raises:
-        ClaimError: At least one adoption or release failed; it carries what was claimed.
+        ClaimError: At least one adoption or release failed. The error lists the claimed objects.
 
-    See: section *One question to the server*; upstream ``ClaimPods``.
+    See: section *Checking the owner before adoption*; upstream ``ClaimPods``.
     """
     claimed: list[T] = []
     errors: list[Exception] = []
@@ -182,7 +182,7 @@ async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) 
                 await release(manager, obj)
                 continue
         except NotFound:
-            continue  # the object is gone: nothing to own, nothing to release
+            continue  # the object was deleted, so there is nothing to adopt or release
         except Exception as error:
             errors.append(error)
             continue
@@ -194,14 +194,14 @@ async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) 
 
 # %% book/11_owner_references.ipynb#a742972c
 async def adopt(manager: ControllerRefManager[T], obj: T) -> None:
-    """Become the controller of an orphan, after making sure that the owner itself is alive."""
+    """Adopt an orphan, after verifying that the owner still exists."""
     await check_can_adopt(manager, obj)
     patch = adoption_patch(manager.controller, obj.metadata.uid, manager.finalizers)
     await manager.patch(obj, patch)
 
 
 async def release(manager: ControllerRefManager[T], obj: T) -> None:
-    """Give an object up. A 404 or 422 means that somebody was faster: no error."""
+    """Release an object. Ignore 404 and 422, which mean that another client changed it first."""
     owner = manager.controller.metadata.uid
     try:
         await manager.patch(obj, release_patch([owner], obj.metadata.uid, manager.finalizers))

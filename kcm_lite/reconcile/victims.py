@@ -1,8 +1,9 @@
 # Generated from book/07b_victims.ipynb by tools/tangle.py; edit it there.
 
-"""Which pods go first when there are too many.
+"""The order in which pods are deleted during a scale-down.
 
-See: chapter *ReplicaSet*; upstream ``controller.ActivePodsWithRanks`` and ``getPodsToDelete``.
+See: chapter *Scale-down: which pod is deleted first*; upstream ``controller.ActivePodsWithRanks``
+and ``getPodsToDelete``.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ PHASES = {"Pending": 0, "Unknown": 1, "Running": 2}
 
 
 def deletion_cost(pod: Pod) -> int:
-    """Return what it would cost to lose the pod, as its annotation says; 0 if that is no int32.
+    """Return the pod's deletion cost, or 0 if the annotation is missing or is not an int32.
 
-    ``+10``, ``008`` and numbers with spaces around them are no numbers here.
+    Values such as ``+10`` and ``008``, and values with surrounding spaces, are invalid.
     """
     text = pod.metadata.annotations.get(DELETION_COST)
     if not text or not (text[0] in "-123456789" or text == "0"):
@@ -40,7 +41,7 @@ def deletion_cost(pod: Pod) -> int:
 
 
 def max_container_restarts(pod: Pod) -> tuple[int, int]:
-    """Return the most restarts of any container, and of any sidecar.
+    """Return the highest restart count among the regular containers, and among the sidecars.
 
     A sidecar is an init container whose own restart policy is Always.
     """
@@ -55,10 +56,10 @@ def max_container_restarts(pod: Pod) -> tuple[int, int]:
 
 # %% book/07b_victims.ipynb#b54a7144
 def logarithmic_rank(age_ns: int) -> int:
-    """Return the whole part of log2 of an age in nanoseconds; -1 for one that is not positive.
+    """Return log2 of an age in nanoseconds, rounded down, or -1 if the age is not positive.
 
-    Two ages of the same rank count as equal: among pods of about the same age, chance decides,
-    so that a set that is scaled down again and again does not lose its youngest each time.
+    Ages with the same rank count as equal. This randomizes the choice among pods of similar age,
+    so that repeated scale-downs do not always delete the youngest pod.
     """
     if age_ns <= 0:
         return -1
@@ -69,20 +70,20 @@ def logarithmic_rank(age_ns: int) -> int:
 
 
 def nanoseconds(span: timedelta) -> int:
-    """Return a span of time as a whole number of nanoseconds, as ``time.Duration`` has it."""
+    """Convert a duration to integer nanoseconds, the unit of Go's ``time.Duration``."""
     return ((span.days * 86400 + span.seconds) * 1_000_000 + span.microseconds) * 1000
 
 
 # %% book/07b_victims.ipynb#b9f6f1da
 @dataclass(frozen=True, slots=True)
 class VictimRules:
-    """What the order depends on, besides the pods.
+    """Settings that affect the deletion order.
 
     Attributes:
-        now: Ages are measured from here; None compares times without a logarithm.
-        pod_deletion_cost: Look at the annotation (gate PodDeletionCost).
-        logarithmic_scale_down: Ages of the same log2 rank are equal (gate LogarithmicScaleDown).
-        sidecar_restarts: Restarts of sidecars count after those of other containers (not in 1.22).
+        now: The time at which ages are measured. If None, timestamps are compared exactly.
+        pod_deletion_cost: Use the deletion cost annotation (feature gate PodDeletionCost).
+        logarithmic_scale_down: Compare ages by log2 rank (feature gate LogarithmicScaleDown).
+        sidecar_restarts: Use sidecar restarts to break a tie in container restarts (not in 1.22).
     """
 
     now: datetime | None
@@ -92,13 +93,14 @@ class VictimRules:
 
 
 class Candidate(msgspec.Struct, frozen=True, gc=False):
-    """A pod, and what the order looks at, smaller first.
+    """A pod and its sort keys. Pods with smaller keys are deleted first.
 
     Attributes:
-        head: Assigned to a node, phase, ready, deletion cost, minus the pods on the same node.
-        restarts: Minus the restarts of containers and of sidecars.
-        ready_rank: How long it has been ready, as a rank; None: compare without one.
-        created_rank: Likewise for its age.
+        head: The first five keys: whether the pod is scheduled, its phase, whether it is ready,
+            its deletion cost, and the negated number of related pods on its node.
+        restarts: The negated restart counts of its regular containers and of its sidecars.
+        ready_rank: The rank of the time since it became ready, or None to compare exact times.
+        created_rank: The rank of its age, or None to compare exact times.
     """
 
     pod: Pod
@@ -113,14 +115,14 @@ class Candidate(msgspec.Struct, frozen=True, gc=False):
 
 # %% book/07b_victims.ipynb#39e352cc
 def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) -> list[Candidate]:
-    """Look once at everything the order needs of each pod.
+    """Compute the sort keys of each pod.
 
     Args:
         pods: The pods to order.
         ranks: For each pod, how many related pods share its node.
         rules: See `VictimRules`.
     """
-    known: dict[datetime, int] = {}  # many pods share a second
+    known: dict[datetime, int] = {}  # many pods have the same timestamp
 
     def rank(t: datetime | None) -> int | None:
         if t is None or rules.now is None or not rules.logarithmic_scale_down:
@@ -148,10 +150,10 @@ def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) ->
 
 # %% book/07b_victims.ipynb#7d175ed2
 def compare(a: Candidate, b: Candidate) -> int:
-    """Return a negative number if ``a`` goes before ``b``, a positive one if after, else 0."""
+    """Return a negative number to delete ``a`` first, a positive one for ``b``, or 0 for a tie."""
     if a.head != b.head:
         return -1 if a.head < b.head else 1
-    if a.ready_since != b.ready_since:  # both are ready, or neither has a time
+    if a.ready_since != b.ready_since:  # both are ready, or neither has a timestamp
         return _younger_first(a, b, a.ready_since, a.ready_rank, b.ready_since, b.ready_rank)
     if a.restarts != b.restarts:
         return -1 if a.restarts < b.restarts else 1
@@ -168,7 +170,7 @@ def _younger_first(
     b_time: datetime | None,
     b_rank: int | None,
 ) -> int:
-    """Compare two different times: none at all, then the later rank; within a rank, by UID."""
+    """Order by timestamp: a missing one first, then the more recent rank, then the lower UID."""
     if a_time is None or b_time is None:
         return -1 if a_time is None else 1
     if a_rank is None or b_rank is None:
@@ -179,17 +181,17 @@ def _younger_first(
 
 
 def order_of_victims(candidates: Iterable[Candidate]) -> list[Candidate]:
-    """Return the candidates, the first to go first.
+    """Sort the candidates in deletion order.
 
-    The relation is not transitive: within a rank the UID decides, across ranks it does not. So
-    which of several possible orders comes out may depend on the order that goes in.
+    The comparison is not transitive, because the UID decides for some pairs of pods but not for
+    others. The result may therefore depend on the input order.
     """
     return sorted(candidates, key=cmp_to_key(compare))
 
 
 # %% book/07b_victims.ipynb#b2d11463
 def ranks_of_pods_on_same_node(pods: Iterable[Pod], related: Iterable[Pod]) -> list[int]:
-    """Return for each pod how many active related pods are on its node."""
+    """Return the number of active related pods on each pod's node."""
     on_node = Counter([pod.spec.node_name for pod in filter_active_pods(related)])
     return [on_node[pod.spec.node_name] for pod in pods]
 
@@ -197,12 +199,12 @@ def ranks_of_pods_on_same_node(pods: Iterable[Pod], related: Iterable[Pod]) -> l
 def get_pods_to_delete(
     pods: Sequence[Pod], related: Iterable[Pod], diff: int, rules: VictimRules
 ) -> list[Pod]:
-    """Return the ``diff`` pods that go. When all go, nobody asks in which order.
+    """Choose ``diff`` pods to delete. Sorting is skipped if all pods are to be deleted.
 
     Args:
-        pods: The active pods of the set; at least ``diff``.
-        related: The pods of all sets with the same controller, these included.
-        diff: How many are too many.
+        pods: The ReplicaSet's active pods. There must be at least ``diff`` of them.
+        related: The pods of all ReplicaSets with the same controller, including ``pods``.
+        diff: The number of excess pods.
         rules: See `VictimRules`.
     """
     if diff >= len(pods):
@@ -213,9 +215,9 @@ def get_pods_to_delete(
 
 # %% book/07b_victims.ipynb#c8b1933b
 def age_ratios(pods: Iterable[Pod], victims: Iterable[Pod], now: datetime) -> list[int]:
-    """Return how many times as old as the youngest ready pod each ready victim is, rounded down.
+    """Return each ready victim's age divided by that of the youngest ready pod, rounded down.
 
-    There is no answer while the youngest is less than a millisecond old.
+    The result is empty if the youngest ready pod is less than a millisecond old.
     """
 
     def ages(some: Iterable[Pod]) -> list[int]:
@@ -229,11 +231,11 @@ def age_ratios(pods: Iterable[Pod], victims: Iterable[Pod], now: datetime) -> li
 # %% book/07b_victims.ipynb#533f350f
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """Why one candidate goes before another.
+    """The reason why one candidate is deleted before another.
 
     Attributes:
-        criterion: Which of the eight decided, from 1; 0 if none did.
-        text: The same in words.
+        criterion: The deciding criterion, from 1 to 8, or 0 for a tie.
+        text: A human-readable explanation.
     """
 
     criterion: int
@@ -241,12 +243,12 @@ class Reason:
 
 
 def reason(a: Candidate, b: Candidate, now: datetime) -> Reason:
-    """Say why ``a`` goes before ``b``.
+    """Explain why ``a`` is deleted before ``b``.
 
     Args:
-        a: The one that goes.
-        b: The one that stays, or goes later.
-        now: Ages are told from here.
+        a: The candidate that is deleted first.
+        b: The candidate that is kept, or deleted later.
+        now: The time at which ages are measured.
     """
     other = b.pod.metadata.name
     if a.head != b.head:
@@ -266,7 +268,7 @@ def reason(a: Candidate, b: Candidate, now: datetime) -> Reason:
 
 # %% book/07b_victims.ipynb#6c50a74b
 def _reason_of_head(a: Candidate, b: Candidate, other: str) -> Reason:
-    """Say which of the first five criteria decided."""
+    """Explain a choice that was made by one of the first five criteria."""
     i = next(i for i, (x, y) in enumerate(zip(a.head, b.head, strict=True)) if x != y)
     texts = (
         f"has no node; {other} has one",
@@ -281,7 +283,7 @@ def _reason_of_head(a: Candidate, b: Candidate, other: str) -> Reason:
 def _times(
     what: str, other: str, a: datetime | None, b: datetime | None, tie: bool, now: datetime
 ) -> str:
-    """Compare two different times in words."""
+    """Explain a choice that was made by comparing two timestamps."""
     if a is None or b is None:
         return f"has no time since when it is {what}; {other} has one"
     mine, its = ((now - t).total_seconds() for t in (a, b))

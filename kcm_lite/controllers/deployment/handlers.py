@@ -1,8 +1,8 @@
 # Generated from book/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
 
-"""What happens in the cluster, and which Deployment must be looked at because of it.
+"""Event handlers that map watch events to the Deployments that need a sync.
 
-See: chapter *Deployment*; upstream ``pkg/controller/deployment``.
+See: chapter *Deployment status and the progress deadline*; upstream ``pkg/controller/deployment``.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from kcm_lite.reconcile.podutil import filter_pods_by_owner
 
 # %% book/09a_sets_and_status.ipynb#2dc79b30
 def add_deployment(dc: DeploymentController, d: Deployment, initial: bool = False) -> None:
-    """A Deployment is new: sync it."""
+    """Enqueue a new Deployment."""
     dc.queue.add(object_key(d))
 
 
 def update_deployment(dc: DeploymentController, old: Deployment, cur: Deployment) -> None:
-    """A Deployment has changed: sync it, whatever the change."""
+    """Enqueue an updated Deployment, regardless of what changed."""
     dc.queue.add(object_key(cur))
 
 
 def delete_deployment(dc: DeploymentController, obj: Deployment | Tombstone[Deployment]) -> None:
-    """A Deployment is gone: its sync finds nothing to do."""
+    """Enqueue a deleted Deployment. The resulting sync is a no-op."""
     dc.queue.add(key_of(obj))
 
 
@@ -45,7 +45,7 @@ def delete_deployment(dc: DeploymentController, obj: Deployment | Tombstone[Depl
 def resolve_controller_ref(
     dc: DeploymentController, namespace: str, ref: OwnerReference | None
 ) -> Deployment | None:
-    """Find the Deployment that a reference means: by name, then make sure that it is the same."""
+    """Look up the Deployment that an owner reference names, and verify its UID."""
     if ref is None or ref.kind != Deployment.KIND:
         return None
     d = dc.deployments.indexer.get(f"{namespace}/{ref.name}")
@@ -53,7 +53,7 @@ def resolve_controller_ref(
 
 
 def get_deployments_for_replica_set(dc: DeploymentController, rs: ReplicaSet) -> list[Deployment]:
-    """Return the Deployments that would take an orphan; an empty selector takes nothing."""
+    """Return the Deployments that could adopt an orphan. An empty selector matches nothing."""
     meta, found = rs.metadata, []
     if not meta.labels:
         return []
@@ -67,7 +67,7 @@ def get_deployments_for_replica_set(dc: DeploymentController, rs: ReplicaSet) ->
 
 # %% book/09a_sets_and_status.ipynb#71c3326a
 def add_replica_set(dc: DeploymentController, rs: ReplicaSet, initial: bool = False) -> None:
-    """A set is new: wake its Deployment, or those that might adopt it."""
+    """Enqueue the owner of a new ReplicaSet, or the Deployments that could adopt it."""
     ref = controller_of(rs)
     if rs.metadata.deletion_timestamp is not None:
         delete_replica_set(dc, rs)
@@ -79,10 +79,10 @@ def add_replica_set(dc: DeploymentController, rs: ReplicaSet, initial: bool = Fa
 
 
 def update_replica_set(dc: DeploymentController, old: ReplicaSet, cur: ReplicaSet) -> None:
-    """A set has changed: wake its Deployment; if labels or owner changed, all concerned."""
+    """Enqueue the ReplicaSet's owner, and any Deployment affected by a label or owner change."""
     before, after = old.metadata, cur.metadata
     if before.resource_version == after.resource_version:
-        return  # only a reminder
+        return  # a periodic resync
     old_ref, ref = controller_of(old), controller_of(cur)
     if old_ref != ref:
         delete_replica_set(dc, old)
@@ -96,7 +96,7 @@ def update_replica_set(dc: DeploymentController, old: ReplicaSet, cur: ReplicaSe
 
 
 def delete_replica_set(dc: DeploymentController, obj: ReplicaSet | Tombstone[ReplicaSet]) -> None:
-    """A set is gone, or going, or no longer its: wake its Deployment."""
+    """Enqueue the owner of a ReplicaSet that was deleted, is being deleted or was released."""
     rs = last_state(obj)
     owner = resolve_controller_ref(dc, rs.metadata.namespace, controller_of(rs))
     if owner is not None:
@@ -105,7 +105,7 @@ def delete_replica_set(dc: DeploymentController, obj: ReplicaSet | Tombstone[Rep
 
 # %% book/09a_sets_and_status.ipynb#672b0c8e
 def delete_pod(dc: DeploymentController, obj: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone: wake its Deployment if that recreates and this was the last of its pods."""
+    """Enqueue a Deployment that uses the Recreate strategy when its last pod is deleted."""
     pod = last_state(obj)
     namespace, ref = pod.metadata.namespace, controller_of(pod)
     if ref is None or ref.kind != ReplicaSet.KIND:

@@ -1,6 +1,6 @@
 # Generated from book/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
-"""Old sets: how many to keep, and the way back to one of them.
+"""Clean up old ReplicaSets, and roll back to an earlier revision.
 
 See: chapter *Revisions and scaling*; upstream ``rollback.go`` and ``cleanupDeployment``.
 """
@@ -26,10 +26,10 @@ from kcm_lite.controllers.deployment.types import DeploymentController, View, de
 async def cleanup_deployment(
     dc: DeploymentController, d: Deployment, old: Iterable[ReplicaSet]
 ) -> None:
-    """Delete old sets beyond the history limit: the lowest revisions first, only empty ones.
+    """Delete empty ReplicaSets that exceed the history limit, lowest revision first.
 
     Raises:
-        StatusError: A delete was refused; the rest is left to the next sync.
+        StatusError: A deletion was rejected. The next sync handles the remaining ReplicaSets.
     """
     limit = d.spec.revision_history_limit
     if limit is None or limit == UNLIMITED:
@@ -47,7 +47,7 @@ async def cleanup_deployment(
 
 
 def by_revision(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
-    """Sort by revision; where one of two has no readable one, by age."""
+    """Sort by revision, falling back to age when revisions are equal or invalid."""
 
     def compare(a: ReplicaSet, b: ReplicaSet) -> int:
         x, y = revision(a), revision(b)
@@ -60,7 +60,7 @@ def by_revision(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
 
 # %% book/09b_revisions_and_scaling.ipynb#da8319fd
 def rollback_to(d: Deployment) -> int | None:
-    """Return the revision that somebody wants back, 0 for the one before; None for no wish."""
+    """Return the requested revision (0 for the previous one), or None if there is no request."""
     text = d.metadata.annotations.get(ROLLBACK_TO)
     try:
         return parse_int(text) if text else None
@@ -69,7 +69,7 @@ def rollback_to(d: Deployment) -> int | None:
 
 
 async def rollback(dc: DeploymentController, view: View, wish: int) -> None:
-    """Take the template of an old set, and drop the wish whether or not it could be granted."""
+    """Roll back to revision ``wish`` if possible, and remove the rollback annotation either way."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
     sets = old if new is None else [*old, new]
     wish, called = wish or last_revision(sets), quote(view.d.metadata.name)
@@ -92,7 +92,7 @@ async def rollback(dc: DeploymentController, view: View, wish: int) -> None:
 
 # %% book/09b_revisions_and_scaling.ipynb#fbbb1921
 def rolled_back(d: Deployment, rs: ReplicaSet) -> Deployment:
-    """Return the Deployment with the template of an old set, and with its annotations."""
+    """Return the Deployment with the template and annotations of an old ReplicaSet."""
     mould = rs.spec.template.metadata
     labels = {k: v for k, v in mould.labels.items() if k != HASH_LABEL}
     template = replace(rs.spec.template, metadata=replace(mould, labels=labels))
@@ -109,6 +109,6 @@ def without_wish(d: Deployment) -> Deployment:
 
 
 def warn(dc: DeploymentController, d: Deployment, reason: str, message: str) -> None:
-    """Tell people why there is no rollback."""
+    """Record a warning event that explains why the rollback was skipped."""
     decide(dc, d, "rollback", d, f"none: {message}")
     dc.recorder.event(d, "Warning", reason, message)

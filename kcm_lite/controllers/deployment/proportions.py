@@ -1,6 +1,6 @@
 # Generated from book/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
-"""How much each set gets when a Deployment is scaled in the middle of a rollout: numbers only.
+"""Pure functions that distribute replicas when a Deployment is scaled during a rollout.
 
 See: chapter *Revisions and scaling*; upstream ``GetReplicaSetProportion`` and ``scale``.
 """
@@ -25,7 +25,10 @@ from kcm_lite.controllers.deployment.revisions import DESIRED_REPLICAS, MAX_REPL
 
 # %% book/09b_revisions_and_scaling.ipynb#839bc2c7
 def find_active_or_latest(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> ReplicaSet | None:
-    """Return the only set that wants pods, or the latest if none does; None if several do."""
+    """Return the only ReplicaSet with replicas, or the latest one if none has any.
+
+    Return None if several ReplicaSets have replicas, or if there are no ReplicaSets.
+    """
     every = [*old] if new is None else [*old, new]
     busy = active(every)
     if len(busy) > 1 or not every:
@@ -34,7 +37,10 @@ def find_active_or_latest(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> 
 
 
 def is_saturated(d: Deployment, new: ReplicaSet | None) -> bool:
-    """Whether the new set has, and knows that it should have, every pod; all of them available."""
+    """Return whether the new ReplicaSet is fully scaled up and fully available.
+
+    Its ``desired-replicas`` annotation must also match the Deployment's replica count.
+    """
     if new is None:
         return False
     try:
@@ -46,7 +52,7 @@ def is_saturated(d: Deployment, new: ReplicaSet | None) -> bool:
 
 # %% book/09b_revisions_and_scaling.ipynb#f6d8f9fe
 def replica_set_fraction(d: Deployment, rs: ReplicaSet) -> int:
-    """Return by how much a set would grow (below zero: shrink) if its share stayed the same."""
+    """Return the change in replicas that would preserve a ReplicaSet's share of the total."""
     have = wanted(rs)
     if wanted(d) == 0:
         return -have
@@ -58,13 +64,13 @@ def replica_set_fraction(d: Deployment, rs: ReplicaSet) -> int:
 
 
 def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: int) -> int:
-    """Return how many pods a set gets, of which no more may be left than ``to_add - added``.
+    """Return a ReplicaSet's change in replicas, capped at the remaining ``to_add - added``.
 
     Args:
         d: The Deployment.
-        rs: One of its sets.
-        to_add: How many pods all sets together get; below zero, lose.
-        added: How many of them the sets before this one got.
+        rs: One of its ReplicaSets.
+        to_add: The total change across all ReplicaSets, which is negative for a scale-down.
+        added: The part of that change that is already assigned to other ReplicaSets.
     """
     if wanted(rs) == 0 or to_add == 0 or to_add == added:
         return 0
@@ -74,10 +80,10 @@ def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: in
 
 # %% book/09b_revisions_and_scaling.ipynb#3e8d9138
 def proportional_sizes(d: Deployment, sets: Sequence[ReplicaSet]) -> list[tuple[ReplicaSet, int]]:
-    """Return the new size of every set, in the order in which they are to be written.
+    """Return each ReplicaSet with its new replica count, in the order of the updates.
 
-    The largest set comes first and gets what the rounding leaves over; of equal ones the newer
-    when the Deployment grows, the older when it shrinks.
+    The largest ReplicaSet comes first and absorbs the rounding remainder. In a tie, the newer
+    one comes first for a scale-up, and the older one for a scale-down.
     """
     most = int32(wanted(d) + max_surge(d)) if wanted(d) > 0 else 0
     to_add = int32(most - total(sets))

@@ -1,6 +1,6 @@
 # Generated from book/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
-"""Which number a set of a Deployment has, and the annotations that go from one to the other.
+"""Revision numbers, and the annotations that a Deployment passes to its ReplicaSets.
 
 See: chapter *Revisions and scaling*; upstream ``pkg/controller/deployment/util``.
 """
@@ -25,11 +25,11 @@ LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 NOT_COPIED = frozenset(
     {LAST_APPLIED, REVISION, REVISION_HISTORY, DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO}
 )
-"""Annotations of a Deployment that its sets do not get."""
+"""Annotations that are not copied from a Deployment to its ReplicaSets."""
 
 
 def revision(obj: Deployment | ReplicaSet) -> int | None:
-    """Return the number in the annotation: 0 without one, None if it is not a number."""
+    """Return the object's revision: 0 if the annotation is missing, or None if it is invalid."""
     text = obj.metadata.annotations.get(REVISION)
     try:
         return 0 if text is None else parse_int(text)
@@ -39,17 +39,17 @@ def revision(obj: Deployment | ReplicaSet) -> int | None:
 
 # %% book/09b_revisions_and_scaling.ipynb#2c3a35a4
 def max_revision(sets: Iterable[ReplicaSet]) -> int:
-    """Return the highest number, at least 0."""
+    """Return the highest revision, or 0 if there is no positive revision."""
     return max(0, 0, *(revision(rs) or 0 for rs in sets))
 
 
 def next_revision(old: Iterable[ReplicaSet]) -> str:
-    """Return the number for a new set: the one after all others, as 64 bits keep it."""
+    """Return the highest revision plus one, wrapping around like an int64."""
     return str((max_revision(old) + 1 + 2**63) % 2**64 - 2**63)
 
 
 def last_revision(sets: Iterable[ReplicaSet]) -> int:
-    """Return the second highest number, which is where an undo goes; 0 if there is none."""
+    """Return the second-highest revision (the default rollback target), or 0 if there is none."""
     first = second = 0
     for number in map(revision, sets):
         if number is None:
@@ -65,20 +65,20 @@ def last_revision(sets: Iterable[ReplicaSet]) -> int:
 Annotations = Mapping[str, str]
 
 MAX_HISTORY_LENGTH = 2000
-"""Characters of the list of former revisions: about 100 of them."""
+"""The maximum length of the revision history, in characters. At least 100 revisions fit."""
 
 
 def set_new_replica_set_annotations(
     d: Deployment, rs: ReplicaSet, new: str, *, exists: bool, limit: int = MAX_HISTORY_LENGTH
 ) -> tuple[Annotations, bool]:
-    """Return the annotations that the new set should have, and whether that is a change to write.
+    """Return the desired annotations of the new ReplicaSet, and whether they need to be written.
 
     Args:
-        d: The Deployment: its annotations are copied to the set.
-        rs: The set with its template.
-        new: The number after the highest of all old sets; a higher one that is there stays.
-        exists: Whether the set is there already; if not, it gets the size of the Deployment, too.
-        limit: How long the list of its former numbers may become.
+        d: The Deployment, whose annotations are copied to the ReplicaSet.
+        rs: The ReplicaSet that has the Deployment's current template.
+        new: The highest old revision plus one. An existing higher revision is kept.
+        exists: Whether the ReplicaSet exists. If not, the replica count annotations are added.
+        limit: The maximum length of the revision history, in characters.
     """
     has = rs.metadata.annotations
     copied = {k: v for k, v in d.metadata.annotations.items() if k not in NOT_COPIED}
@@ -86,7 +86,7 @@ def set_new_replica_set_annotations(
     try:
         grows = (parse_int(old) if old else 0) < parse_int(new)
     except ValueError:
-        return out, False  # somebody wrote something else there; leave it alone
+        return out, False  # the revision is not an integer, so leave it unchanged
     if grows:
         out[REVISION] = new
         if old is not None:
@@ -98,7 +98,7 @@ def set_new_replica_set_annotations(
 
 # %% book/09b_revisions_and_scaling.ipynb#199e9363
 def with_revision(history: str, old: str, limit: int) -> str:
-    """Return a list of former revisions with one more; the first ones go if it gets too long."""
+    """Append a revision to the history, dropping the oldest entries to stay within ``limit``."""
     numbers = history.split(",")
     if not numbers[0]:
         return old
@@ -111,20 +111,20 @@ def with_revision(history: str, old: str, limit: int) -> str:
 
 # %% book/09b_revisions_and_scaling.ipynb#e84a26bd
 def replicas_annotations(d: Deployment) -> dict[str, str]:
-    """Return the annotations that tell a set how large its Deployment is, and may become."""
+    """Return the annotations that record the Deployment's desired and maximum replica counts."""
     most = int32(wanted(d) + max_surge(d))
     return {DESIRED_REPLICAS: str(wanted(d)), MAX_REPLICAS: str(most)}
 
 
 def number_of(rs: ReplicaSet, annotation: str) -> int | None:
-    """Return the number in one of these annotations; None if it is not there or is none."""
+    """Parse a replica count annotation. Return None if it is missing or invalid."""
     text = rs.metadata.annotations.get(annotation, "")
     number = int(text) if text.isascii() and text.isdecimal() and len(text) < 40 else -1
     return number if 0 <= number < 2**31 else None
 
 
 def set_deployment_revision(d: Deployment, number: str) -> Deployment:
-    """Return the Deployment with the number of its new set."""
+    """Return the Deployment with its revision annotation set to ``number``."""
     annotations = d.metadata.annotations
     if annotations.get(REVISION, "") == number:
         return d

@@ -1,6 +1,6 @@
 # Generated from book/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
-"""Scaling without a rollout: another number of pods is wanted, or the Deployment is paused.
+"""Sync a scaled or paused Deployment without advancing its rollout.
 
 See: chapter *Revisions and scaling*; upstream ``pkg/controller/deployment/sync.go``.
 """
@@ -45,14 +45,14 @@ from kcm_lite.controllers.deployment.types import DeploymentController, View
 
 # %% book/09b_revisions_and_scaling.ipynb#83dc9cd4
 async def is_scaling_event(dc: DeploymentController, view: View) -> bool:
-    """Whether a set that wants pods remembers another size of its Deployment."""
+    """Return whether an active ReplicaSet has an outdated ``desired-replicas`` annotation."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     sizes = [number_of(rs, DESIRED_REPLICAS) for rs in active(old if new is None else [*old, new])]
     return any(size is not None and size != wanted(view.d) for size in sizes)
 
 
 async def sync(dc: DeploymentController, view: View) -> None:
-    """Scale, and nothing else: no new set, no progress."""
+    """Scale the existing ReplicaSets, without creating one or evaluating progress."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     await scale(dc, view.d, new, old)
     if view.d.spec.paused and rollback_to(view.d) is None:
@@ -64,10 +64,10 @@ async def sync(dc: DeploymentController, view: View) -> None:
 async def scale(
     dc: DeploymentController, d: Deployment, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
-    """Give one set the whole number, or each its share.
+    """Scale the only active ReplicaSet to the full count, or scale several proportionally.
 
     Raises:
-        StatusError: A write was refused; the next sync goes on from there.
+        StatusError: A write was rejected. The next sync completes the scaling.
     """
     only = find_active_or_latest(new, old)
     if only is not None:
@@ -84,7 +84,7 @@ async def scale(
 
 # %% book/09b_revisions_and_scaling.ipynb#f19d1bec
 async def check_paused_conditions(dc: DeploymentController, view: View) -> None:
-    """Note in the status that a rollout was paused or goes on, so that no deadline passes."""
+    """Record a pause or resume, so that paused time does not count toward the deadline."""
     d = view.d
     current = find_condition(d.status, PROGRESSING)
     if not has_progress_deadline(d) or (current is not None and current.reason == TIMED_OUT):

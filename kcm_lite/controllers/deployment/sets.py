@@ -1,8 +1,9 @@
 # Generated from book/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
 
-"""The sets of a Deployment: the new one, found or made, and their sizes.
+"""Find, create and scale the ReplicaSets of a Deployment.
 
-See: chapter *Deployment*; upstream ``pkg/controller/deployment/sync.go``.
+See: chapter *Deployment status and the progress deadline*; upstream
+``pkg/controller/deployment/sync.go``.
 """
 
 from __future__ import annotations
@@ -46,13 +47,13 @@ from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 async def get_all_replica_sets_and_sync_revision(
     dc: DeploymentController, view: View, *, create: bool
 ) -> tuple[ReplicaSet | None, list[ReplicaSet]]:
-    """Return the new set and the old ones; see to it that the new one has the highest number.
+    """Return the new and old ReplicaSets, ensuring that the new one has the highest revision.
 
     Args:
-        create: Make the new set if there is none; otherwise None is returned for it.
+        create: Create the new ReplicaSet if it is missing. Otherwise None is returned in its place.
 
     Raises:
-        StatusError: A write was refused.
+        StatusError: A write was rejected.
     """
     new = find_new_replica_set(view.d, view.sets)
     old = find_old_replica_sets(new, view.sets)
@@ -68,9 +69,9 @@ async def get_all_replica_sets_and_sync_revision(
 async def update_new_replica_set(
     dc: DeploymentController, view: View, rs: ReplicaSet, number: str
 ) -> ReplicaSet:
-    """Bring number, annotations and minReadySeconds up to date: of the set, then in the status.
+    """Update the ReplicaSet's revision, annotations and minReadySeconds, then the Deployment.
 
-    One of the two a sync: the write of the set wakes the next.
+    Each call writes at most one of the two objects. Writing the ReplicaSet triggers another sync.
     """
     d = view.d
     annotations, changed = set_new_replica_set_annotations(d, rs, number, exists=True)
@@ -88,7 +89,7 @@ async def update_new_replica_set(
 
 
 def note(dc: DeploymentController, view: View, status: str, reason: str, message: str) -> None:
-    """Set the Progressing condition of the Deployment that this sync works on."""
+    """Set the Progressing condition on this sync's copy of the Deployment."""
     change = condition(dc.clock.timestamp(), PROGRESSING, status, reason, message)
     view.d = replace(view.d, status=with_condition(view.d.status, change))
 
@@ -97,11 +98,11 @@ def note(dc: DeploymentController, view: View, status: str, reason: str, message
 async def create_new_replica_set(
     dc: DeploymentController, view: View, old: Sequence[ReplicaSet], number: str
 ) -> ReplicaSet:
-    """Make the set for the Deployment's template.
+    """Create the ReplicaSet for the Deployment's template.
 
     Raises:
-        AlreadyExists: Another set has the name; the next sync tries another name.
-        StatusError: The set could not be made, or the status not be written.
+        AlreadyExists: Another ReplicaSet has the same name. The next sync tries a different one.
+        StatusError: Creating the ReplicaSet or updating the status failed.
     """
     rs, d = new_replica_set(view.d, old), view.d
     annotations, _ = set_new_replica_set_annotations(d, rs, number, exists=False)
@@ -131,11 +132,11 @@ async def create_new_replica_set(
 async def own_or_collide(
     dc: DeploymentController, view: View, name: str, error: AlreadyExists
 ) -> ReplicaSet:
-    """Return the set that has the name if it is the right one; else count a collision.
+    """Return the existing ReplicaSet if its owner and template match, or record a collision.
 
     Raises:
-        NotFound: The cache does not have it yet.
-        AlreadyExists: It is not: the same ``error``.
+        NotFound: The ReplicaSet is not in the informer cache yet.
+        AlreadyExists: There is a hash collision, so ``error`` is raised again.
     """
     d = view.d
     rs = dc.sets.lister().get(d.metadata.namespace, name)
@@ -154,7 +155,7 @@ async def own_or_collide(
 async def tell_failure(
     dc: DeploymentController, view: View, rs: ReplicaSet, error: Exception
 ) -> None:
-    """Put into status and events that the set could not be made."""
+    """Report a failure to create the ReplicaSet in the Deployment's status and in an event."""
     if is_namespace_terminating(error):
         return
     text = f"Failed to create new replica set {quote(rs.metadata.name)}: {error}"
@@ -175,17 +176,17 @@ async def scale_replica_set(
     *,
     force: bool = False,
 ) -> ReplicaSet:
-    """Have a set want another number of pods, and remember the Deployment's size.
+    """Scale a ReplicaSet, and annotate it with the Deployment's replica counts.
 
     Args:
-        why: For the trace.
-        force: Write the remembered size even if the number stays.
+        why: The reason to record in the trace.
+        force: Update the annotations even if the ReplicaSet's replica count is unchanged.
 
     Returns:
-        The set as it is now.
+        The ReplicaSet after any update.
 
     Raises:
-        StatusError: The write was refused.
+        StatusError: The write was rejected.
     """
     have, meta = wanted(rs), rs.metadata
     annotations = {**meta.annotations, **replicas_annotations(d)}
@@ -202,7 +203,7 @@ async def scale_replica_set(
 
 # %% book/09a_sets_and_status.ipynb#e8c52ff1
 def tell_scaled(dc: DeploymentController, d: Deployment, name: str, have: int, size: int) -> None:
-    """Tell people that a set was scaled."""
+    """Record a ScalingReplicaSet event."""
     way = "up" if have < size else "down"
     since = f"from {have} to {size}" if dc.gates.scaled_from else f"to {size}"
     dc.recorder.event(d, "Normal", "ScalingReplicaSet", f"Scaled {way} replica set {name} {since}")

@@ -1,8 +1,9 @@
 # Generated from book/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
 
-"""What a Deployment's status says: counts, and three conditions with their reasons.
+"""Compute a Deployment's status: its replica counts and its three conditions.
 
-See: chapter *Deployment*; upstream ``progress.go`` and ``calculateStatus``.
+See: chapter *Deployment status and the progress deadline*; upstream ``progress.go`` and
+``calculateStatus``.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ PAUSED, RESUMED = "DeploymentPaused", "DeploymentResumed"
 
 
 def condition(now: datetime, type: str, status: str, reason: str, message: str) -> Condition:
-    """Return a condition that is updated and changed ``now``."""
+    """Return a condition with both timestamps set to ``now``."""
     return Condition(
         type=type,
         status=status,
@@ -47,20 +48,20 @@ def condition(now: datetime, type: str, status: str, reason: str, message: str) 
 
 
 def find_condition(status: DeploymentStatus, type: str) -> Condition | None:
-    """Return the condition of a type, if it is there."""
+    """Return the condition of the given type, or None."""
     return next((c for c in status.conditions if c.type == type), None)
 
 
 # %% book/09a_sets_and_status.ipynb#bddd16c8
 def without_condition(status: DeploymentStatus, type: str) -> DeploymentStatus:
-    """Return the status without the conditions of a type."""
+    """Return the status with all conditions of the given type removed."""
     return replace(status, conditions=tuple(c for c in status.conditions if c.type != type))
 
 
 def with_condition(status: DeploymentStatus, change: Condition) -> DeploymentStatus:
-    """Return the status with a condition, as it was if status and reason are the same.
+    """Return the status with a condition set, unless its status and reason are unchanged.
 
-    The time of the last transition stays if only the reason changes.
+    The last transition time is preserved if only the reason changes.
     """
     current = find_condition(status, change.type)
     if current is not None and current.status == change.status:
@@ -80,10 +81,10 @@ def calculate_status(
     *,
     terminating: bool = True,
 ) -> DeploymentStatus:
-    """Return the status that follows from what the sets report.
+    """Compute the Deployment's status from the statuses of its ReplicaSets.
 
     Args:
-        terminating: Also count the pods on their way out.
+        terminating: Also count terminating pods.
     """
     sets = [*old] if new is None else [*old, new]
     ready = available(sets)
@@ -108,7 +109,7 @@ def calculate_status(
 
 # %% book/09a_sets_and_status.ipynb#4bbf7036
 def count_terminating(sets: Sequence[ReplicaSet]) -> int | None:
-    """Return how many pods are on their way out; None if a set that was synced does not say."""
+    """Count the terminating pods. Return None if a synced ReplicaSet does not report its count."""
     counts = [
         rs.status.terminating_replicas
         for rs in sets
@@ -119,12 +120,12 @@ def count_terminating(sets: Sequence[ReplicaSet]) -> int | None:
 
 # %% book/09a_sets_and_status.ipynb#9fd59339
 def has_progress_deadline(d: Deployment) -> bool:
-    """Whether a rollout that makes no progress will be reported."""
+    """Return whether the Deployment has a progress deadline."""
     return d.spec.progress_deadline_seconds not in (None, UNLIMITED)
 
 
 def deployment_timed_out(d: Deployment, status: DeploymentStatus, now: datetime) -> bool:
-    """Whether the last progress is longer ago than the deadline allows."""
+    """Return whether the time since the last progress exceeds the deadline."""
     current, deadline = find_condition(status, PROGRESSING), d.spec.progress_deadline_seconds
     if not has_progress_deadline(d) or deadline is None or current is None:
         return False
@@ -137,7 +138,7 @@ def deployment_timed_out(d: Deployment, status: DeploymentStatus, now: datetime)
 def estimate_progress(
     d: Deployment, status: DeploymentStatus, new: ReplicaSet | None, now: datetime
 ) -> DeploymentStatus:
-    """Return the status with what can be said of the rollout: done, under way, or stuck."""
+    """Update the Progressing condition to show that the rollout is complete, active or stuck."""
     if not has_progress_deadline(d):
         return without_condition(status, PROGRESSING)
     current = find_condition(d.status, PROGRESSING)
@@ -163,7 +164,7 @@ def estimate_progress(
 
 # %% book/09a_sets_and_status.ipynb#d18aac86
 def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condition | None:
-    """Return the failure that a set reports, the new one first, as a Deployment's condition."""
+    """Return a ReplicaFailure condition to copy, checking the new ReplicaSet first."""
     for rs in [*([] if new is None else [new]), *old]:
         for c in rs.status.conditions:
             if c.type == REPLICA_FAILURE:
@@ -175,10 +176,10 @@ def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condit
 async def sync_rollout_status(
     dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
-    """Write the status of a rollout if it has changed; else come back for the deadline.
+    """Write the rollout's status if it has changed. Otherwise requeue for the progress deadline.
 
     Raises:
-        StatusError: The write was refused.
+        StatusError: The write was rejected.
     """
     d, now = view.d, dc.clock.now()
     terminating = dc.gates.terminating_replicas
@@ -199,7 +200,7 @@ async def sync_rollout_status(
 async def sync_deployment_status(
     dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
-    """Write counts and availability if they have changed, and nothing about progress."""
+    """Update the replica counts and the Available condition, without evaluating progress."""
     terminating = dc.gates.terminating_replicas
     status = calculate_status(view.d, new, old, dc.clock.timestamp(), terminating=terminating)
     if status != view.d.status:
@@ -210,7 +211,7 @@ async def sync_deployment_status(
 def requeue_stuck_deployment(
     dc: DeploymentController, d: Deployment, status: DeploymentStatus
 ) -> None:
-    """Come back when the deadline has passed: nothing else may happen until then."""
+    """Schedule a sync for just after the deadline, in case no watch event triggers one."""
     current, deadline = find_condition(d.status, PROGRESSING), d.spec.progress_deadline_seconds
     if not has_progress_deadline(d) or deadline is None or current is None:
         return
@@ -228,7 +229,7 @@ def requeue_stuck_deployment(
 def record_timeout(
     dc: DeploymentController, d: Deployment, status: DeploymentStatus, now: datetime
 ) -> None:
-    """Record that the status says for the first time that the deadline has passed."""
+    """Record in the trace when the progress deadline is first exceeded."""
     before, after = (find_condition(s, PROGRESSING) for s in (d.status, status))
     if before is None or after is None or TIMED_OUT in (before.reason, None):
         return

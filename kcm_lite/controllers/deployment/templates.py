@@ -1,8 +1,9 @@
 # Generated from book/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
 
-"""Which set belongs to a template: the same template finds it, a hash names it.
+"""Find the ReplicaSet for a pod template, or build one that is named after the template's hash.
 
-See: chapter *Deployment*; upstream ``EqualIgnoreHash``, ``ComputeHash``, ``FindNewReplicaSet``.
+See: chapter *Deployment status and the progress deadline*; upstream ``EqualIgnoreHash``,
+``ComputeHash``, ``FindNewReplicaSet``.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ HASH_LABEL = "pod-template-hash"
 
 @by_identity
 def comparable(template: PodTemplateSpec) -> Any:
-    """Return a template as it is compared: without the hash label, an empty list being none."""
+    """Normalize a template for comparison by removing the hash label and any empty lists."""
     meta = template.metadata
     labels = {k: v for k, v in meta.labels.items() if k != HASH_LABEL}
     return _pruned(to_wire(replace(template, metadata=replace(meta, labels=labels))))
@@ -40,12 +41,12 @@ def _pruned(value: Any) -> Any:
 
 
 def equal_ignore_hash(a: PodTemplateSpec, b: PodTemplateSpec) -> bool:
-    """Whether two templates make the same pods."""
+    """Return whether two templates are equal apart from the hash label."""
     return a is b or bool(comparable(a) == comparable(b))
 
 
 def compute_hash(template: PodTemplateSpec, collision_count: int | None) -> str:
-    """Return a few letters that stand for a template; another count gives others."""
+    """Return a short hash of the template and the collision count."""
     text = json.dumps([comparable(template), collision_count], sort_keys=True)
     number = int.from_bytes(hashlib.blake2b(text.encode(), digest_size=4).digest(), "big")
     return safe_encode_string(str(number))
@@ -53,7 +54,7 @@ def compute_hash(template: PodTemplateSpec, collision_count: int | None) -> str:
 
 # %% book/09a_sets_and_status.ipynb#12a6658d
 def find_new_replica_set(d: Deployment, sets: Sequence[ReplicaSet]) -> ReplicaSet | None:
-    """Return the oldest set with the Deployment's template; ``sets`` have the oldest first."""
+    """Return the oldest ReplicaSet with the Deployment's template. Pass ``sets`` oldest first."""
     for rs in sets:
         if equal_ignore_hash(rs.spec.template, d.spec.template):
             return rs
@@ -61,7 +62,7 @@ def find_new_replica_set(d: Deployment, sets: Sequence[ReplicaSet]) -> ReplicaSe
 
 
 def find_old_replica_sets(new: ReplicaSet | None, sets: Sequence[ReplicaSet]) -> list[ReplicaSet]:
-    """Return all sets but the new one."""
+    """Return all ReplicaSets except the new one."""
     return [rs for rs in sets if new is None or rs.metadata.uid != new.metadata.uid]
 
 
@@ -70,16 +71,16 @@ MAX_NAME_LENGTH = 253
 
 
 def generate_replica_set_name(deployment: str, digest: str) -> str:
-    """Return the set's name: the Deployment's, cut where it must be, and the hash."""
+    """Join the Deployment's name, truncated if necessary, and the hash into a ReplicaSet name."""
     room = MAX_NAME_LENGTH - 1 - len(digest)
     return f"{deployment[:room] if room > 0 else deployment}-{digest}"
 
 
 def new_replica_set(d: Deployment, old: Sequence[ReplicaSet]) -> ReplicaSet:
-    """Return the set for the Deployment's template, as large as it may be at first.
+    """Build a ReplicaSet for the Deployment's template, with as many replicas as allowed.
 
     Raises:
-        ValueError: The strategy or its surge is unknown.
+        ValueError: The strategy is unknown, or its maxSurge is invalid.
     """
     template, selector = d.spec.template, d.spec.selector or LabelSelector()
     digest = {HASH_LABEL: compute_hash(template, d.status.collision_count)}

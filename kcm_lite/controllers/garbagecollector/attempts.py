@@ -1,6 +1,6 @@
 # Generated from book/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
-"""One look at one node of the graph: what has lost its owners goes, what waits is let go.
+"""Process one graph node: delete its object, orphan its dependents or remove its finalizer.
 
 See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 """
@@ -36,20 +36,20 @@ NAME = "generic-garbage-collector"
 
 # %% book/11a_garbage_collection.ipynb#a05c9fd6
 class RestMappingError(Exception):
-    """A reference to a kind that nobody knows (yet): tried again later."""
+    """A reference specifies an unknown kind. The node is retried in case the kind is added."""
 
 
 class NotObserved(RuntimeError):
-    """The object exists but no watch has shown it yet: looked at again later."""
+    """The object exists, but no informer has observed it yet. The node is retried later."""
 
 
 class NamespacedOwner(Exception):
-    """A cluster-scoped object names a namespaced owner: an error that no retry can mend."""
+    """A cluster-scoped object refers to a namespaced owner. This error is not retried."""
 
 
 @dataclass(slots=True)
 class GarbageCollector:
-    """The collector: a client, the graph, the two queues, and the kinds that it watches."""
+    """The garbage collector's state: its client, graph, work queues and watched kinds."""
 
     client: Client
     clock: Clock
@@ -76,10 +76,10 @@ def resource_for(api_version: str, kind: str, kinds: Kinds | None = None) -> Res
 
 
 async def get_live(gc: GarbageCollector, who: Identity) -> Object:
-    """Return the object as the server has it now.
+    """Read the object directly from the API server.
 
     Raises:
-        NotFound: It is gone, or another object has its name.
+        NotFound: The object was deleted, or was recreated with a different UID.
         NamespacedOwner: The kind is namespaced and no namespace is known.
     """
     resource = resource_for(who.api_version, who.kind, gc.kinds)
@@ -96,7 +96,7 @@ async def get_live(gc: GarbageCollector, who: Identity) -> Object:
 # %% book/11a_garbage_collection.ipynb#86cfe029
 @dataclass(slots=True)
 class References:
-    """The owner references of one object, by what has become of the owners."""
+    """An object's owner references, grouped by the state of the owner."""
 
     solid: list[OwnerReference]
     dangling: list[OwnerReference]
@@ -106,7 +106,7 @@ class References:
 async def classify_references(
     gc: GarbageCollector, item: Identity, refs: Iterable[OwnerReference]
 ) -> References:
-    """Ask the server (or the memory of absent owners) about every owner."""
+    """Classify each reference, using the absent-owner cache or the API server."""
     found = References([], [], [])
     for ref in refs:
         owner = await live_owner(gc, item, ref)
@@ -123,7 +123,7 @@ async def classify_references(
 
 # %% book/11a_garbage_collection.ipynb#4687aebb
 async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) -> Object | None:
-    """Return the owner that ``ref`` names, or None if there is none: a dangling reference."""
+    """Return the owner that ``ref`` refers to, or None if the reference is dangling."""
     if (
         coordinates(ref, "") in gc.graph.absent
         or coordinates(ref, item.namespace) in gc.graph.absent
@@ -140,19 +140,20 @@ async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) 
 
 # %% book/11a_garbage_collection.ipynb#5aaad71b
 async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
-    """Look at one node and delete its object if no owner is left.
+    """Delete the node's object if it has no remaining owners.
 
     Raises:
-        Exception: Anything that is worth another try; the queue retries with back-off.
+        Exception: A retryable error occurred. The worker requeues the node with backoff.
 
-    See: section *One look at one node*; upstream ``attemptToDeleteItem`` and its worker.
+    See: section *Deciding whether to delete an object*; upstream ``attemptToDeleteItem`` and its
+    worker.
     """
     if node.virtual:
         known = gc.graph.nodes.get(node.identity.uid)
         if known is None or not known.virtual:
-            return  # gone, or seen by a watch meanwhile
+            return  # removed or observed since it was enqueued
     if node.being_deleted and not node.deleting_dependents:
-        return  # on its way out already; its dependents wake when it is gone
+        return  # already terminating; the delete event will enqueue its dependents
     try:
         latest = await get_live(gc, node.identity)
         if node.deleting_dependents:
@@ -170,7 +171,7 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
 
 # %% book/11a_garbage_collection.ipynb#aec9a14a
 async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
-    """Decide by the owners of ``latest`` what becomes of it, and do it."""
+    """Keep, patch or delete ``latest``, depending on the state of its owners."""
     refs = await classify_references(gc, node.identity, latest.metadata.owner_references)
     lost = [ref.uid for ref in [*refs.dangling, *refs.waiting]]
     for ref in refs.dangling:
@@ -186,7 +187,7 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
             await patch(gc, node.identity, release_patch(lost, node.identity.uid))
     elif refs.waiting and node.dependents:
         if any(dependent.deleting_dependents for dependent in node.dependents):
-            await unblock_owners(gc, node)  # perhaps a circle: do not wait for each other
+            await unblock_owners(gc, node)  # a reference cycle would otherwise deadlock
         await delete(
             gc, node, latest, "Foreground", "its owner waits, and it has dependents itself"
         )
@@ -202,10 +203,10 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
 
 # %% book/11a_garbage_collection.ipynb#85e782cc
 async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, why: str) -> None:
-    """Delete ``latest`` if it is still what was looked at.
+    """Delete ``latest``, with its UID and resourceVersion as preconditions.
 
-    A conflict is retried without the version if the owners are unchanged: a busy object (a pod
-    whose status changes) must not escape the collector.
+    After a conflict, retry without the resourceVersion if the owner references are unchanged.
+    Otherwise a frequently updated object, such as a pod, might never be collected.
     """
     decide(gc, node, "collect", f"{why}: deleted with propagation {policy}")
     who, meta = node.identity, latest.metadata
@@ -243,7 +244,7 @@ async def patch(gc: GarbageCollector, who: Identity, body: dict[str, Any]) -> No
 
 
 async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
-    """Take ``blockOwnerDeletion`` off all references of ``node``."""
+    """Set ``blockOwnerDeletion`` to false in the owner references of ``node``."""
     refs = [
         {
             "apiVersion": r.api_version,
@@ -264,7 +265,7 @@ async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
 
 # %% book/11a_garbage_collection.ipynb#1d23bdfb
 async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
-    """Let a foreground owner go when nothing blocks it; queue what still does."""
+    """Enqueue the owner's blocking dependents, or remove its finalizer if there are none."""
     blocking = blocking_dependents(node)
     blocked = f"blocked by {len(blocking)} of {len(node.dependents)} dependents"
     decide(gc, node, "wait" if blocking else "finalizer", blocked)
@@ -276,10 +277,10 @@ async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
 
 
 async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
-    """Take the owner's reference off all its dependents, then its finalizer.
+    """Remove the owner reference from every dependent, then remove the owner's finalizer.
 
     Raises:
-        ExceptionGroup: Some dependents could not be patched; tried again later.
+        ExceptionGroup: Some dependents could not be patched. The node is retried later.
     """
     owner = node.identity
     decide(gc, node, "orphan", f"dependents that stay: {len(node.dependents)}")
@@ -298,7 +299,7 @@ async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
 
 # %% book/11a_garbage_collection.ipynb#9e6ced63
 async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str) -> None:
-    """Take ``finalizer`` off the owner; on a conflict read again, up to four times."""
+    """Remove ``finalizer`` from the owner, making up to four attempts if there are conflicts."""
     delay = 0.01
     for attempt in range(4):
         try:

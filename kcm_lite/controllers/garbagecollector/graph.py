@@ -1,6 +1,6 @@
 # Generated from book/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
-"""The ownership graph: one node per object, built from watches alone.
+"""The ownership graph, which has one node per object and is built from watch events.
 
 See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector/graph_builder.go``.
 """
@@ -16,7 +16,7 @@ from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 
 # %% book/11a_garbage_collection.ipynb#16cd2fd1
 class Identity(msgspec.Struct, frozen=True, order=True, gc=False):
-    """What an owner reference says about an object, and the namespace it is looked for in."""
+    """The identifying fields of an owner reference, plus the namespace to look in."""
 
     kind: str
     api_version: str
@@ -32,7 +32,7 @@ class Identity(msgspec.Struct, frozen=True, order=True, gc=False):
 # %% book/11a_garbage_collection.ipynb#15a14ca2
 @dataclass(slots=True, eq=False, repr=False)
 class Node:
-    """An object in the graph. ``virtual``: known only from a reference, not yet seen by a watch."""
+    """An object in the graph. A ``virtual`` node is referenced but has not been observed yet."""
 
     identity: Identity
     owners: tuple[OwnerReference, ...] = ()
@@ -58,23 +58,23 @@ def blocking_dependents(node: Node) -> list[Node]:
 
 
 # %% book/11a_garbage_collection.ipynb#9c50e846
-ABSENT_OWNERS = 500  # how many absent owners are remembered, as upstream
+ABSENT_OWNERS = 500  # the size of the absent-owner cache, as in upstream
 
 
 @dataclass(slots=True)
 class Graph:
-    """Every object by UID, and whom to tell when one deserves a look."""
+    """All nodes, indexed by UID, and the callbacks that enqueue or report a node."""
 
     attempt_to_delete: Callable[[Node], None]
     attempt_to_orphan: Callable[[Node], None]
-    retry_delete: Callable[[Node], None]  # the same, later: rate limited
+    retry_delete: Callable[[Node], None]  # like attempt_to_delete, but rate limited
     invalid_namespace: Callable[[Node, OwnerReference], None]
     nodes: dict[str, Node] = field(default_factory=dict)
     absent: OrderedDict[Identity, None] = field(default_factory=OrderedDict)
 
 
 def remember_absent(graph: Graph, owner: Identity) -> None:
-    """Note that ``owner`` does not exist; forget the oldest such note when there are too many."""
+    """Add ``owner`` to the absent-owner cache, evicting the oldest entry if the cache is full."""
     graph.absent[owner] = None
     graph.absent.move_to_end(owner)
     if len(graph.absent) > ABSENT_OWNERS:
@@ -82,19 +82,22 @@ def remember_absent(graph: Graph, owner: Identity) -> None:
 
 
 def identity_of(obj: Object) -> Identity:
-    """Return who ``obj`` is."""
+    """Return the identity of ``obj``."""
     meta = obj.metadata
     return Identity(obj.KIND, obj.API_VERSION, meta.namespace, meta.name, meta.uid)
 
 
 def coordinates(ref: OwnerReference, namespace: str) -> Identity:
-    """Return who ``ref`` says its owner is, looked for in ``namespace``."""
+    """Return the identity of the owner that ``ref`` refers to in ``namespace``."""
     return Identity(ref.kind, ref.api_version, namespace, ref.name, ref.uid)
 
 
 # %% book/11a_garbage_collection.ipynb#d17b1c2a
 def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) -> None:
-    """Link ``node`` to its owners; make virtual ones; queue ``node`` if a reference looks wrong."""
+    """Link ``node`` to its owners, and enqueue it if a reference looks invalid.
+
+    Owners that have not been observed yet are added as virtual nodes.
+    """
     suspicious = False
     for ref in refs:
         owner = graph.nodes.get(ref.uid)
@@ -121,14 +124,14 @@ def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) ->
 
 
 def same_coordinates(ref: OwnerReference, owner: Identity) -> bool:
-    """Say whether ``ref`` names ``owner``; the namespace is not part of a reference."""
+    """Return whether ``ref`` refers to ``owner``. References do not include a namespace."""
     named = (ref.kind, ref.api_version, ref.name, ref.uid)
     return named == (owner.kind, owner.api_version, owner.name, owner.uid)
 
 
 # %% book/11a_garbage_collection.ipynb#c2c17b9e
 def process_update(graph: Graph, old: Object | None, new: Object) -> None:
-    """Take an added or changed object into the graph and queue what it wakes."""
+    """Apply an add or update event to the graph, and enqueue the affected nodes."""
     meta = new.metadata
     node = graph.nodes.get(meta.uid)
     if node is None:
@@ -150,12 +153,12 @@ def process_update(graph: Graph, old: Object | None, new: Object) -> None:
 
 # %% book/11a_garbage_collection.ipynb#69a5aa5d
 def deletion_waits_for(meta: ObjectMeta, finalizer: str) -> bool:
-    """Say whether the object is being deleted and ``finalizer`` holds it."""
+    """Return whether the object is being deleted and still has ``finalizer``."""
     return meta.deletion_timestamp is not None and finalizer in meta.finalizers
 
 
 def start_deletion(graph: Graph, old: ObjectMeta | None, new: ObjectMeta, node: Node) -> None:
-    """Queue a node whose deletion has just begun to wait for orphaning or for its dependents."""
+    """Enqueue a node whose orphan or foreground deletion has just started."""
 
     def starts(finalizer: str) -> bool:
         return deletion_waits_for(new, finalizer) and not (
@@ -173,10 +176,10 @@ def start_deletion(graph: Graph, old: ObjectMeta | None, new: ObjectMeta, node: 
 
 # %% book/11a_garbage_collection.ipynb#d59ca6d4
 def observe(graph: Graph, node: Node, seen: Identity) -> Node:
-    """Turn a virtual node into a real one now that a watch has shown the object."""
+    """Convert a virtual node to a real one after its object has been observed."""
     if node.identity != seen:
         for dependent in partition_dependents(node, seen)[1]:
-            graph.attempt_to_delete(dependent)  # it refers to the owner by wrong coordinates
+            graph.attempt_to_delete(dependent)  # its reference does not match the real owner
         node = replace(node, identity=seen, dependents=dict(node.dependents))
         graph.nodes[seen.uid] = node
     node.virtual = False
@@ -184,7 +187,7 @@ def observe(graph: Graph, node: Node, seen: Identity) -> Node:
 
 
 def change_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) -> None:
-    """Move ``node`` to its new owners and queue the owners that no longer wait for it."""
+    """Update the owners of ``node``, and enqueue those that it no longer blocks."""
     old = {ref.uid: ref for ref in node.owners}
     new = {ref.uid: ref for ref in refs}
     for uid, ref in old.items():
@@ -198,7 +201,7 @@ def change_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) ->
 
 
 def unlink(graph: Graph, node: Node, owners: Iterable[str]) -> None:
-    """Take ``node`` off the dependents of the ``owners`` (UIDs)."""
+    """Remove ``node`` from the dependents of ``owners`` (UIDs)."""
     for uid in owners:
         if owner := graph.nodes.get(uid):
             owner.dependents.pop(node, None)
@@ -206,9 +209,9 @@ def unlink(graph: Graph, node: Node, owners: Iterable[str]) -> None:
 
 # %% book/11a_garbage_collection.ipynb#20bf5652
 def process_delete(graph: Graph, gone: Identity, *, virtual: bool = False) -> None:
-    """Take a deleted object out of the graph and queue its dependents and its waiting owners.
+    """Remove a deleted object from the graph, and enqueue its dependents and waiting owners.
 
-    ``virtual``: no watch said so, but the server has no such object (a virtual delete event).
+    ``virtual`` is true if the absence was detected by an API request instead of a watch event.
     """
     node = graph.nodes.get(gone.uid)
     if node is None:
@@ -229,9 +232,10 @@ def process_delete(graph: Graph, gone: Identity, *, virtual: bool = False) -> No
 
 # %% book/11a_garbage_collection.ipynb#d406e321
 def confirm_absence(graph: Graph, node: Node, gone: Identity) -> bool:
-    """Say whether ``node`` may leave the graph, now that the server has no object ``gone``.
+    """Return whether ``node`` can be removed, given that the object ``gone`` does not exist.
 
-    False when some dependents (or a watch) know the UID under other coordinates: tried next.
+    Return False if a dependent or a watch event associates the UID with a different identity.
+    A virtual node is then retried with that identity.
     """
     if not node.virtual and node.identity == gone:
         return True
@@ -268,7 +272,7 @@ def partition_dependents(node: Node, owner: Identity) -> tuple[list[Node], list[
 
 
 def next_identity(dependents: list[Node], absent: Identity) -> Identity | None:
-    """Return the next description of the UID that the dependents use, in a fixed round."""
+    """Return the next identity that the dependents use for this UID, cycling in sorted order."""
     found = set()
     for dependent in dependents:
         for ref in dependent.owners:

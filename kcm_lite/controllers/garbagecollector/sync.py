@@ -1,6 +1,6 @@
 # Generated from book/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
-"""Deletes what has lost its owners, along owner references, with three propagation policies.
+"""The garbage collector, which performs cascading deletion by following owner references.
 
 See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 """
@@ -54,7 +54,7 @@ def new_garbage_collector(
     metrics: Registry | None = None,
     kinds: Kinds | None = None,
 ) -> GarbageCollector:
-    """Build the collector and let it watch every kind except events."""
+    """Build the garbage collector, and register handlers for every kind except Event."""
     queues = [
         RateLimitingQueue[Node](
             name, clock=clock, trace=trace, metrics=queue_metrics(metrics, name, clock)
@@ -72,7 +72,7 @@ def new_garbage_collector(
         )
 
     if metrics is not None:
-        metrics.counter(*SYNC_ERRORS).with_labels()  # kinds are known, so it stays 0
+        metrics.counter(*SYNC_ERRORS).with_labels()  # always 0, because we skip API discovery
     delete, orphan = queues
     graph = Graph(delete.add, orphan.add, delete.add_rate_limited, invalid_namespace)
     gc = GarbageCollector(client, clock, graph, delete, orphan, trace, informers)
@@ -83,7 +83,7 @@ def new_garbage_collector(
 
 # %% book/11a_garbage_collection.ipynb#cd68ad30
 def watch_kinds(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
-    """Watch every kind except events that is not watched yet."""
+    """Register handlers for any kinds that are not watched yet, except Event."""
     for resource in (*RESOURCES, *gc.kinds.own):
         if resource.type is not Event and resource.type not in gc.watched:
             gc.watched.add(resource.type)
@@ -91,14 +91,14 @@ def watch_kinds(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
 
 
 def monitor(gc: GarbageCollector, informers: SharedInformerFactory, kind: type[Object]) -> None:
-    """Feed the graph with what the watch of one kind shows."""
+    """Apply the watch events of one kind to the graph."""
 
     def on_update(old: Object, new: Object) -> None:
         was, meta = old.metadata, new.metadata
         if (
             was.owner_references is not meta.owner_references
             or meta.deletion_timestamp is not None
-            or was.uid != meta.uid  # a deletion and a new creation in between were missed
+            or was.uid != meta.uid  # the watch missed a deletion and recreation
         ):
             process_update(gc.graph, old, new)
 
@@ -115,7 +115,7 @@ def monitor(gc: GarbageCollector, informers: SharedInformerFactory, kind: type[O
 
 
 def stand_in(identity: Identity, kinds: Kinds | None = None) -> Object:
-    """Return an object that stands for ``identity`` where only its name matters: in an event."""
+    """Build a placeholder object with this identity, to use as the subject of an event."""
     kind = resource_for(identity.api_version, identity.kind, kinds).type
     meta = ObjectMeta(namespace=identity.namespace, name=identity.name, uid=identity.uid)
     return kind(metadata=meta)
@@ -123,7 +123,7 @@ def stand_in(identity: Identity, kinds: Kinds | None = None) -> Object:
 
 # %% book/11a_garbage_collection.ipynb#9944138d
 async def discover(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
-    """Watch every kind that joins from now on."""
+    """Start watching each new kind when it is registered."""
     joined = asyncio.Event()
     gc.kinds.tell(joined)
     while True:

@@ -1,8 +1,8 @@
 # Generated from book/92_code_of_1_22.ipynb by tools/tangle.py; edit it there.
 
-"""A Job's sync as v1.22 had it: count the pods that are there, and let the queue delay retries.
+"""The v1.22 Job sync, which counts existing pods and relies on the work queue for backoff.
 
-The queue did the waiting up to v1.26.
+Kubernetes used the work queue for pod failure backoff up to v1.26.
 
 See: chapter *The code of 1.22*; ``pkg/controller/job`` of v1.22.
 """
@@ -45,9 +45,9 @@ from kcm_lite.reconcile.podutil import filter_active_pods
 
 # %% book/92_code_of_1_22.ipynb#a958c389
 class PatientQueue(RateLimitingQueue[str]):
-    """A queue that remembers a key's failures until its controller says otherwise.
+    """A queue that keeps a key's failure count until the controller explicitly resets it.
 
-    A worker forgets them after every sync without an error; 1.22's worker of Jobs did not.
+    Workers normally reset the count after every successful sync, but the 1.22 Job worker did not.
     """
 
     __slots__ = ()
@@ -56,21 +56,21 @@ class PatientQueue(RateLimitingQueue[str]):
         """Do nothing; see `forget_failures`."""
 
     def forget_failures(self, item: str) -> None:
-        """Let the key's next failure count as its first."""
+        """Reset the key's failure count."""
         super().forget(item)
 
 
 def forget(jc: JobController, key: str) -> None:
-    """Forget the failures of a Job."""
+    """Reset a Job's backoff."""
     if isinstance(jc.queue, PatientQueue):
         jc.queue.forget_failures(key)
 
 
 def leave_to_queue(jc: JobController, view: View, before: Job) -> None:
-    """Let the queue wait after a new failure, and forget them all after a success.
+    """Trigger the queue's backoff after a pod fails, and reset it after a pod succeeds.
 
     Raises:
-        RuntimeError: A pod has failed: so the key comes back after the next, longer wait.
+        RuntimeError: A pod has failed, so the worker must requeue the key with a longer delay.
     """
     if view.failed > before.status.failed and not is_job_finished(view.job):
         raise RuntimeError(f'failed pod(s) detected for job key "{view.key}"')
@@ -80,11 +80,11 @@ def leave_to_queue(jc: JobController, view: View, before: Job) -> None:
 
 # %% book/92_code_of_1_22.ipynb#ea5f3d16
 async def sync_job_1_22(jc: JobController, key: str) -> None:
-    """Bring one Job a step further, as v1.22 did.
+    """Sync one Job with the v1.22 logic.
 
     Raises:
-        RuntimeError: A pod has failed: the queue is to wait before the next sync.
-        Exception: What a claim or a write failed with.
+        RuntimeError: A pod has failed, so the worker must requeue the key with backoff.
+        Exception: Claiming pods or writing to the API server failed.
     """
     job = jc.jobs.indexer.get(key)
     if job is None:
@@ -101,12 +101,12 @@ async def sync_job_1_22(jc: JobController, key: str) -> None:
         try:
             await measured(jc.metrics, jc.clock, job, key, step_1_22(jc, job))
         except Conflict:
-            return  # whoever changed the Job has it synced again
+            return  # the conflicting update triggers another sync
 
 
 # %% book/92_code_of_1_22.ipynb#ef85eb53
 async def step_1_22(jc: JobController, job: Job) -> None:
-    """Count, judge, act on the pods, write the counts."""
+    """Count the pods, check for failure, create or delete pods, and update the status."""
     key, may_act = object_key(job), jc.expectations.satisfied_expectations(object_key(job))
     view = count_pods(job, await claim_pods(jc, job))
     if job.status.start_time is None and not job.spec.suspend:
@@ -118,7 +118,7 @@ async def step_1_22(jc: JobController, job: Job) -> None:
     if view.end is not None:
         active = len(view.active)
         _, error = await delete_active_pods(jc, view)
-        view.active_count, view.failed = 0, view.failed + active  # whatever became of them
+        view.active_count, view.failed = 0, view.failed + active  # even if a deletion failed
     else:
         error, suspended = await go_on_1_22(jc, view, may_act)
     more = view.succeeded > job.status.succeeded
@@ -133,7 +133,7 @@ async def step_1_22(jc: JobController, job: Job) -> None:
 
 # %% book/92_code_of_1_22.ipynb#a9490b16
 def count_pods(job: Job, pods: list[Pod]) -> View:
-    """Count the pods that are there: one that was deleted does not count, or no longer."""
+    """Count the existing pods. A pod that has been removed is no longer counted."""
     view = View(job, job.status, pods, filter_active_pods(pods))
     valid = [pod for pod in pods if has_valid_index(pod, job)]
     view.active_count = len(view.active)
@@ -147,7 +147,7 @@ def count_pods(job: Job, pods: list[Pod]) -> View:
 
 
 def judge_1_22(jc: JobController, view: View, new_failure: bool) -> Condition | None:
-    """Say whether the Job has failed: by a new failure beyond the limit, or by its deadline."""
+    """Return a Failed condition if the Job has exceeded its backoff limit or its deadline."""
     job, now = view.job, jc.clock.timestamp()
     spec = job.spec
     beyond = view.failed > (spec.backoff_limit or 0) and len(view.active) != spec.parallelism
@@ -163,7 +163,7 @@ def judge_1_22(jc: JobController, view: View, new_failure: bool) -> Condition | 
 
 # %% book/92_code_of_1_22.ipynb#e7610c25
 async def go_on_1_22(jc: JobController, view: View, may_act: bool) -> tuple[Exception | None, bool]:
-    """Manage the pods; then see whether the Job is complete, suspended or resumed."""
+    """Create or delete pods, then check whether the Job is complete, suspended or resumed."""
     error, managed = None, may_act and view.job.metadata.deletion_timestamp is None
     if managed:
         error = await manage_job(jc, view)
@@ -177,9 +177,10 @@ async def go_on_1_22(jc: JobController, view: View, may_act: bool) -> tuple[Exce
 
 # %% book/92_code_of_1_22.ipynb#7938824d
 async def write_counts(jc: JobController, view: View, suspended: bool) -> bool:
-    """Write what was counted, and the end, in one status; return whether there was a need to.
+    """Write the counts and any terminal condition, and return whether an update was needed.
 
-    Today's server lets no count sink and wants a forerunner of every end: the status has them.
+    To pass the current API server's validation, the succeeded and failed counts never decrease,
+    and a terminal condition is preceded by FailureTarget or SuccessCriteriaMet.
     """
     before, end = view.job.status, view.end
     status = replace(
