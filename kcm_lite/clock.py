@@ -1,6 +1,6 @@
 # Generated from book/03_virtual_time.ipynb by tools/tangle.py; edit it there.
 
-"""Virtual time: ordinary asyncio coroutines on an event loop whose clock jumps.
+"""Virtual time: run ordinary asyncio coroutines on an event loop that skips idle time.
 
 >>> clock = VirtualClock()
 >>> async def nap() -> None:
@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 # %% book/03_virtual_time.ipynb#71a45c4e
 class Clock(Protocol):
-    """What the rest of the package may use of time (``clock.Clock``)."""
+    """The interface for reading the time and scheduling work (``clock.Clock``)."""
 
     def time(self) -> float:
         """Seconds since this clock's start, to the nanosecond."""
@@ -40,31 +40,31 @@ class Clock(Protocol):
         """The date and time in UTC, to the microsecond."""
 
     def timestamp(self) -> datetime:
-        """``now()`` cut to whole seconds: what an API timestamp carries."""
+        """``now()`` truncated to whole seconds, the precision of API timestamps."""
 
     def sleep(self, seconds: float, *, background: bool = False) -> Awaitable[None]:
-        """Wait; a *background* sleep belongs to a periodic loop, and ``settle()`` ignores it."""
+        """Sleep. Periodic loops set ``background`` so that ``settle()`` need not wait for them."""
 
     def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
-        """Start a worker that nobody awaits; if it crashes, the run ends with its error."""
+        """Start a worker task. If it raises an exception, the run fails with that exception."""
 
     def call_soon(self, callback: Callback, *args: Any) -> asyncio.Handle:
-        """Call back in this instant, after everything that is ready already."""
+        """Schedule a callback for the current instant, after those that are already queued."""
 
     def call_later(self, delay: float, callback: Callback, *args: Any) -> asyncio.TimerHandle:
-        """Call back ``delay`` seconds from now, unless the handle is cancelled before."""
+        """Schedule a callback in ``delay`` seconds, and return a handle that can cancel it."""
 
     def call_at(self, when: float, callback: Callback, *args: Any) -> asyncio.TimerHandle:
-        """Call back when ``time()`` is ``when``, or in this instant if that is past."""
+        """Schedule a callback for time ``when``, or for now if that time has passed."""
 
 
 # %% book/03_virtual_time.ipynb#739d9fd2
 class RunLimit(RuntimeError):
-    """A run took more steps, or more virtual time, than it may."""
+    """A run exceeded its limit on steps or on virtual time."""
 
 
 def _accuse(loop: Loop, limit: int) -> Iterator[None]:
-    """Watch whose the next thousand steps are, then raise ``RunLimit``."""
+    """Sample the next thousand steps, then raise ``RunLimit`` naming the busiest tasks."""
     steps: Counter[str] = Counter()
     for _ in range(1000):
         if loop._ready and loop._ready[0].callback:
@@ -75,7 +75,7 @@ def _accuse(loop: Loop, limit: int) -> Iterator[None]:
 
 
 def _name(callback: Any) -> str:
-    """The name of a task, if the callback is a step of it, or else of the function."""
+    """Return the name of the callback's task, or the function's name if it has no task."""
     if isinstance(callback, partial):
         return _name(callback.func)
     owner = getattr(callback, "__self__", None)
@@ -86,11 +86,11 @@ def _name(callback: Any) -> str:
 
 # %% book/03_virtual_time.ipynb#825f90f5
 class Deadlock(RuntimeError):
-    """Nothing can happen any more, and the coroutine that was run is not done."""
+    """The main coroutine is blocked, and no timer or callback remains that could unblock it."""
 
 
 def _waiting(loop: Loop) -> str:
-    """Which tasks wait, and where: at most ten of them."""
+    """Describe up to ten blocked tasks and where they are waiting."""
     names: list[str] = []
     alive = [task for task in loop._tasks if not task.done()]
     for task in sorted(alive, key=lambda task: task.get_name() != "main"):  # main comes first
@@ -106,7 +106,7 @@ def _waiting(loop: Loop) -> str:
 
 # %% book/03_virtual_time.ipynb#46ec8fc7
 class Driven(Loop):
-    """A loop whose caller says how far time goes."""
+    """An event loop that advances to a time chosen by the caller."""
 
     def __init__(
         self,
@@ -134,11 +134,11 @@ class Driven(Loop):
         self._ns = end
 
     def run_until(self, when: float) -> None:
-        """Run all that happens up to and at ``when``; then ``time()`` is ``when``.
+        """Run everything that is due up to and including ``when``, and advance to that time.
 
         Raises:
-            ValueError: That is past.
-            RunLimit: More than ``limit_steps`` steps within a virtual second.
+            ValueError: ``when`` is in the past.
+            RunLimit: A virtual second took more than ``limit_steps`` steps.
         """
         self._advance(round(when * SECOND))
         self._ns = round(when * SECOND)
@@ -146,7 +146,7 @@ class Driven(Loop):
 
 # %% book/03_virtual_time.ipynb#a9737cd2
 class _Left(BaseException):
-    """Leaves the spin: the coroutine that was run is done."""
+    """Raised to exit ``spin`` when the main coroutine finishes."""
 
 
 def _leave(task: asyncio.Task[Any]) -> None:
@@ -154,7 +154,7 @@ def _leave(task: asyncio.Task[Any]) -> None:
 
 
 def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
-    """What ``VirtualClock.run`` does."""
+    """Implement ``VirtualClock.run``."""
     main: asyncio.Task[T] = clock.create_task(coro, name="main")
     main.add_done_callback(_leave)
     end = clock._ns + clock._limit_ns
@@ -166,7 +166,7 @@ def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
         return main.result()
     finally:
         main.remove_done_callback(_leave)
-        main.cancel()  # if an error ends the run, nobody will ask for its result
+        main.cancel()  # after an error, the result is no longer needed
 
 
 # %% book/03_virtual_time.ipynb#78288c1f
@@ -175,21 +175,21 @@ class VirtualClock(Driven):
 
     Args:
         start: The date and time at ``time() == 0``.
-        limit_seconds: The most virtual seconds for one ``run``, or one ``settle`` without end.
-        limit_steps: The most steps (callbacks) within one virtual second.
+        limit_seconds: The virtual time limit for ``run``, and for ``settle`` without ``until``.
+        limit_steps: The maximum number of steps (callbacks) in one virtual second.
     """
 
     def run(self, coro: Coroutine[Any, Any, T]) -> T:
         """Run until ``coro`` is done, and return its result or raise its error.
 
         Raises:
-            Deadlock: It waits for what cannot happen; the message names the waiting tasks.
-            RunLimit: It is not done within the limits; the message names the busy tasks.
+            Deadlock: The coroutine is blocked forever. The message lists the waiting tasks.
+            RunLimit: The run exceeded a limit. The message lists the tasks involved.
         """
         return _run(self, coro)
 
     def settle(self, *, until: float = inf) -> float:
-        """Run until only background timers are left, at most to ``until``; return the time."""
+        """Run until only background timers remain or ``until`` is reached. Return the time."""
         end = self._ns + self._limit_ns if until == inf else round(until * SECOND)
         if not self._advance(end, settle=True):
             if until == inf:
@@ -199,7 +199,7 @@ class VirtualClock(Driven):
         return self.time()
 
     def close(self) -> None:
-        """Cancel every task and let them clean up in this instant; forget the rest."""
+        """Cancel every task, run its cleanup without advancing time, and close the loop."""
         if self._closed:
             return
         with entered(self):
@@ -213,20 +213,20 @@ class VirtualClock(Driven):
 
 # %% book/03_virtual_time.ipynb#c98a903c
 def _ended(clock: RealClock, task: asyncio.Task[Any]) -> None:
-    """Log the error of a worker that crashed, and end the process as a panic in Go does."""
+    """If a worker crashed, log its exception and exit the process, like a panic in Go."""
     clock._workers.discard(task)
     if task.cancelled() or not (error := task.exception()):
         return
     loop, clock.crashed = task.get_loop(), True
     what = {"message": f"worker {task.get_name()!r} crashed", "exception": error}
     loop.call_exception_handler(what)
-    if loop.get_exception_handler() is None:  # or else that one decides
+    if loop.get_exception_handler() is None:  # a custom handler decides whether to exit
         raise SystemExit(2) from error
 
 
 # %% book/03_virtual_time.ipynb#dc7cfbb6
 class RealClock:
-    """The interface of ``Clock`` over the running asyncio loop: its seconds are real ones.
+    """A ``Clock`` that uses real time and the running asyncio loop.
 
     Attributes:
         crashed: Whether a worker has crashed.
@@ -241,7 +241,7 @@ class RealClock:
         self._workers: set[asyncio.Task[Any]] = set()  # asyncio keeps weak references only
 
     def time(self) -> float:
-        """Seconds since this clock was made."""
+        """Seconds since this clock was created."""
         return round(self._loop.time() - self._zero, 9)
 
     def now(self) -> datetime:
@@ -249,21 +249,21 @@ class RealClock:
         return self._start + timedelta(seconds=self.time())
 
     def timestamp(self) -> datetime:
-        """``now()`` cut to whole seconds."""
+        """``now()`` truncated to whole seconds."""
         return self.now().replace(microsecond=0)
 
     def call_at(self, when: float, callback: Callback, *args: Any) -> asyncio.TimerHandle:
-        """Call back when ``time()`` is ``when``, or in the next turn if that is past."""
+        """Schedule a callback for time ``when``, or as soon as possible if that has passed."""
         return self._loop.call_at(self._zero + when, callback, *args)
 
     def sleep(self, seconds: float, *, background: bool = False) -> Awaitable[None]:
-        """Wait; nobody settles in real time, so ``background`` changes nothing."""
+        """Sleep. ``background`` has no effect in real time."""
         return asyncio.sleep(seconds)
 
     def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
-        """Start a worker that nobody awaits; if it crashes, the process ends with exit code 2.
+        """Start a worker task. If it crashes, the process exits with status 2.
 
-        A program that sets an exception handler for the loop is told, and goes on.
+        If the loop has a custom exception handler, the handler is called instead.
         """
         task = self._loop.create_task(coro, name=name)
         self._workers.add(task)

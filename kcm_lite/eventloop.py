@@ -1,9 +1,9 @@
 # Generated from book/03_virtual_time.ipynb by tools/tangle.py; edit it there.
 
-"""An asyncio event loop that stands still until ``spin`` moves its time.
+"""An asyncio event loop whose time advances only when ``spin`` runs.
 
-Each class adds a little to the one before; ``kcm_lite.clock`` makes a clock of the last.
-Attributes with an underscore are shared between these two modules and nobody else.
+Each class extends the previous one, and ``kcm_lite.clock`` builds its clock on the last.
+Attributes with a leading underscore are private to these two modules.
 
 See: chapter *Virtual time*.
 """
@@ -35,14 +35,14 @@ Allowance = Callable[[], Iterable[None]]
 
 # %% book/03_virtual_time.ipynb#7086c435
 class Time:
-    """An instant, told as seconds since the start and as a date."""
+    """The current virtual time, available as elapsed seconds or as a datetime."""
 
     def __init__(self, start: datetime) -> None:
         if start.tzinfo is None:
             raise ValueError(f"start: {start} has no time zone")
         self._start = self._timestamp = start.astimezone(UTC)
         self._ns = 0
-        self._timestamp_ends = 0  # when, in nanoseconds, the cached timestamp is out of date
+        self._timestamp_ends = 0  # when the cached timestamp expires, in nanoseconds
 
     def time(self) -> float:
         """Seconds since the start."""
@@ -53,8 +53,8 @@ class Time:
         return self._start + timedelta(microseconds=self._ns // 1000)
 
     def timestamp(self) -> datetime:
-        """``now()`` cut to whole seconds."""
-        if self._ns >= self._timestamp_ends:  # once a virtual second: every API write asks
+        """``now()`` truncated to whole seconds."""
+        if self._ns >= self._timestamp_ends:  # cached, because every API write needs it
             now = self.now()
             self._timestamp = now.replace(microsecond=0)
             self._timestamp_ends = self._ns - self._ns % 1000 + SECOND - now.microsecond * 1000
@@ -62,14 +62,14 @@ class Time:
 
 
 # %% book/03_virtual_time.ipynb#b1454a6b
-if TYPE_CHECKING:  # to a type checker, AbstractEventLoop has forty methods yet to be written
+if TYPE_CHECKING:  # a type checker would require every abstract method of AbstractEventLoop
     from asyncio import BaseEventLoop as EventLoop
 else:
     from asyncio import AbstractEventLoop as EventLoop
 
 
 class Handle(msgspec.Struct, eq=False):
-    """One callback to come, or none if it was cancelled; does what a ``TimerHandle`` does."""
+    """A scheduled callback that can be cancelled, like asyncio's ``TimerHandle``."""
 
     callback: Callback | None
     args: tuple[Any, ...]
@@ -77,34 +77,34 @@ class Handle(msgspec.Struct, eq=False):
     due: int = 0  # nanoseconds
 
     def when(self) -> float:
-        """The second at which it is due."""
+        """The time at which the callback is due, in seconds."""
         return self.due / SECOND
 
     def cancel(self) -> None:
-        """Never call back, and let go of what the callback holds."""
+        """Cancel the callback and drop the references to it and its arguments."""
         self.callback, self.args = None, ()
 
     def cancelled(self) -> bool:
-        """Whether it was cancelled."""
+        """Whether the callback was cancelled."""
         return self.callback is None
 
 
 # %% book/03_virtual_time.ipynb#d8ff24a2
 class Agenda(Time, EventLoop):
-    """What is to happen: a queue for this instant and two heaps for later ones."""
+    """Pending work: a queue of ready callbacks and two heaps of timers."""
 
     def __init__(self, start: datetime) -> None:
         super().__init__(start)
         self._sequence = 0
         self._ready: deque[Handle] = deque()
         self._timers: list[tuple[int, int, Any]] = []  # time, sequence, future or handle
-        self._background: list[tuple[int, int, Any]] = []  # the same, of periodic loops
-        self._crowded = 1000  # so many timers are worth a search for cancelled ones
+        self._background: list[tuple[int, int, Any]] = []  # the timers of periodic loops
+        self._crowded = 1000  # the heap size above which cancelled timers are pruned
 
-    get_debug = bool  # every future asks; bool() is False, and C
+    get_debug = bool  # every future calls this, and bool() is a fast way to return False
 
     def sleep(self, seconds: float, *, background: bool = False) -> Future[None]:
-        """Wait; less than zero is zero, which lets all that is ready go first."""
+        """Sleep. A zero or negative duration only lets other ready callbacks run first."""
         future: Future[None] = Future(loop=self)
         when = self._ns + round(seconds * SECOND)
         heap = self._background if background else self._timers
@@ -123,27 +123,27 @@ class Agenda(Time, EventLoop):
 
 # %% book/03_virtual_time.ipynb#72918878
 class Callbacks(Agenda):
-    """The agenda with asyncio's methods for callbacks; ``Clock`` has their types."""
+    """The scheduling methods that asyncio requires. ``Clock`` declares their precise types."""
 
     def call_soon(self, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        """Call back in this instant, after everything that is ready already."""
+        """Schedule a callback for the current instant, after those that are already queued."""
         context = contextvars.copy_context() if context is None else context
         handle = Handle(callback, args, context, self._ns)
         self._ready.append(handle)
         return handle
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        """Call back ``delay`` seconds from now."""
+        """Schedule a callback in ``delay`` seconds."""
         return self._push(self._ns + round(delay * SECOND), callback, args, context)
 
     def call_at(self, when: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        """Call back when ``time()`` is ``when``; in this instant if that is past."""
+        """Schedule a callback for time ``when``, or for now if that time has passed."""
         return self._push(round(when * SECOND), callback, args, context)
 
 
 # %% book/03_virtual_time.ipynb#0001a47e
 class NumberedTask(asyncio.Task[T]):
-    """A task whose hash is its number, so that sets of tasks iterate alike in every run."""
+    """A task that hashes to its number, so that sets of tasks have a deterministic order."""
 
     __slots__ = ("number",)
     number: int
@@ -161,17 +161,17 @@ class Tasks(Callbacks):
         self._number, self._sweep_at = 0, 1000
 
     def create_future(self) -> Future[Any]:
-        """A future of this loop."""
+        """Create a future that is attached to this loop."""
         return Future(loop=self)
 
     def create_task(self, coro: Any, *, name: Any = None, **options: Any) -> asyncio.Task[Any]:
-        """Start a coroutine; asyncio alone would keep only a weak reference to its task."""
+        """Create a task and keep it alive, because asyncio holds only a weak reference."""
         self._number = number = self._number + 1
         task: NumberedTask[Any] = NumberedTask.__new__(NumberedTask)
         task.number = number  # before __init__, which puts the task into asyncio's own set
         asyncio.Task.__init__(task, coro, loop=self, name=name or f"task-{number}", **options)
         self._tasks.append(task)
-        if number > self._sweep_at:  # now and then: cheaper than a callback for each task
+        if number > self._sweep_at:  # periodic cleanup is cheaper than a callback per task
             self._tasks = [task for task in self._tasks if not task.done()]
             self._sweep_at = number + len(self._tasks) + 1000
         return task
@@ -179,12 +179,12 @@ class Tasks(Callbacks):
 
 # %% book/03_virtual_time.ipynb#a425c62e
 class Loop(Tasks):
-    """A complete event loop, standing still."""
+    """A complete event loop, which ``spin`` drives."""
 
     _running = _closed = False
 
     def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
-        """Start a worker that nobody awaits; its crash leaves the run that it happens in."""
+        """Start a worker task. If it raises an exception, the run fails with that exception."""
         task = self.create_task(coro, name=name)
         task.add_done_callback(self._died)
         return task
@@ -198,7 +198,7 @@ class Loop(Tasks):
         self.create_task(generator.aclose(), name="close an async generator")
 
     def is_running(self) -> bool:
-        """Whether a run is under way."""
+        """Whether the loop is running."""
         return self._running
 
     def is_closed(self) -> bool:
@@ -206,17 +206,17 @@ class Loop(Tasks):
         return self._closed
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Log an error that nobody fetched; a task dropped with its clock is none."""
+        """Log an unretrieved exception. Pending tasks discarded with the clock are ignored."""
         if error := context.get("exception"):
             logging.getLogger("asyncio").error(context.get("message"), exc_info=error)
 
 
 # %% book/03_virtual_time.ipynb#243742b6
 def spin(loop: Loop, until: int, allowance: Allowance, *, settle: bool = False) -> bool:
-    """Run all that is due up to ``until`` (nanoseconds); true if nothing is left after it.
+    """Run everything that is due by ``until`` (nanoseconds), and return whether no work remains.
 
-    ``allowance()`` gives an item for each step that a virtual second may take, then raises.
-    With ``settle``, background timers alone count as nothing.
+    ``allowance()`` yields one item for each step allowed in a virtual second, and then raises.
+    If ``settle`` is true, the loop stops as soon as only background timers remain.
     """
     ready, timers, background = loop._ready, loop._timers, loop._background
     end = min(loop._ns + SECOND, until)
@@ -238,28 +238,28 @@ def spin(loop: Loop, until: int, allowance: Allowance, *, settle: bool = False) 
                 if handle.__class__ is Future:
                     if not handle.done():
                         loop._ns = when
-                        handle.set_result(None)  # which makes the sleeper ready
+                        handle.set_result(None)  # schedules the sleeping task
                     continue
                 loop._ns = when if handle.callback is not None else loop._ns
             if handle.callback is not None:
                 handle.context.run(handle.callback, *handle.args)
         if when > until:
             return False
-        end = min(when + SECOND, until)  # a new second, a new allowance
+        end = min(when + SECOND, until)  # the step limit resets every virtual second
         if len(timers) > loop._crowded:
             _prune(loop)
 
 
 # %% book/03_virtual_time.ipynb#36f82f7f
 def _foreground(timers: list[tuple[int, int, Any]]) -> bool:
-    """Whether a timer is left that was not cancelled."""
+    """Whether the heap has a timer that has not been cancelled."""
     while timers and timers[0][2].cancelled():
         heappop(timers)
     return bool(timers)
 
 
 def _prune(loop: Loop) -> None:
-    """Drop all cancelled timers, and look again when there are twice as many."""
+    """Drop all cancelled timers, and set the heap size that triggers the next pruning."""
     alive = [timer for timer in loop._timers if not timer[2].cancelled()]
     loop._timers[:] = alive
     heapify(loop._timers)
@@ -268,12 +268,12 @@ def _prune(loop: Loop) -> None:
 
 # %% book/03_virtual_time.ipynb#fc390ce3
 YOUNG = 50_000
-"""So many new objects make Python look for reference cycles while time passes."""
+"""The number of allocations that triggers Python's garbage collector during a run."""
 
 
 @contextmanager
 def entered(loop: Loop) -> Iterator[None]:
-    """Make this the running loop, also within another one's task."""
+    """Make this the running loop, even inside a task of another loop."""
     if loop._running or loop._closed:
         raise RuntimeError(f"this clock is {'already running' if loop._running else 'closed'}")
     outer = events._get_running_loop()
@@ -284,7 +284,7 @@ def entered(loop: Loop) -> Iterator[None]:
     sys.set_asyncgen_hooks(firstiter=None, finalizer=loop._finish)
     events._set_running_loop(loop)
     loop._running = True
-    gc.set_threshold(young and max(young, YOUNG), *older)  # a run keeps most of what it makes
+    gc.set_threshold(young and max(young, YOUNG), *older)  # most new objects stay in use
     try:
         yield
     finally:

@@ -1,6 +1,6 @@
 # Generated from book/04a_deletion.ipynb by tools/tangle.py; edit it there.
 
-"""Delete: a wish to go, which grace periods and finalizers may hold up.
+"""Object deletion, including grace periods, finalizers and propagation policies.
 
 See: chapter *Deletion*; upstream ``pkg/registry/rest/delete.go``.
 """
@@ -23,13 +23,13 @@ from kcm_lite.apiserver.store import Table, commit, listing
 
 # %% book/04a_deletion.ipynb#135e1ce6
 def delete(reg: Registry, table: Table, request: Request) -> Object:
-    """Delete an object, at once or by marking it.
+    """Remove an object immediately, or mark it for deletion.
 
     Returns:
-        The object as it is now or, when it is gone, as it was.
+        The terminating object, or its last state if it was removed.
 
     Raises:
-        NotFound: There is none of that name.
+        NotFound: The object does not exist.
         Conflict: A precondition does not hold.
     """
     options = request.options or DeleteOptions()
@@ -45,7 +45,7 @@ def delete(reg: Registry, table: Table, request: Request) -> Object:
 def mark_or_remove(
     reg: Registry, table: Table, request: Request, old: Object, options: DeleteOptions
 ) -> Object:
-    """Do what the grace period and the finalizers allow."""
+    """Remove the object, or mark it for deletion if it has a grace period or finalizers."""
     strategy = STRATEGIES[request.type]
     name, key = old.metadata.name, key_of(old.metadata.namespace, old.metadata.name)
     meta, graceful, pending = begin(reg, strategy, old, options)
@@ -71,11 +71,11 @@ def mark_or_remove(
 def begin(
     reg: Registry, strategy: Strategy[Any], old: Object, options: DeleteOptions
 ) -> tuple[ObjectMeta, bool, bool]:
-    """Work out a graceful deletion (``BeforeDelete``).
+    """Calculate the grace period and the deletion timestamp (``BeforeDelete``).
 
     Returns:
-        The metadata that it leaves; whether it is graceful (the metadata then says how long);
-        whether a deletion under way makes this one pointless.
+        The updated metadata, whether the deletion is graceful, and whether the request is a
+        no-op because a deletion is already in progress.
     """
     meta, wanted = old.metadata, options.grace_period_seconds
     if wanted is not None and wanted < 0:
@@ -100,12 +100,12 @@ def begin(
 
 # %% book/04a_deletion.ipynb#1e08dfd6
 def deleting(meta: ObjectMeta, due: datetime, grace: int) -> ObjectMeta:
-    """Return metadata with the mark of a deletion."""
+    """Return the metadata with its deletion timestamp and grace period set."""
     return replace(meta, deletion_timestamp=due, deletion_grace_period_seconds=grace)
 
 
 def mark(reg: Registry, meta: ObjectMeta) -> ObjectMeta:
-    """Mark an object of a kind without grace periods as being deleted (``markAsDeleting``)."""
+    """Mark an object for deletion without a grace period (``markAsDeleting``)."""
     due = meta.deletion_timestamp
     if due is None and meta.generation:
         meta = replace(meta, generation=meta.generation + 1)
@@ -117,16 +117,16 @@ def mark(reg: Registry, meta: ObjectMeta) -> ObjectMeta:
 # %% book/04a_deletion.ipynb#335ae5fd
 ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
 POLICIES = {"Foreground": (FOREGROUND,), "Background": (), "Orphan": (ORPHAN,)}
-"""What a deletion may want for the dependents, and the finalizer that says so."""
+"""The finalizers that implement each propagation policy."""
 
 
 def gc_finalizers(
     strategy: Strategy[Any], finalizers: tuple[str, ...], options: DeleteOptions
 ) -> tuple[str, ...]:
-    """Return the finalizers with those of the garbage collector as the deletion wants them.
+    """Return the object's finalizers, adjusted for the propagation policy.
 
-    The caller's propagation policy counts first, then a finalizer that is there already, then
-    the kind's default.
+    The policy in the request takes precedence, followed by an existing garbage collection
+    finalizer, and then by the kind's default.
     """
     others = tuple(f for f in finalizers if f not in (ORPHAN, FOREGROUND))
     if strategy.orphan_dependents is None:
@@ -151,7 +151,7 @@ def check_options(options: DeleteOptions) -> None:
 
 # %% book/04a_deletion.ipynb#abd56fed
 def check_preconditions(old: Object, wanted: Preconditions | None) -> None:
-    """Raise `Conflict` if the object is not the one, or not as, the caller thinks."""
+    """Raise `Conflict` if the UID or resource version does not match the preconditions."""
     if wanted is None:
         return
     meta = old.metadata
@@ -175,7 +175,7 @@ IMMORTAL = frozenset({"default", "kube-public", "kube-system"})
 def delete_namespace(
     reg: Registry, table: Table, request: Request, old: Namespace, options: DeleteOptions
 ) -> Object:
-    """Mark a namespace as terminating; it goes when the finalizers of its spec are gone."""
+    """Mark a namespace as terminating. It remains until ``spec.finalizers`` is empty."""
     meta, wanted = old.metadata, options.preconditions or Preconditions()
     if meta.name in IMMORTAL:
         why = "this namespace may not be deleted"
@@ -206,7 +206,7 @@ def delete_namespace(
 
 # %% book/04a_deletion.ipynb#0bad0612
 def delete_collection(reg: Registry, table: Table, request: Request) -> tuple[Object, ...]:
-    """Delete all objects that a request selects, each as `delete` does; return them."""
+    """Call `delete` for every object that matches the request, and return the objects."""
     gone = []
     if not any(listing(table, request.namespace, request.label_selector, request.field_selector)):
         record(reg, request, "", None, None)

@@ -1,9 +1,9 @@
 # Generated from book/04_api_server.ipynb by tools/tangle.py; edit it there.
 
-"""Create, update and remove objects of any kind, with all that the API promises about them.
+"""Create, update and remove objects of any kind, with the semantics of the Kubernetes API.
 
-What differs between kinds is in their strategies (`kcm_lite.api.strategy`), what a cluster adds
-in the admission plugins.
+Kind-specific rules are in the strategies (`kcm_lite.api.strategy`), and cluster-specific
+policies are in the admission plugins.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/registry/generic/registry``.
 """
@@ -38,10 +38,10 @@ from kcm_lite.trace import ApiWrite, Trace
 
 # %% book/04_api_server.ipynb#72dbb309
 Admit = Callable[["Registry", Request, Object, Object | None], Object]
-"""Changes an object on its way in: given the request, the new object and the stored one."""
+"""A mutating admission function. It receives the request, the new object and the stored one."""
 
 Check = Callable[["Registry", Request, Object, Object | None], None]
-"""Refuses an object that is otherwise valid, by raising."""
+"""A validating admission function. It raises an error to reject an otherwise valid object."""
 
 Chain = tuple[tuple[Admit, ...], tuple[Check, ...]]
 
@@ -49,12 +49,12 @@ Chain = tuple[tuple[Admit, ...], tuple[Check, ...]]
 # %% book/04_api_server.ipynb#f2309e1e
 @dataclass(frozen=True, slots=True)
 class Plugin:
-    """An admission plugin: what it looks at, and what it does to it.
+    """An admission plugin and the requests that it applies to.
 
     Attributes:
-        verbs: create, update (which a patch is too).
-        types: The kinds that it looks at; empty: all.
-        subresources: The subresources that it looks at; empty text: the object itself.
+        verbs: ``create``, ``update`` or both. A patch counts as an update.
+        types: The kinds that the plugin handles. An empty set means all kinds.
+        subresources: The subresources that it handles. An empty string means the main resource.
     """
 
     name: str
@@ -68,7 +68,7 @@ class Plugin:
 # %% book/04_api_server.ipynb#eb45255b
 @dataclass(slots=True)
 class Registry:
-    """The state of an API server, which the function of every verb takes first."""
+    """The state of an API server, passed as the first argument to every request handler."""
 
     clock: Clock
     store: Store
@@ -76,11 +76,11 @@ class Registry:
     trace: Trace | None
     plugins: tuple[Plugin, ...]
     chains: dict[tuple[str, type[Object], str], Chain] = field(default_factory=dict)
-    reserved: set[str | int] = field(default_factory=set)  # addresses and ports of services to come
+    reserved: set[str | int] = field(default_factory=set)  # IPs and ports for future Services
 
 
 def chain(reg: Registry, verb: str, kind: type[Object], subresource: str = "") -> Chain:
-    """Return the admission functions for a request: those that change, then those that check."""
+    """Return the mutating and the validating admission functions for a request."""
     found = reg.chains.get((verb, kind, subresource))
     if found is None:
         chosen = [
@@ -114,12 +114,12 @@ def not_found(resource: Resource, name: str) -> NotFound:
 
 
 def conflict(resource: str, name: str, why: str) -> Conflict:
-    """Return the 409 for a write that came too late."""
+    """Return the 409 for a conflicting write."""
     return Conflict(f"Operation cannot be fulfilled on {resource} {quote(name)}: {why}")
 
 
 def invalid(kind: type[Object], name: str, causes: Iterable[Cause]) -> Invalid:
-    """Return the 422 that lists everything that is wrong."""
+    """Return the 422 that lists all validation errors."""
     causes = tuple(causes)
     message = f"{kind_name(kind)} {quote(name)} is invalid: {aggregate(causes)}"
     return Invalid(message, causes=causes)
@@ -145,7 +145,7 @@ def find(table: Table, namespace: str, name: str) -> Object:
     """Return a stored object.
 
     Raises:
-        NotFound: There is none of that name.
+        NotFound: The object does not exist.
     """
     obj = table.objects.get(f"{namespace}/{name}" if namespace else name)
     if obj is None:
@@ -156,7 +156,7 @@ def find(table: Table, namespace: str, name: str) -> Object:
 def record(
     reg: Registry, request: Request, name: str, old: Object | None, new: Object | None
 ) -> None:
-    """Write down what a request did; ``old is new`` says that it changed nothing."""
+    """Record a write in the trace. ``old is new`` means that the write was a no-op."""
     if reg.trace is None:
         return
     reg.trace.write(
@@ -184,8 +184,8 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
 
     Raises:
         AlreadyExists: The name is taken.
-        Invalid: With every field that is wrong.
-        Forbidden: An admission plugin says no.
+        Invalid: Validation failed. The error lists every invalid field.
+        Forbidden: An admission plugin rejected the object.
     """
     kind, resource = request.type, table.resource
     strategy = STRATEGIES[kind]
@@ -201,7 +201,7 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
         raise invalid(kind, meta.name, causes)
     for verify in check:
         verify(reg, request, obj, None)
-    obj = strategy.default(obj)  # as it will be read: preparing may have left more to fill in
+    obj = strategy.default(obj)  # prepare_for_create may have left fields that need defaults
     key = key_of(meta.namespace, meta.name)
     if (taken := table.objects.get(key)) is not None:
         raise already_exists(resource, taken, generated=bool(meta.generate_name))
@@ -212,10 +212,10 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
 
 # %% book/04_api_server.ipynb#36d6909b
 def in_namespace(resource: Resource, namespace: str, obj: Object) -> Object:
-    """Return an object with the request's namespace, or with none if its kind has none.
+    """Set the object's namespace from the request, or clear it for a cluster-scoped kind.
 
     Raises:
-        BadRequest: It names another namespace, or none where one is needed.
+        BadRequest: The namespaces differ, or the request lacks a required namespace.
     """
     meta, wanted = obj.metadata, namespace if resource.namespaced else ""
     if resource.namespaced and not wanted:
@@ -234,7 +234,7 @@ GENERATE_NAME_ATTEMPTS = 8
 
 
 def born(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
-    """Return metadata with what only the server may set: name, uid, time of creation."""
+    """Fill in the server-managed metadata: generated name, UID and creation timestamp."""
     name = meta.name
     if not name and meta.generate_name:
         for _ in range(GENERATE_NAME_ATTEMPTS):
@@ -254,13 +254,13 @@ def born(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
 
 
 def once(refs: tuple[OwnerReference, ...]) -> tuple[OwnerReference, ...]:
-    """Return owner references without those that say the same again."""
+    """Remove duplicate owner references."""
     return tuple(dict.fromkeys(refs)) if len(refs) > 1 else refs
 
 
 # %% book/04_api_server.ipynb#f04a7806
 def check_uid(resource: Resource, was: ObjectMeta, uid: str) -> None:
-    """Raise `Conflict` if an update was made for another object of the same name."""
+    """Raise `Conflict` if the update's UID differs from the stored object's UID."""
     if uid and uid != was.uid:
         key = f"/registry/{resource.plural}/{key_of(was.namespace, was.name)}"
         raise conflict(
@@ -273,11 +273,11 @@ def check_uid(resource: Resource, was: ObjectMeta, uid: str) -> None:
 
 
 def succeed(resource: Resource, request: Request, was: ObjectMeta, new: ObjectMeta) -> ObjectMeta:
-    """Return the metadata that may follow ``was``; what callers cannot change is kept.
+    """Check an update's metadata against ``was``, and preserve the server-managed fields.
 
     Raises:
-        Conflict: ``new`` names another version, or another uid, than the stored one.
-        Invalid: It names none, and is of a kind that wants one.
+        Conflict: The resource version or UID of ``new`` differs from the stored one.
+        Invalid: The resource version is missing, and this kind requires one.
     """
     if request.verb != "patch":
         check_uid(resource, was, new.uid)
@@ -304,14 +304,14 @@ def succeed(resource: Resource, request: Request, was: ObjectMeta, new: ObjectMe
 
 # %% book/04_api_server.ipynb#9cc0fa4c
 def update(reg: Registry, table: Table, request: Request) -> Object:
-    """Replace an object, or one part of it (``status``, ``finalize``).
+    """Replace an object, or update its ``status`` or ``finalize`` subresource.
 
-    Of a kind whose strategy allows it, an object that is not there is created.
+    A missing object is created if the kind's strategy allows that.
 
     Raises:
-        NotFound: There is none of that name.
-        Conflict: It changed since the caller read it, or it is another one of the same name.
-        Invalid: With every field that is wrong.
+        NotFound: The object does not exist.
+        Conflict: The object was modified or recreated after the caller read it.
+        Invalid: Validation failed. The error lists every invalid field.
     """
     new = in_namespace(table.resource, request.namespace, request.body)
     where = new.metadata.namespace
@@ -329,7 +329,7 @@ def update(reg: Registry, table: Table, request: Request) -> Object:
 
 
 def check_name(new: Object, name: str, namespace: str) -> None:
-    """Raise `BadRequest` if an update or a patch gives an object another name or namespace."""
+    """Raise `BadRequest` if an update or patch changes the object's name or namespace."""
     meta = new.metadata
     if meta.name != name:
         text = f"the name of the object ({meta.name}) does not match the name on the URL ({name})"
@@ -342,10 +342,10 @@ def check_name(new: Object, name: str, namespace: str) -> None:
 
 
 def write(reg: Registry, table: Table, request: Request, old: Object, new: Object) -> Object:
-    """Put ``new`` in the place of ``old``: what update, patch and scale have in common.
+    """Replace ``old`` with ``new``. Update, patch and scale requests all use this function.
 
-    An object that is being deleted and loses its last finalizer is removed; it is returned as it
-    was asked to be, with the version that it had.
+    Removing the last finalizer from a terminating object removes the object. The response is then
+    the updated object with its previous resource version.
     """
     kind, was = request.type, old.metadata
     if new.metadata is not was:
@@ -367,7 +367,7 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
 def prepared(
     reg: Registry, request: Request, old: Object, new: Object
 ) -> tuple[Object, Iterable[Cause]]:
-    """Return an update with the part that it may not touch restored, and what is wrong with it."""
+    """Restore the fields that the request may not change, and return the object and any errors."""
     strategy = STRATEGIES[request.type]
     if request.subresource == "status":
         new = strategy.prepare_for_status_update(new, old)
@@ -387,7 +387,7 @@ def prepared(
 
 
 def may_go(was: ObjectMeta, new: Object) -> bool:
-    """Whether a deleted object has nothing left to wait for: no finalizer, no grace period."""
+    """Whether a terminating object has no finalizers and no grace period left."""
     return not (
         new.metadata.finalizers
         or was.deletion_grace_period_seconds

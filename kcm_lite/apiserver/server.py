@@ -1,6 +1,6 @@
 # Generated from book/04_api_server.ipynb by tools/tangle.py; edit it there.
 
-"""The one door of the API server: requests in, objects or typed errors out.
+"""The API server's entry point, which handles requests and returns objects or typed errors.
 
 >>> from kcm_lite.api.core import ConfigMap
 >>> from kcm_lite.clock import VirtualClock
@@ -48,7 +48,7 @@ def get(reg: Registry, table: Table, request: Request) -> Object:
 
 
 def list_objects(reg: Registry, table: Table, request: Request) -> ObjectList[Object]:
-    """Return the selected objects, in the order of their keys, and the version of the whole."""
+    """Return the matching objects, sorted by key, and the list's resource version."""
     labels, fields = request.label_selector, request.field_selector
     if fields is not None:
         fields.check(request.type)
@@ -56,7 +56,7 @@ def list_objects(reg: Registry, table: Table, request: Request) -> ObjectList[Ob
     return ObjectList(items, str(reg.store.revision))
 
 
-# What each verb does to an object or to a subresource of it.
+# The handler for each combination of verb and subresource.
 VERBS: dict[tuple[str, str], Verb] = {
     ("get", ""): get,
     ("get", "status"): get,
@@ -94,7 +94,7 @@ def route(kind: type[Object], verb: str, subresource: str) -> Verb:
 
     Raises:
         NotFound: There is no such kind or subresource.
-        MethodNotSupported: The verb is not for it.
+        MethodNotSupported: The resource does not support the verb.
     """
     resource = BY_TYPE.get(kind)
     if resource is None or not serves(resource, subresource):
@@ -111,7 +111,7 @@ ON_LEAVING.append(route.cache_clear)
 
 # %% book/04_api_server.ipynb#dcb1b1d8
 def serve(reg: Registry, request: Request) -> Any:
-    """Do what a request asks; record it if it is a write, refused or not."""
+    """Handle a request. Writes are recorded in the trace even if they are rejected."""
     try:
         verb = route(request.type, request.verb, request.subresource)
         return verb(reg, reg.store.tables[request.type], request)
@@ -122,7 +122,7 @@ def serve(reg: Registry, request: Request) -> Any:
 
 
 def refusal(t: float, request: Request, error: StatusError) -> ApiWrite:
-    """Return the record of a write that was refused."""
+    """Return the trace record for a rejected write."""
     name, resource = request.name, BY_TYPE.get(request.type)
     if not name and isinstance(request.body, Object):
         name = request.body.metadata.name or request.body.metadata.generate_name
@@ -143,18 +143,18 @@ def refusal(t: float, request: Request, error: StatusError) -> ApiWrite:
 
 # %% book/04_api_server.ipynb#cead22d6
 class Verbs:
-    """The verbs as methods, on top of ``handle``; further arguments are those of a `Request`."""
+    """Convenience methods that wrap ``handle``. Extra keyword arguments go to `Request`."""
 
     def handle(self, request: Request) -> Any:
-        """Do what a request asks."""
+        """Handle a request."""
         raise NotImplementedError
 
     def create(self, obj: T, **more: Any) -> T:
-        """Create an object in the namespace that it names."""
+        """Create an object in the namespace given in its metadata."""
         return self._put("create", obj, **more)
 
     def update(self, obj: T, **more: Any) -> T:
-        """Replace an object, or with ``subresource="status"`` its status."""
+        """Replace an object. Pass ``subresource="status"`` to update its status."""
         return self._put("update", obj, **more)
 
     def get(self, type: type[T], namespace: str, name: str, **more: Any) -> T:
@@ -168,7 +168,7 @@ class Verbs:
         return found
 
     def patch(self, type: type[T], namespace: str, name: str, body: Any, **more: Any) -> T:
-        """Change parts of an object, by a merge patch unless ``patch_type`` says otherwise."""
+        """Patch an object. ``patch_type`` defaults to a JSON merge patch."""
         return self._ask(
             "patch", type, namespace, name, body=body, **{"patch_type": "merge", **more}
         )
@@ -181,7 +181,7 @@ class Verbs:
         options: DeleteOptions | None = None,
         **more: Any,
     ) -> T:
-        """Delete an object, at once or by marking it; return it as it is or was."""
+        """Delete an object or mark it for deletion, and return its latest state."""
         return self._ask("delete", type, namespace, name, options=options, **more)
 
     def _put(self, verb: str, obj: T, **more: Any) -> T:
@@ -196,17 +196,17 @@ class Verbs:
 
 # %% book/04_api_server.ipynb#ab787323
 class APIServer(Verbs):
-    """An API server in memory: every request is one indivisible step and takes no time.
+    """An in-memory API server that handles each request atomically and without latency.
 
     Args:
-        clock: Its time, for the timestamps that it sets.
-        trace: Where every write is recorded, refused ones included.
-        rng: The source of uids and generated names.
-        history: So many changes of each kind are kept for watches that begin in the past.
-        admission: The plugins that change or refuse what comes in, in order.
+        clock: The source of timestamps.
+        trace: Records every write, including rejected ones.
+        rng: The source of UIDs and generated names.
+        history: The number of changes to keep per kind, for resuming watches.
+        admission: The admission plugins, in the order in which they run.
 
     Attributes:
-        kinds: All that it has, custom resources included.
+        kinds: All kinds that the server supports, including custom resources.
     """
 
     def __init__(
@@ -226,13 +226,14 @@ class APIServer(Verbs):
             self.create(Namespace(metadata=ObjectMeta(name=name)), agent="kube-apiserver")
 
     def handle(self, request: Request) -> Any:
-        """Do what a request asks.
+        """Handle a request.
 
         Returns:
-            The object, an `ObjectList`, None for a binding, a tuple for a deletecollection.
+            The object, an `ObjectList`, None for a binding, or a tuple for a deletecollection.
 
         Raises:
-            StatusError: The server refuses; its type says why (`NotFound`, `Conflict`, ...).
+            StatusError: The request was rejected. The subclass, such as `NotFound` or
+                `Conflict`, gives the reason.
         """
         return serve(self.registry, request)
 
@@ -243,5 +244,5 @@ class APIServer(Verbs):
         return subscribe(self.store, self.store.tables[type], sink, **more)
 
     def send_bookmarks(self) -> None:
-        """Tell the watchers that asked for it that they have heard everything up to now."""
+        """Send a bookmark to every watcher that enabled bookmarks."""
         send_bookmarks(self.store)

@@ -1,6 +1,6 @@
 # Generated from book/04_api_server.ipynb by tools/tangle.py; edit it there.
 
-"""Objects under keys, a version for every change, and watchers that hear of each one.
+"""The object store, which assigns a resource version to every change and notifies watchers.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/storage``.
 """
@@ -20,20 +20,21 @@ from kcm_lite.api.request import INITIAL_EVENTS_END, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, RESOURCES, Resource
 
 # %% book/04_api_server.ipynb#f05920c4
-# Where a watcher's events go, one at a time, in the order of their versions.
+# A callback that receives watch events one at a time, in resource version order.
 Sink = Callable[[WatchEvent], None]
 
 
 # %% book/04_api_server.ipynb#2f8b8b3f
 @dataclass(slots=True)
 class Table:
-    """The objects of one kind, and what happened to them lately.
+    """The objects of one kind, and their recent changes.
 
     Attributes:
-        objects: By key: ``namespace/name``, or the bare name.
-        history: The latest changes, oldest first: the event, and the object before it.
-        forgotten: The version of the last change that fell out of ``history``.
-        watchers: Replaced, never changed in place, so that a sink may end its own watch.
+        objects: The objects, keyed by ``namespace/name``, or by name if cluster-scoped.
+        history: Recent changes, oldest first, as pairs of the event and the previous object.
+        forgotten: The resource version of the last change that was dropped from ``history``.
+        watchers: The active watchers. The tuple is immutable so that a sink can safely
+            cancel its own watch.
     """
 
     resource: Resource
@@ -44,7 +45,7 @@ class Table:
 
 
 class Tables(dict[type[Object], Table]):
-    """The tables by kind; a kind that joins later gets its own when it is first asked for."""
+    """The tables, keyed by kind. A kind that is registered later gets a table on first use."""
 
     def __init__(self, history: int) -> None:
         self.history = history
@@ -58,10 +59,10 @@ class Tables(dict[type[Object], Table]):
 
 @dataclass(slots=True)
 class Store:
-    """All tables, and the one counter that numbers every change of every object.
+    """All tables, and the resource version counter that they share.
 
     Attributes:
-        on_change: Called at the next change, once.
+        on_change: A callback that runs once, at the next change.
     """
 
     tables: dict[type[Object], Table]
@@ -76,10 +77,10 @@ def new_store(*, history: int = 10_000) -> Store:
 
 # %% book/04_api_server.ipynb#1511a6da
 def commit(store: Store, table: Table, key: str, old: Object | None, new: Object | None) -> Object:
-    """Store ``new`` under ``key`` (None: remove it), with the next version, and tell the watchers.
+    """Store ``new`` under ``key``, or remove the object if ``new`` is None, and notify watchers.
 
     Returns:
-        The object as stored; a removed one as it last was, with the version of its removal.
+        The stored object, or the last state of a removed one, with the new resource version.
     """
     store.revision = revision = store.revision + 1
     version = f"{revision}"
@@ -110,7 +111,7 @@ def commit(store: Store, table: Table, key: str, old: Object | None, new: Object
 # %% book/04_api_server.ipynb#85bba96e
 @dataclass(slots=True, eq=False)
 class Watcher:
-    """Somebody who wants to hear of the changes of a kind, or of some of them."""
+    """A subscription to the changes of one kind, with optional filters."""
 
     sink: Sink
     namespace: str
@@ -124,7 +125,7 @@ class Watcher:
 
 
 def selects(namespace: str, labels: Any, fields: Any, obj: Object) -> bool:
-    """Whether an object is in the namespace and matches both selectors; empty ones match all."""
+    """Whether an object matches the namespace and both selectors. Empty filters match all."""
     meta = obj.metadata
     return (
         (not namespace or meta.namespace == namespace)
@@ -134,10 +135,10 @@ def selects(namespace: str, labels: Any, fields: Any, obj: Object) -> bool:
 
 
 def tell(watcher: Watcher, event: WatchEvent, old: Object | None) -> None:
-    """Pass an event on as this watcher sees it: what stops matching is deleted to it."""
+    """Filter an event for a watcher. An object that stops matching is reported as DELETED."""
     namespace, labels, fields = watcher.namespace, watcher.labels, watcher.fields
     if namespace and event.object.metadata.namespace != namespace:
-        return  # of thousands of watchers, most watch another one
+        return  # fast path: with many watchers, most are for other namespaces
     before = old is not None and selects(namespace, labels, fields, old)
     if event.type == "DELETED":
         if before:
@@ -155,7 +156,7 @@ def tell(watcher: Watcher, event: WatchEvent, old: Object | None) -> None:
 def listing(
     table: Table, namespace: str = "", labels: Any = None, fields: Any = None
 ) -> list[Object]:
-    """Return the objects that are selected, in the order of their keys."""
+    """Return the matching objects, sorted by key."""
     objects = (table.objects[key] for key in sorted(table.objects))
     return [obj for obj in objects if selects(namespace, labels, fields, obj)]
 
@@ -173,16 +174,16 @@ def subscribe(
     send_initial_events: bool = False,
     bookmarks: bool = False,
 ) -> Callable[[], None]:
-    """Send every later change to ``sink``; return a function that ends this.
+    """Start a watch that sends events to ``sink``, and return a function that cancels it.
 
-    Without a version, what exists now comes first as ADDED; with one, everything that happened
-    after it. ``send_initial_events`` begins with what exists now, whatever the version, and says
-    with a BOOKMARK where that ends.
+    Without a resource version, the watch starts with an ADDED event for each existing object.
+    With one, it replays the changes after that version. ``send_initial_events`` always sends the
+    existing objects, followed by a BOOKMARK that marks the end of the list.
 
     Raises:
-        Expired: The history no longer reaches back to ``resource_version``.
-        Invalid: It is not a version.
-        BadRequest: The kind cannot be selected by a field.
+        Expired: ``resource_version`` is older than the retained history.
+        Invalid: ``resource_version`` is malformed.
+        BadRequest: The field selector uses a field that this kind does not support.
     """
     if field_selector is not None:
         field_selector.check(table.resource.type)
@@ -209,7 +210,7 @@ def parse_version(table: Table, text: str) -> int:
     """Return a resource version as a number.
 
     Raises:
-        Invalid: It is none.
+        Invalid: The string is not an unsigned integer.
     """
     if text.isascii() and text.isdigit():
         return int(text)
@@ -219,10 +220,10 @@ def parse_version(table: Table, text: str) -> int:
 
 
 def replay(table: Table, watcher: Watcher, version: int) -> None:
-    """Send a watcher what happened after ``version``.
+    """Send a watcher the changes after ``version``.
 
     Raises:
-        Expired: Some of it is forgotten.
+        Expired: Some of those changes are no longer in the history.
     """
     if version < table.forgotten:
         raise Expired(f"too old resource version: {version} ({table.forgotten})")
@@ -233,19 +234,19 @@ def replay(table: Table, watcher: Watcher, version: int) -> None:
 
 # %% book/04_api_server.ipynb#c934f372
 def new_bookmark(store: Store, table: Table, notes: dict[str, str]) -> WatchEvent:
-    """Return an event that says how far the store is; ``notes`` are its annotations."""
+    """Return a bookmark for the current resource version, with ``notes`` as its annotations."""
     version = str(store.revision)
     meta = ObjectMeta(resource_version=version, annotations=notes)
     return WatchEvent("BOOKMARK", table.resource.type(metadata=meta), version)
 
 
 def bookmark(store: Store, table: Table, watcher: Watcher, notes: dict[str, str]) -> None:
-    """Tell a watcher that it has heard everything up to now; ``notes`` are annotations."""
+    """Send a bookmark to one watcher, with ``notes`` as its annotations."""
     watcher.sink(new_bookmark(store, table, notes))
 
 
 def send_bookmarks(store: Store) -> None:
-    """Send a bookmark to every watcher that asked for them; those of a kind get the same one."""
+    """Send a bookmark to every watcher that enabled them, sharing one event per kind."""
     for kind in store.tables.values():
         if watchers := [watcher for watcher in kind.watchers if watcher.bookmarks]:
             event = new_bookmark(store, kind, {})

@@ -1,6 +1,6 @@
 # Generated from book/01b_leader_election.ipynb by tools/tangle.py; edit it there.
 
-"""Leader election: of several processes one leads, and the others wait to take over.
+"""Leader election: one process is active while the others stand by to take over.
 
 >>> lock = LeaseLock(client, clock, "kube-system", "web", identity="host-1")   # doctest: +SKIP
 >>> callbacks = LeaderCallbacks(lead, stopped)                                 # doctest: +SKIP
@@ -29,17 +29,17 @@ from kcm_lite.clock import Clock
 
 # %% book/01b_leader_election.ipynb#6f06e285
 JITTER_FACTOR = 1.2
-"""A candidate waits up to so many retry periods longer than one."""
+"""The maximum random delay that a candidate adds to each retry, in retry periods."""
 
 
 @dataclass(frozen=True)
 class LeaderCallbacks:
-    """What an elector tells its process.
+    """Callbacks that the elector invokes when leadership changes.
 
     Attributes:
-        on_started_leading: The work; it is cancelled when this process leads no more.
+        on_started_leading: Runs the leader's work. It is cancelled when leadership is lost.
         on_stopped_leading: Called at the end of `run`, even if this process never led.
-        on_new_leader: Told of every leader seen, this process included.
+        on_new_leader: Called with the identity of each new leader, including this process.
     """
 
     on_started_leading: Callable[[], Coroutine[Any, Any, None]]
@@ -49,29 +49,29 @@ class LeaderCallbacks:
 
 # %% book/01b_leader_election.ipynb#5fa0ffcd
 class LeaderMetrics(Protocol):
-    """Who counts."""
+    """The interface for recording leader election metrics."""
 
     def leader_on(self, name: str) -> None:
-        """This process leads."""
+        """Record that this process is the leader."""
 
     def leader_off(self, name: str) -> None:
-        """It does not."""
+        """Record that this process is not the leader."""
 
     def slowpath_exercised(self, name: str) -> None:
-        """A leader had to read the lock before it could renew."""
+        """Record that the leader had to read the lock before it could renew."""
 
 
 # %% book/01b_leader_election.ipynb#ed9b3210
 @dataclass(frozen=True)
 class LeaderElectionConfig:
-    """How an elector behaves; times in seconds.
+    """The settings of an elector. Durations are in seconds.
 
     Attributes:
-        lease_duration: The others take over when they have seen no change for so long.
-        renew_deadline: A leader that could not renew for so long stops leading.
-        retry_period: Between two attempts.
-        release_on_cancel: Give the lease back at the end. The work must have ended by then.
-        name: Of the lease, for metrics and health.
+        lease_duration: How long the lease must stay unchanged before a candidate takes over.
+        renew_deadline: How long the leader retries a failed renewal before it steps down.
+        retry_period: The interval between attempts to acquire or renew the lease.
+        release_on_cancel: Whether to release the lease after the leader's work has stopped.
+        name: The name of the lease in metrics and health checks.
     """
 
     lock: Lock
@@ -85,10 +85,10 @@ class LeaderElectionConfig:
 
 
 def check_durations(lease_duration: float, renew_deadline: float, retry_period: float) -> None:
-    """Refuse times with which a leader would lose its lease although all is well.
+    """Reject durations that would make a healthy leader lose its lease.
 
     Raises:
-        ValueError: In upstream's words.
+        ValueError: The durations are invalid. The message matches upstream.
     """
     lease, renew, retry = (round(s * 1e9) for s in (lease_duration, renew_deadline, retry_period))
     if lease <= renew:
@@ -106,13 +106,13 @@ NOTHING = LeaderElectionRecord()
 
 @dataclass
 class LeaderElector:
-    """One candidate.
+    """The state of one candidate.
 
     Attributes:
-        observed_record: The record as last seen or written.
-        observed_raw: As last read; a different one is news.
-        observed_time: When the news came, by this process's clock.
-        reported_leader: Whom ``on_new_leader`` was told of last.
+        observed_record: The record that was last read or written.
+        observed_raw: The record that was last read, in the form used to detect changes.
+        observed_time: When the last change was observed, by this process's clock.
+        reported_leader: The last identity that was passed to ``on_new_leader``.
     """
 
     config: LeaderElectionConfig
@@ -125,7 +125,7 @@ class LeaderElector:
 
     @property
     def is_leader(self) -> bool:
-        """Whether the record names this process, as far as it knows."""
+        """Whether the last observed record names this process as the holder."""
         return self.observed_record.holder_identity == self.config.lock.identity
 
 
@@ -133,10 +133,10 @@ class LeaderElector:
 def new_leader_elector(
     config: LeaderElectionConfig, clock: Clock, rng: random.Random | None = None
 ) -> LeaderElector:
-    """Return an elector that has seen nothing yet.
+    """Validate the configuration and create an elector.
 
     Raises:
-        ValueError: The durations do not fit together, or the lock has no identity.
+        ValueError: The durations are inconsistent, or the lock has no identity.
     """
     check_durations(config.lease_duration, config.renew_deadline, config.retry_period)
     if not config.lock.identity:
@@ -148,18 +148,18 @@ def new_leader_elector(
 
 # %% book/01b_leader_election.ipynb#16e55ea5
 def observe(elector: LeaderElector, record: LeaderElectionRecord) -> None:
-    """Remember a record, and when it came."""
+    """Store a record and the local time at which it was observed."""
     elector.observed_record, elector.observed_time = record, elector.clock.time()
 
 
 def is_lease_valid(elector: LeaderElector, now: float) -> bool:
-    """Whether the record changed less than its lease duration ago."""
+    """Whether the last observed change is more recent than the lease duration."""
     end = elector.observed_time + elector.observed_record.lease_duration_seconds
     return round(end - now, 9) > 0
 
 
 def raw(record: LeaderElectionRecord) -> LeaderElectionRecord:
-    """Return what is compared to notice a change: times in whole seconds."""
+    """Truncate the record's timestamps to whole seconds, for change detection."""
     acquired, renewed = record.acquire_time, record.renew_time
     return msgspec.structs.replace(
         record,
@@ -170,7 +170,7 @@ def raw(record: LeaderElectionRecord) -> LeaderElectionRecord:
 
 # %% book/01b_leader_election.ipynb#89411fa8
 async def try_acquire_or_renew(elector: LeaderElector) -> bool:
-    """Renew the lease, or take it if nobody holds it; whether that went well."""
+    """Try once to acquire or renew the lease, and return whether that succeeded."""
     try:
         return await _try(elector)
     except (StatusError, OSError):
@@ -182,11 +182,11 @@ async def _try(elector: LeaderElector) -> bool:
     wall, seconds = elector.clock.now(), int(config.lease_duration)
     mine = LeaderElectionRecord(lock.identity, seconds, wall, wall, 0)
     if elector.is_leader and is_lease_valid(elector, now):
-        mine = _follow(mine, elector.observed_record)  # also if the lease turns out to be gone
+        mine = _follow(mine, elector.observed_record)  # also used if the Lease is recreated
         try:
             return await _write(elector, mine)
         except (StatusError, OSError):
-            pass  # someone touched it: read it first
+            pass  # our copy may be stale, so fall back to reading the Lease
     try:
         found = await lock.get()
     except NotFound:
@@ -205,7 +205,7 @@ async def _try(elector: LeaderElector) -> bool:
 
 # %% book/01b_leader_election.ipynb#b0e28e9e
 def _follow(mine: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
-    """Return the record that comes after ``old``: its own renewed, or another's taken over."""
+    """Return the successor of ``old``, counting a transition if the holder changes."""
     if old.holder_identity == mine.holder_identity:
         return msgspec.structs.replace(
             mine, acquire_time=old.acquire_time, leader_transitions=old.leader_transitions
@@ -220,7 +220,7 @@ async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> bool:
 
 
 def report_transition(elector: LeaderElector) -> None:
-    """Tell ``on_new_leader`` if the leader is another one."""
+    """Call ``on_new_leader`` if the leader has changed."""
     leader, tell = elector.observed_record.holder_identity, elector.config.callbacks.on_new_leader
     if leader != elector.reported_leader:
         elector.reported_leader = leader
@@ -230,7 +230,7 @@ def report_transition(elector: LeaderElector) -> None:
 
 # %% book/01b_leader_election.ipynb#d0af456a
 async def acquire(elector: LeaderElector) -> None:
-    """Try until this process leads."""
+    """Retry until this process becomes the leader."""
     config = elector.config
     while True:
         won = await try_acquire_or_renew(elector)
@@ -247,7 +247,10 @@ async def acquire(elector: LeaderElector) -> None:
 # %% book/01b_leader_election.ipynb#796b77a1
 @contextmanager
 def ending(callback: Callable[[], object]) -> Iterator[None]:
-    """Call back when the block ends, however; but not when a coroutine is only thrown away."""
+    """Call ``callback`` when the block returns, fails or is cancelled.
+
+    The callback is skipped if the enclosing coroutine is merely garbage collected.
+    """
     try:
         yield
     except (Exception, asyncio.CancelledError):
@@ -258,7 +261,7 @@ def ending(callback: Callable[[], object]) -> Iterator[None]:
 
 # %% book/01b_leader_election.ipynb#12068023
 async def renew(elector: LeaderElector) -> None:
-    """Renew until that fails for a whole renew deadline."""
+    """Keep renewing the lease until a renewal misses the renew deadline."""
     with ending(partial(_stopped, elector.config)):
         while await _renew_once(elector):
             await elector.clock.sleep(elector.config.retry_period, background=True)
@@ -287,7 +290,11 @@ async def _renew_once(elector: LeaderElector) -> bool:
 
 # %% book/01b_leader_election.ipynb#4bd5c725
 async def release(elector: LeaderElector) -> bool:
-    """Give the lease back: no holder, and one second to run. Whether nothing is held any more."""
+    """Release the lease by clearing its holder and setting its duration to one second.
+
+    Returns:
+        Whether this process is known to no longer hold the lease.
+    """
     clock, lock = elector.clock, elector.config.lock
     try:
         async with timeout(clock, elector.config.renew_deadline):
@@ -304,7 +311,7 @@ async def release(elector: LeaderElector) -> bool:
 
 # %% book/01b_leader_election.ipynb#c108282d
 async def run(elector: LeaderElector) -> None:
-    """Wait for the lease, work, and return when it is lost. To stop it, cancel it."""
+    """Acquire the lease and run the work until the lease is lost or the task is cancelled."""
     config = elector.config
     with ending(config.callbacks.on_stopped_leading):
         await acquire(elector)
@@ -327,10 +334,10 @@ async def _give_back(elector: LeaderElector, work: asyncio.Task[None]) -> None:
 
 # %% book/01b_leader_election.ipynb#128b4b16
 def check(elector: LeaderElector, tolerance: float) -> None:
-    """Raise if this process leads and its last renewal is older than lease plus tolerance.
+    """Check that a leader has renewed within the lease duration plus ``tolerance`` seconds.
 
     Raises:
-        RuntimeError: It should have stopped and did not, so the process should be restarted.
+        RuntimeError: The leader failed to step down, so the process should be restarted.
     """
     age = elector.clock.time() - elector.observed_time
     if elector.is_leader and round(age, 9) > elector.config.lease_duration + tolerance:
@@ -339,19 +346,19 @@ def check(elector: LeaderElector, tolerance: float) -> None:
 
 @dataclass
 class LeaderHealthzAdaptor:
-    """The health check *leaderElection*, which is there before the elector is."""
+    """The *leaderElection* health check, which can be registered before the elector exists."""
 
     timeout: float = 20.0
     electors: list[LeaderElector] = field(default_factory=list)
     name = "leaderElection"
 
     def check(self) -> None:
-        """Raise as `check` does; healthy as long as there is no elector."""
+        """Run `check` on the latest elector. The check passes if there is no elector yet."""
         for elector in self.electors[-1:]:
             check(elector, self.timeout)
 
 
 # %% book/01b_leader_election.ipynb#90b8ea6f
 def new_identity(hostname: str, rng: random.Random) -> str:
-    """Return ``hostname_uuid``: two processes on one host are two candidates."""
+    """Return ``hostname_uuid``, which is unique even among processes on the same host."""
     return f"{hostname}_{new_uid(rng)}"

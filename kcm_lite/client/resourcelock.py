@@ -1,6 +1,6 @@
 # Generated from book/01b_leader_election.ipynb by tools/tangle.py; edit it there.
 
-"""Locks for leader election: a record in the API server that one process can write at a time.
+"""Locks for leader election, stored in the API server and updated by compare-and-swap.
 
 See: chapter *Leader election*; client-go ``tools/leaderelection/resourcelock``.
 """
@@ -25,13 +25,15 @@ from kcm_lite.clock import Clock
 
 # %% book/01b_leader_election.ipynb#64c10b62
 class LeaderElectionRecord(msgspec.Struct, frozen=True):
-    """What a candidate reads from the lock and writes into it.
+    """The election state that is stored in the lock.
 
     Attributes:
-        holder_identity: Who leads; empty: the last leader gave it back.
-        lease_duration_seconds: How long the others must see no change before they take over.
-        acquire_time, renew_time: By the holder's clock. Nobody else relies on them.
-        leader_transitions: How often the holder changed.
+        holder_identity: The current leader, or empty if the last leader released the lease.
+        lease_duration_seconds: How long the record must stay unchanged before another
+            candidate may take over.
+        acquire_time, renew_time: Timestamps from the holder's clock. Other candidates use
+            them only to detect changes.
+        leader_transitions: The number of times that the holder has changed.
     """
 
     holder_identity: str = ""
@@ -43,7 +45,7 @@ class LeaderElectionRecord(msgspec.Struct, frozen=True):
 
 # %% book/01b_leader_election.ipynb#7b79b4cd
 def record_of(spec: LeaseSpec) -> LeaderElectionRecord:
-    """Read the record that a Lease holds."""
+    """Convert a Lease spec to an election record."""
     return LeaderElectionRecord(
         spec.holder_identity or "",
         spec.lease_duration_seconds or 0,
@@ -54,7 +56,7 @@ def record_of(spec: LeaseSpec) -> LeaderElectionRecord:
 
 
 def spec_of(record: LeaderElectionRecord) -> LeaseSpec:
-    """Return what a Lease holds for a record."""
+    """Convert an election record to a Lease spec."""
     return LeaseSpec(
         holder_identity=record.holder_identity,
         lease_duration_seconds=record.lease_duration_seconds,
@@ -67,7 +69,7 @@ def spec_of(record: LeaderElectionRecord) -> LeaseSpec:
 # %% book/01b_leader_election.ipynb#7839c0db
 @asynccontextmanager
 async def timeout(clock: Clock, seconds: float) -> AsyncIterator[None]:
-    """Raise ``TimeoutError`` if the block takes longer, by this clock and not by the loop's."""
+    """Raise ``TimeoutError`` if the block takes longer than ``seconds`` on the given clock."""
     async with asyncio.timeout(None) as limit:
         alarm = clock.call_later(seconds, limit.reschedule, -1.0)
         try:
@@ -78,36 +80,37 @@ async def timeout(clock: Clock, seconds: float) -> AsyncIterator[None]:
 
 # %% book/01b_leader_election.ipynb#328e0c46
 class Lock(Protocol):
-    """A record that several processes can read, and that one can write at a time.
+    """A shared record that only one process can update at a time.
 
-    Each method raises ``StatusError`` or ``OSError``.
+    Requests raise ``StatusError`` or ``OSError`` if they fail.
     """
 
     identity: str
 
     async def get(self) -> LeaderElectionRecord:
-        """Read the record; ``NotFound`` if there is none."""
+        """Read the record, or raise ``NotFound`` if it does not exist."""
 
     async def create(self, record: LeaderElectionRecord) -> None:
-        """Make the record."""
+        """Create the record."""
 
     async def update(self, record: LeaderElectionRecord) -> None:
-        """Replace the record, if nobody else did since this process saw it last."""
+        """Replace the record, unless it has changed since this process last saw it."""
 
     def record_event(self, text: str) -> None:
-        """Tell people."""
+        """Record a Kubernetes Event about the election."""
 
 
 # %% book/01b_leader_election.ipynb#3d32b979
 @dataclass
 class LeaseLock:
-    """A lock that is a Lease in the API server (``resourcelock.LeaseLock``).
+    """A lock backed by a Lease object (``resourcelock.LeaseLock``).
 
     Attributes:
-        identity: Who this process is; no other may have the same.
-        timeout: Seconds for one request, so that a hung one does not cost the leadership.
-        recorder: Where *became leader* and *stopped leading* are told.
-        lease: As this process saw it last.
+        identity: The unique name of this candidate.
+        timeout: The request timeout in seconds. It keeps one hung request from using up
+            the whole renew deadline.
+        recorder: Records the *became leader* and *stopped leading* Events.
+        lease: The Lease that this process last read or wrote.
     """
 
     client: Client
@@ -120,26 +123,26 @@ class LeaseLock:
     lease: Lease | None = None
 
     async def get(self) -> LeaderElectionRecord:
-        """Read the record; ``NotFound`` if there is none."""
+        """Read the record, or raise ``NotFound`` if the Lease does not exist."""
         async with timeout(self.clock, self.timeout):
             self.lease = await self.client.get(Lease, self.namespace, self.name)
         return record_of(self.lease.spec)
 
     async def create(self, record: LeaderElectionRecord) -> None:
-        """Make the Lease; ``AlreadyExists`` if someone was quicker."""
+        """Create the Lease, or raise ``AlreadyExists`` if another candidate created it first."""
         meta = ObjectMeta(namespace=self.namespace, name=self.name)
         async with timeout(self.clock, self.timeout):
             self.lease = await self.client.create(Lease(metadata=meta, spec=spec_of(record)))
 
     async def update(self, record: LeaderElectionRecord) -> None:
-        """Write the Lease as seen last; ``Conflict`` if someone was quicker."""
+        """Update the Lease, or raise ``Conflict`` if this process's copy is stale."""
         if self.lease is None:
             raise RuntimeError("lease not initialized, call get or create first")
         async with timeout(self.clock, self.timeout):
             self.lease = await self.client.update(replace(self.lease, spec=spec_of(record)))
 
     def record_event(self, text: str) -> None:
-        """Tell an event about the Lease."""
+        """Record an Event for the Lease."""
         if self.recorder is not None and self.lease is not None:
             message = f"{self.identity} {text}"
             self.recorder.event(self.lease, "Normal", "LeaderElection", message)

@@ -1,9 +1,10 @@
 # Generated from book/02b_names_and_gates.ipynb by tools/tangle.py; edit it there.
 
-"""Feature gates: which behaviour is on, by release, and what ``--feature-gates`` may change.
+"""Feature gates: their defaults in each release, and overrides from ``--feature-gates``.
 
-The table beside this module holds every gate that a v1.36 process knows. What an older release had
-and v1.36 has forgotten is not in it. See: chapter *Names and gates*; upstream
+``feature_gates.json`` lists every gate of v1.36. Gates that were removed earlier are omitted.
+
+See: chapter *Controller selection and feature gates*; upstream
 ``k8s.io/component-base/featuregate`` and ``pkg/features``.
 """
 
@@ -25,11 +26,11 @@ Release = tuple[int, int]
 
 TODAY: Release = (1, 36)
 PRE_ALPHA = "PRE-ALPHA"
-"""The stage of a gate in the releases before it came."""
+"""The stage of a gate in releases that predate it."""
 
 
 class Spec(NamedTuple):
-    """What holds for a gate from one release on."""
+    """A gate's stage and default, starting with a given release."""
 
     since: Release
     stage: str
@@ -38,13 +39,13 @@ class Spec(NamedTuple):
 
 
 class Gate(NamedTuple):
-    """A gate's life, oldest first, and the gates that it needs to be on."""
+    """A gate's history, oldest release first, and the gates that it depends on."""
 
     specs: tuple[Spec, ...]
     needs: tuple[str, ...] = ()
 
     def at(self, release: Release) -> Spec:
-        """Return what holds in a release."""
+        """Return the gate's stage and default in the given release."""
         found = [spec for spec in self.specs if spec.since <= release]
         return found[-1] if found else Spec((0, 0), PRE_ALPHA, False)
 
@@ -54,10 +55,10 @@ VERSION = re.compile(r"\s*v?([0-9]+(?:\.[0-9]+)*).*", re.DOTALL)
 
 
 def parse_version(text: str) -> tuple[int, ...]:
-    """Read a version such as ``1.36`` or ``v1.36.2``.
+    """Parse a version such as ``1.36`` or ``v1.36.2``.
 
     Raises:
-        ValueError: It is none; with upstream's words.
+        ValueError: The string is not a valid version. The message matches upstream.
     """
     found = VERSION.fullmatch(text)
     if not found:
@@ -72,19 +73,19 @@ def parse_version(text: str) -> tuple[int, ...]:
 
 
 def text_of(release: Release) -> str:
-    """Return ``1.36``."""
+    """Format a release as a string such as ``1.36``."""
     return f"{release[0]}.{release[1]}"
 
 
 # %% book/02b_names_and_gates.ipynb#fa3d7a35
 def parse_release(text: str) -> Release:
-    """Read a version and return its minor release."""
+    """Parse a version and return its major and minor numbers."""
     major, minor, *_ = parse_version(text)
     return major, minor
 
 
 def read_gate(row: str) -> Gate:
-    """Read ``1.21 ALPHA off, 1.22 BETA on locked; needs Other``."""
+    """Parse a gate's history, such as ``1.21 ALPHA off, 1.22 BETA on locked; needs Other``."""
     life, _, needs = row.partition("; needs ")
     words = [step.split() for step in life.split(", ")]
     specs = [Spec(parse_release(w[0]), w[1], w[2] == "on", "locked" in w) for w in words]
@@ -104,9 +105,9 @@ ALL = {"ALPHA": "AllAlpha", "BETA": "AllBeta"}
 
 @dataclass(frozen=True)
 class FeatureGates:
-    """A release's defaults and what was set on top; ``GateError`` if that is impossible.
+    """The defaults of a release plus overrides. Invalid overrides raise ``GateError``.
 
-    ``minimum`` is the oldest release to get along with; only messages name it.
+    ``minimum`` is the minimum compatibility version, which is used only in error messages.
     """
 
     release: Release = TODAY
@@ -119,7 +120,7 @@ class FeatureGates:
 
     @classmethod
     def for_release(cls, release: str, settings: Mapping[str, bool] | None = None) -> FeatureGates:
-        """Return the gates of a release up to v1.36, with some of them set."""
+        """Return the gates of a release up to v1.36, with optional overrides."""
         major, minor = parse_release(release)
         if not (1, 0) <= (major, minor) <= TODAY:
             raise ValueError(f"release {release} is not between [1.0, {text_of(TODAY)}]")
@@ -132,20 +133,20 @@ class FeatureGates:
         return self.settings.get(name, default)
 
     def since(self, release: str) -> bool:
-        """Whether these are the gates of ``release`` or later; for what never had a gate."""
+        """Whether the emulated version is ``release`` or later. Use this for ungated changes."""
         return self.release >= parse_release(release)
 
     def set(self, text: str) -> FeatureGates:
-        """Return these gates with what ``--feature-gates`` says on top."""
+        """Return a copy with the overrides from a ``--feature-gates`` value applied."""
         return replace(self, settings={**self.settings, **parse_settings(text)})
 
 
 # %% book/02b_names_and_gates.ipynb#fb5da1bb
 class GateError(ValueError):
-    """Gates that cannot be set.
+    """The feature gate settings are invalid.
 
     Attributes:
-        problems: The reasons, in upstream's words.
+        problems: The error messages, which match upstream.
     """
 
     def __init__(self, problems: list[str]) -> None:
@@ -154,10 +155,10 @@ class GateError(ValueError):
 
 
 def parse_settings(text: str) -> dict[str, bool]:
-    """Read ``A=true,B=false``.
+    """Parse a string such as ``A=true,B=false``.
 
     Raises:
-        GateError: A part has no value, or one that is neither true nor false.
+        GateError: An entry has a missing or non-boolean value.
     """
     out = {}
     for part in filter(None, text.split(",")):
@@ -173,7 +174,7 @@ def parse_settings(text: str) -> dict[str, bool]:
 
 # %% book/02b_names_and_gates.ipynb#3a08e043
 def find_refusals(gates: FeatureGates) -> list[str]:
-    """Return what is wrong with the settings of some gates."""
+    """Validate the feature gate settings and return the error messages."""
     known, problems = known_gates(), []
     for name, value in gates.settings.items():
         spec = known[name].at(gates.release) if name in known else None
@@ -196,7 +197,7 @@ def find_refusals(gates: FeatureGates) -> list[str]:
 
 
 def open_gates(gates: FeatureGates) -> list[str]:
-    """Return the gates that can be set, each with its stage and default, as the help does."""
+    """List the alpha and beta gates with their stages and defaults, as shown by ``--help``."""
     found = ((name, gate.at(gates.release)) for name, gate in known_gates().items())
     return [
         f"{name}=true|false ({spec.stage} - default={str(spec.default).lower()})"

@@ -1,9 +1,9 @@
 # Generated from book/01b_leader_election.ipynb by tools/tangle.py; edit it there.
 
-"""A manager among others: wait for the lease, run the controllers, end when the lease is lost.
+"""Run a manager's controllers while it holds the lease, and exit when it loses the lease.
 
-See: chapter *Leader election*, *A manager that waits*; upstream ``Run`` and ``leaderElectAndRun``
-in ``cmd/kube-controller-manager/app``.
+See: chapter *Leader election*, *Leader election in the manager*; upstream ``Run`` and
+``leaderElectAndRun`` in ``cmd/kube-controller-manager/app``.
 """
 
 from __future__ import annotations
@@ -44,14 +44,14 @@ class Manager:
     """One manager process.
 
     Attributes:
-        identity: Who it is among the candidates.
-        on_leading: Told the lease's name when it begins to work under it.
-        on_exit: Told the exit code and why, when the process must end.
-        on_built: Told the name of each controller that was built.
-        metrics: Where it counts; None: nowhere.
-        health: The check *leaderElection*.
-        electors: Those that wait or lead: one, or two while controllers migrate.
-        contexts: What it runs: one for each lease that it has got.
+        identity: The manager's unique name in the election.
+        on_leading: Called with the name of each lease that the manager acquires.
+        on_exit: Called with the exit status and the reason when the process must exit.
+        on_built: Called with the name of each controller that is built.
+        metrics: The metrics registry, or None to disable metrics.
+        health: The *leaderElection* health check.
+        electors: One elector, or two during leader migration.
+        contexts: One controller context for each lease that the manager has acquired.
     """
 
     completed: CompletedConfig
@@ -68,13 +68,13 @@ class Manager:
     electors: list[LeaderElector] = field(default_factory=list)
     contexts: list[ManagerContext] = field(default_factory=list)
     _elections: list[asyncio.Task[None]] = field(default_factory=list)
-    _started: asyncio.Event = field(default_factory=asyncio.Event)  # the main controllers
+    _started: asyncio.Event = field(default_factory=asyncio.Event)  # main controllers are up
     _terminating: bool = False
 
 
 # %% book/01b_leader_election.ipynb#a083d5e9
 def start(manager: Manager) -> None:
-    """Begin to wait for the lease; without leader election, run the controllers now."""
+    """Join the election, or start the controllers immediately if leader election is off."""
     config, descriptors = manager.completed.config, new_controller_descriptors()
     election, plan = config.component.generic.leader_election, config.leader_migration
     if not election.leader_elect:
@@ -87,7 +87,10 @@ def start(manager: Manager) -> None:
 
 
 def terminate(manager: Manager) -> None:
-    """Ask it to end (SIGTERM); it exits with 0, and gives the lease back if the gate says so."""
+    """Handle SIGTERM by exiting with status 0.
+
+    The lease is released only if the feature gate named by ``RELEASE_ON_EXIT`` is enabled.
+    """
     manager._terminating = True
     for task in manager._elections:
         task.cancel()
@@ -99,9 +102,9 @@ def _spawn(manager: Manager, coro: Any, name: str) -> None:
 
 # %% book/01b_leader_election.ipynb#c2061546
 async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> None:
-    """Ask for the second lease once the controllers under the first one run.
+    """Compete for the migration lease after the main controllers have started.
 
-    Before that, one manager could hold the main lease and another one the migration lease.
+    Otherwise one manager could hold the main lease while another held the migration lease.
     """
     await manager._started.wait()
     await _elect(manager, lease, descriptors, "migration leaderelection")
@@ -109,7 +112,7 @@ async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> No
 
 # %% book/01b_leader_election.ipynb#ad261e3e
 async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: str) -> None:
-    """Wait for one lease and run these controllers under it."""
+    """Acquire a lease and run the given controllers while holding it."""
     config, clock = manager.completed.config, manager.clock
     election = config.component.generic.leader_election
     registry = manager.metrics
@@ -177,8 +180,8 @@ def migration_split(
 ) -> tuple[Descriptors, Descriptors]:
     """Return the controllers under the main lease, and those under the migration lease.
 
-    A controller that the plan gives to another component is in neither. The token controller is
-    always under the main lease.
+    Controllers that the plan assigns to another component are omitted. The token controller
+    always runs under the main lease.
     """
     if plan is None:
         return descriptors, {}

@@ -1,8 +1,9 @@
 # Generated from book/02b_names_and_gates.ipynb by tools/tangle.py; edit it there.
 
-"""Which controllers there are, by today's names and by those of 1.22, and which of them run.
+"""The known controllers, their current and v1.22 names, and the rule that enables them.
 
-See: chapter *Names and gates*; upstream ``controller_descriptor.go``, ``controllermanager.go``.
+See: chapter *Controller selection and feature gates*; upstream ``controller_descriptor.go``,
+``controllermanager.go``.
 """
 
 from __future__ import annotations
@@ -20,15 +21,16 @@ from kcm_lite.manager.validation import Names
 # %% book/02b_names_and_gates.ipynb#d2b59a74
 @dataclass(frozen=True)
 class ControllerDescriptor:
-    """What the manager knows of a controller without building it.
+    """Information about a controller that is available before it is built.
 
     Attributes:
-        name: Its name in ``--controllers``, health checks and logs.
-        aliases: Older names.
-        required_feature_gates: All must be on, or it is not built.
-        disabled_by_default: It runs only if it is named.
-        cloud_provider: A loop of a cloud: known, never built.
-        special_handling: Built before all others (the service-account token controller).
+        name: The name used in ``--controllers``, health checks and logs.
+        aliases: Older names that are still accepted.
+        required_feature_gates: The gates that must be enabled for the controller to be built.
+        disabled_by_default: Whether the controller must be listed explicitly to run.
+        cloud_provider: Whether this is a cloud provider's controller, which is never built.
+        special_handling: Whether the controller is built before all others. This applies to
+            the service account token controller.
     """
 
     name: str
@@ -40,7 +42,7 @@ class ControllerDescriptor:
 
     @property
     def constructor(self) -> Callable[[ControllerContext], Run] | None:
-        """What builds it; None: kcm_lite knows its name only."""
+        """The function that builds the controller, or None if it is not implemented."""
         return CONTROLLERS.get(self.name)
 
 
@@ -49,7 +51,7 @@ MARKS = {"off": "disabled_by_default", "cloud": "cloud_provider", "special": "sp
 
 
 def read_row(line: str) -> ControllerDescriptor:
-    """Read a row of the table."""
+    """Parse one row of the descriptor table."""
     name, alias, *rest = line.split()
     return ControllerDescriptor(
         name,
@@ -60,29 +62,29 @@ def read_row(line: str) -> ControllerDescriptor:
 
 
 def new_controller_descriptors() -> dict[str, ControllerDescriptor]:
-    """Return today's controllers by name, in upstream's order, then those that joined besides."""
+    """Return the descriptors by name: upstream's in their order, then custom controllers."""
     rows = {row.name: row for row in map(read_row, TABLE)}
     own = (name for name in CONTROLLERS if name not in rows)
     return rows | {name: ControllerDescriptor(name, (short_name(name),)) for name in own}
 
 
 def names_of(descriptors: Mapping[str, ControllerDescriptor]) -> Names:
-    """Return the names that ``--controllers`` may have."""
+    """Return the names and aliases of the given descriptors."""
     aliases = {alias: name for name, d in descriptors.items() for alias in d.aliases}
     return Names(tuple(sorted(descriptors)), aliases)
 
 
 def known_names() -> Names:
-    """Return what ``--controllers`` may name now."""
+    """Return the names that ``--controllers`` accepts, including custom controllers."""
     return names_of(new_controller_descriptors())
 
 
 KNOWN_NAMES = known_names()
-"""Those of the controllers that are always there."""
+"""The names and aliases of the built-in controllers."""
 
 
 def disabled_by_default(descriptors: Mapping[str, ControllerDescriptor]) -> list[str]:
-    """Return the names that run only if they are named."""
+    """Return the controllers that run only if they are listed explicitly."""
     return sorted(name for name, d in descriptors.items() if d.disabled_by_default)
 
 
@@ -90,12 +92,12 @@ def disabled_by_default(descriptors: Mapping[str, ControllerDescriptor]) -> list
 def is_controller_enabled(
     name: str, off_by_default: Iterable[str], controllers: Iterable[str]
 ) -> bool:
-    """Whether a controller runs: the first entry of ``--controllers`` that names it decides.
+    """Whether a controller is enabled. The first matching ``--controllers`` entry wins.
 
     Args:
-        name: Its name in the table that is in force.
-        off_by_default: What ``*`` does not mean.
-        controllers: The entries, with full names.
+        name: The controller's canonical name in the release being used.
+        off_by_default: The controllers that ``*`` does not enable.
+        controllers: The entries of the flag, with aliases already resolved.
     """
     star = False
     for entry in controllers:
@@ -109,11 +111,12 @@ def is_controller_enabled(
 def new_controller_initializers(
     gates: FeatureGates, *, cloud_loops: bool = True
 ) -> dict[str, ControllerDescriptor]:
-    """Return the controllers of 1.22 by the names that they had then.
+    """Return the controllers of v1.22, keyed by their names in that release.
 
     Args:
-        gates: What is not switched on is not in the table.
-        cloud_loops: Whether the cloud's loops are in it; with an external cloud they are not.
+        gates: The feature gates. Controllers that require a disabled gate are omitted.
+        cloud_loops: Whether to include the cloud controllers. Use False for an external
+            cloud provider.
     """
     out = {}
     for line in TABLE:
