@@ -304,4 +304,4 @@ def test_only_what_is_really_there_excuses_other_victims() -> None:
     alike = sample_of({"objects": [{"kind": "ReplicaSet"}]})
     unlike = sample_of({"objects": [{"kind": "ReplicaSet"}], "kubelet": {"overrides": [{}]}})
     found: Callable[[Sample], str] = lambda s: explained_by(s, "stale", "end", text)  # noqa: E731
-    assert (found(alike), found(unlike)) == ("", "other victims after an old view")
+    assert (found(alike), found(unlike)) == ("", "different pods chosen for scale-down")

@@ -44,14 +44,14 @@ def test_exemptions_are_few() -> None:
         if part.exempt
     }
     assert exempt <= {
-        ("dep-pod-deleted", "writes", "controllers in one instant"),
-        ("qps-dep-60", "final", "steps by chance"),
+        ("dep-pod-deleted", "writes", "controllers write concurrently"),
+        ("qps-dep-60", "final", "variable number of rollout steps"),
     } | {
-        (run, part, "peers in one instant")
+        (run, part, "simultaneous pod changes")
         for run in ("rs-down-created", "rs-down-restarts")
         for part in ("writes", "objects/ReplicaSet/web")
     } | {
-        (run, part, "a sync in the instant of a change")
+        (run, part, "sync races with a pod change")
         for run in (
             "job-fail-once",
             "job-onfailure",
@@ -63,19 +63,19 @@ def test_exemptions_are_few() -> None:
         )
         for part in ("writes", "objects/Job/job")
     } | {
-        ("job-delete-background", "writes.set", "collector in one instant"),
-        ("ds-rolling-u2", "events.set", "nodes in any order"),
-        ("cj-allow", "events.set", "events of a lost write"),
-        ("cj-suspend", "writes", "controllers in one instant"),
-        ("cj-suspend-catchup", "writes", "controllers in one instant"),
+        ("job-delete-background", "writes.set", "race with the garbage collector"),
+        ("ds-rolling-u2", "events.set", "arbitrary node order"),
+        ("cj-allow", "events.set", "event repeated after a late status update"),
+        ("cj-suspend", "writes", "controllers write concurrently"),
+        ("cj-suspend-catchup", "writes", "controllers write concurrently"),
     } | {
-        ("sts-delete-foreground", part, "revisions that are chased")
+        ("sts-delete-foreground", part, "revision re-created during deletion")
         for part in (
             *("writes.set", "writes/controllerrevisions/db-cr1", "writes/statefulsets/db"),
             *("writes.createsAndDeletes", "objects/StatefulSet/db"),
         )
     } | {
-        ("ns-delete", part, "a collection seen in parts")
+        ("ns-delete", part, "sync during a bulk deletion")
         for part in (
             *("writes/deployments/web", "writes/replicasets/web-rs1"),
             *("objects/Deployment/web", "objects/ReplicaSet/web-rs1"),

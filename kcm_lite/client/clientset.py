@@ -1,6 +1,6 @@
 # Generated from book/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
 
-"""Typed calls of the API, held to a rate, under one name.
+"""A typed, rate-limited client for the Kubernetes API.
 
 See: chapter *Clients, events, metrics*; upstream ``k8s.io/client-go/rest`` and ``kubernetes``.
 """
@@ -21,35 +21,35 @@ from kcm_lite.clock import Clock
 # %% book/90_clients_events_metrics.ipynb#e8623610
 T = TypeVar("T", bound=Object)
 Patch = Mapping[str, Any] | Sequence[Mapping[str, Any]]
-"""The document of a merge or strategic merge patch, or the operations of a JSON patch."""
+"""A merge patch, a strategic merge patch, or a list of JSON Patch operations."""
 
 
 class RequestMetrics(Protocol):
-    """Counts a client's requests."""
+    """The interface through which a client reports request metrics."""
 
     def request(self, verb: str, code: int) -> None:
-        """A request was answered with an HTTP code; 0: not answered at all."""
+        """Record a request's HTTP status code, or 0 if there was no response."""
 
     def retried(self, verb: str, code: int) -> None:
-        """It was, and will be sent again."""
+        """Record that a request failed and will be retried."""
 
     def throttled(self, verb: str, seconds: float) -> None:
-        """It had to wait for its token, or not (0)."""
+        """Record how long a request waited for the rate limiter, which may be 0 seconds."""
 
     def took(self, verb: str, seconds: float) -> None:
-        """It is over, waits and retries included."""
+        """Record a request's total latency, including throttling and retries."""
 
 
 # %% book/90_clients_events_metrics.ipynb#60cf7a7a
 class Caller:
-    """Sends requests under one name, no faster than allowed.
+    """Sends rate-limited API requests on behalf of one user agent.
 
     Args:
-        transport: The way to the API server.
-        agent: Who asks: the controller's name.
-        qps: Requests a second in the long run; 0 or less: no limit.
-        burst: Requests at once after a quiet time; at least 1.
-        metrics: Who counts.
+        transport: The connection to the API server.
+        agent: The user agent, usually the controller's name.
+        qps: The sustained rate, in requests per second. Zero or less disables rate limiting.
+        burst: How many requests can be sent without delay after an idle period. At least 1.
+        metrics: Where to record request metrics, if anywhere.
     """
 
     def __init__(
@@ -69,10 +69,12 @@ class Caller:
         self.bucket = TokenBucket(qps, burst, clock) if qps > 0 else None
 
     def call(self, verb: str, kind: type[Object], **rest: Any) -> Coroutine[Any, Any, Any]:
-        """Wait for a token, send a request and return the answer; ``rest``: see `Request`.
+        """Wait for a token, send a request and return the response.
+
+        Additional keyword arguments are passed to `Request`.
 
         Raises:
-            StatusError: The server refused.
+            StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
         request = Request(verb=verb, type=kind, agent=self.agent, **rest)
@@ -85,9 +87,9 @@ MAX_RETRIES = 10
 
 
 def pause_before_retry(request: Request, error: Exception) -> float:
-    """Return the seconds until a request is sent again; 0: its error is for the caller.
+    """Return the retry delay in seconds, or 0 if the error should be raised to the caller.
 
-    The server asks for it, with Retry-After. A read whose connection breaks is repeated too.
+    The server sets the delay with Retry-After. Reads are also retried after a connection reset.
     """
     if isinstance(error, StatusError):
         return error.retry_after if error.code == 429 or error.code >= 500 else 0.0
@@ -97,7 +99,7 @@ def pause_before_retry(request: Request, error: Exception) -> float:
 
 # %% book/90_clients_events_metrics.ipynb#7e3dd604
 async def counted(transport: Transport, request: Request, metrics: RequestMetrics) -> Any:
-    """Send a request and count its answer."""
+    """Send a request and record its status code."""
     try:
         answer = await transport.call(request)
     except (StatusError, OSError) as error:
@@ -108,14 +110,14 @@ async def counted(transport: Transport, request: Request, metrics: RequestMetric
 
 
 def code_of(error: Exception) -> int:
-    """Return the HTTP code of an error; 0 if the server did not answer."""
+    """Return an error's HTTP status code, or 0 if the server did not respond."""
     return error.code if isinstance(error, StatusError) else 0
 
 
 async def timed(
     sent: Coroutine[Any, Any, Any], verb: str, clock: Clock, metrics: RequestMetrics
 ) -> Any:
-    """Wait for an answer, or an error, and observe how long that took."""
+    """Await a request and record its latency, whether it succeeds or fails."""
     start = clock.time()
     try:
         return await sent
@@ -125,7 +127,7 @@ async def timed(
 
 # %% book/90_clients_events_metrics.ipynb#c3d1e9b2
 async def send(caller: Caller, request: Request) -> Any:
-    """Send a request when there is a token for it, and again when the server asks for that."""
+    """Send a request, retrying if appropriate. Each attempt waits for the rate limiter."""
     left, metrics = MAX_RETRIES, caller.metrics
     while True:
         delay = caller.bucket.reserve() if caller.bucket is not None else 0.0
@@ -149,13 +151,13 @@ async def send(caller: Caller, request: Request) -> Any:
 
 # %% book/90_clients_events_metrics.ipynb#a1a564e8
 class Reader(Caller):
-    """The verbs that read."""
+    """The client's read operations: get, list and watch."""
 
     async def get(self, kind: type[T], namespace: str, name: str) -> T:
-        """Return an object as the server has it now.
+        """Fetch the current state of an object from the API server.
 
         Raises:
-            NotFound: There is none.
+            NotFound: The object does not exist.
         """
         return cast(T, await self.call("get", kind, namespace=namespace, name=name))
 
@@ -167,7 +169,10 @@ class Reader(Caller):
         label_selector: Any = None,
         field_selector: Any = None,
     ) -> ObjectList[T]:
-        """Return the objects of a namespace (of all, if empty) and the version of that state."""
+        """List the objects in a namespace, or in all namespaces if ``namespace`` is empty.
+
+        The result includes the list's ``resourceVersion``.
+        """
         selectors = {"label_selector": label_selector, "field_selector": field_selector}
         found = await self.call("list", kind, namespace=namespace, **selectors)
         return cast(ObjectList[T], found)
@@ -175,7 +180,7 @@ class Reader(Caller):
     def watch(
         self, kind: type[Object], namespace: str = "", *, resource_version: str = "", **rest: Any
     ) -> Watch:
-        """Begin a watch; it takes no token. ``rest``: see `Transport.watch`."""
+        """Start a watch, bypassing the rate limiter. See `Transport.watch` for more arguments."""
         return self.transport.watch(
             kind,
             namespace=namespace,
@@ -187,15 +192,16 @@ class Reader(Caller):
 
 # %% book/90_clients_events_metrics.ipynb#7e350827
 class Writer(Reader):
-    """The verbs that make and change an object; each returns it as it was stored."""
+    """The client's create and update operations. Each returns the stored object."""
 
     async def create(self, obj: T) -> T:
         """Create an object.
 
         Raises:
-            AlreadyExists: The name is taken.
-            Forbidden: Admission refused it: a quota, a namespace that is going.
-            Invalid: Validation refused it.
+            AlreadyExists: An object with this name already exists.
+            Forbidden: Admission rejected the object, for example because of a quota or a
+                terminating namespace.
+            Invalid: The object failed validation.
         """
         meta = obj.metadata
         made = await self.call(
@@ -207,21 +213,21 @@ class Writer(Reader):
         """Replace an object.
 
         Raises:
-            Conflict: Someone else was faster: ``obj`` is not made from the stored version.
-            NotFound: It is gone.
+            Conflict: The stored object has changed since ``obj`` was read.
+            NotFound: The object does not exist.
         """
         meta = obj.metadata
         rest = {"namespace": meta.namespace, "name": meta.name, "subresource": subresource}
         return cast(T, await self.call("update", type(obj), body=obj, **rest))
 
     async def update_status(self, obj: T) -> T:
-        """Replace an object's status and nothing else; errors as for `update`."""
+        """Replace only an object's status. Raises the same errors as `update`."""
         return await self.update(obj, subresource="status")
 
 
 # %% book/90_clients_events_metrics.ipynb#81dcbf86
 class Client(Writer):
-    """All verbs under one name; all but watches share one token bucket."""
+    """An API client for one user agent. All requests except watches share one token bucket."""
 
     async def patch(
         self,
@@ -233,23 +239,23 @@ class Client(Writer):
         patch_type: str = "merge",
         subresource: str = "",
     ) -> T:
-        """Change parts of an object; ``patch_type`` is merge, strategic or json."""
+        """Patch an object. ``patch_type`` is ``merge``, ``strategic`` or ``json``."""
         rest = {"body": patch, "patch_type": patch_type, "subresource": subresource}
         return cast(T, await self.call("patch", kind, namespace=namespace, name=name, **rest))
 
     async def delete(
         self, kind: type[Object], namespace: str, name: str, options: DeleteOptions | None = None
     ) -> None:
-        """Delete an object, or have it marked if something must happen first.
+        """Delete an object, or mark it for deletion if it has finalizers or a grace period.
 
         Raises:
-            NotFound: It is gone already.
-            Conflict: A precondition of ``options`` does not hold.
+            NotFound: The object does not exist.
+            Conflict: A precondition in ``options`` failed.
         """
         await self.call("delete", kind, namespace=namespace, name=name, options=options)
 
     def with_agent(self, agent: str) -> Client:
-        """Return a client of the same kind under another name, with a bucket of its own."""
+        """Return a client with the same settings, another user agent and its own token bucket."""
         return Client(
             self.transport,
             self.clock,
@@ -268,7 +274,7 @@ async def get_scale(client: Client, kind: type[Object], namespace: str, name: st
 
 
 async def update_scale(client: Client, kind: type[Object], scale: Scale) -> Scale:
-    """Set the wanted number of replicas of the workload that ``scale`` was read from."""
+    """Set the desired replica count of the workload that ``scale`` was read from."""
     meta = scale.metadata
     rest = {"namespace": meta.namespace, "name": meta.name, "subresource": "scale"}
     return cast(Scale, await client.call("update", kind, body=scale, **rest))

@@ -1,6 +1,6 @@
 # Generated from book/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
 
-"""Tell people what happened: Events, counted, combined and limited before they are written.
+"""Record Kubernetes Events, with deduplication, aggregation and spam filtering.
 
 See: chapter *Clients, events, metrics*; client-go ``tools/record``.
 """
@@ -30,10 +30,11 @@ EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class EventNames:
-    """Names events after their object and their time, as ``web.18867252652f9400``.
+    """Generates Event names from an object name and a timestamp: ``web.18867252652f9400``.
 
-    A real clock never shows the same nanosecond twice; ours does. So the microsecond is moved on
-    until it is new, and the last three digits come from who tells it.
+    A virtual clock can return the same time repeatedly. To keep names unique, the timestamp
+    advances by at least a microsecond per event, and its last three decimal digits are a hash of
+    the component name.
     """
 
     def __init__(self, clock: Clock, component: str) -> None:
@@ -43,7 +44,7 @@ class EventNames:
         self._last = 0
 
     def next(self, name: str) -> str:
-        """Return the name of a new event on the object ``name``."""
+        """Return a unique name for an Event about the object called ``name``."""
         now = self._base + int(self._clock.time() * 1e6)
         self._last = now if now > self._last else self._last + 1
         full = f"{name}.{self._last * 1000 + self._digits:x}"
@@ -52,13 +53,13 @@ class EventNames:
 
 # %% book/90_clients_events_metrics.ipynb#4a582c0d
 class Told(msgspec.Struct, frozen=True, gc=False):
-    """One call of `EventRecorder.event`.
+    """One occurrence of an event, as passed to `EventRecorder.event`.
 
     Attributes:
-        about: Who tells it, of whom, and of which type: what the limit goes by.
-        name: Of the Event, if it becomes one.
-        stamp: When, in whole seconds.
-        combined: It stands for others like it.
+        about: The spam filter's key, which identifies the source, object and event type.
+        name: The name to use if this occurrence creates a new Event.
+        stamp: When the event occurred, in whole seconds.
+        combined: Whether this is an aggregate of similar events.
     """
 
     about: tuple[str, ...]
@@ -72,7 +73,7 @@ class Told(msgspec.Struct, frozen=True, gc=False):
 
 
 class EventLog(msgspec.Struct, frozen=True, gc=False):
-    """How often an event was told, since when, and what it is called."""
+    """The count, first timestamp and name of a deduplicated Event."""
 
     count: int
     since: datetime
@@ -80,7 +81,7 @@ class EventLog(msgspec.Struct, frozen=True, gc=False):
 
 
 class Similar(msgspec.Struct):
-    """The messages of events that differ in nothing else, and when the last one came."""
+    """The distinct messages in a group of similar events, and the time of the latest event."""
 
     messages: dict[str, None]
     last: float
@@ -91,21 +92,21 @@ V = TypeVar("V")
 
 
 class Recent(Generic[V]):
-    """The values used last, by key; the one not used for longest goes when there are too many."""
+    """A fixed-size cache that evicts the least recently used entry."""
 
     def __init__(self, size: int = 4096) -> None:
         self._size = size
         self._values: OrderedDict[Hashable, V] = OrderedDict()
 
     def get(self, key: Hashable) -> V | None:
-        """Return the value and count it as used; None if there is none."""
+        """Return the value and mark it as recently used, or return None if it is not cached."""
         value = self._values.get(key)
         if value is not None:
             self._values.move_to_end(key)
         return value
 
     def put(self, key: Hashable, value: V) -> None:
-        """Keep a value."""
+        """Store a value, evicting the least recently used entry if the cache is full."""
         self._values[key] = value
         self._values.move_to_end(key)
         if len(self._values) > self._size:
@@ -115,12 +116,12 @@ class Recent(Generic[V]):
 # %% book/90_clients_events_metrics.ipynb#d7f95f1f
 @dataclass
 class Correlator:
-    """What keeps events from flooding the server (``EventCorrelator``).
+    """The state used to deduplicate, aggregate and filter events (upstream's ``EventCorrelator``).
 
     Attributes:
-        similar: Per source, object, type and reason: the messages of late.
-        seen: Per event: how often it was told.
-        buckets: Per source, object and type: how many more may be written.
+        similar: The recent messages for each source, object, type and reason.
+        seen: The number of occurrences of each event.
+        buckets: The spam filter's token bucket for each source, object and type.
     """
 
     clock: Clock
@@ -131,12 +132,12 @@ class Correlator:
 
 
 # %% book/90_clients_events_metrics.ipynb#a4df71bb
-MAX_SIMILAR = 10  # from the tenth message on, similar events are combined ...
-SIMILAR_SECONDS = 600.0  # ... unless more time than this passed since the one before
+MAX_SIMILAR = 10  # aggregation starts at this many distinct messages
+SIMILAR_SECONDS = 600.0  # a longer gap between similar events resets aggregation
 
 
 def combine(correlator: Correlator, told: Told) -> tuple[Told, Hashable]:
-    """Return what was told, or what stands for all that is like it, and the key to count it by."""
+    """Return the event, or the aggregate that replaces it, and its deduplication key."""
     now, group = correlator.clock.time(), (told.about, told.reason)
     record = correlator.similar.get(group)
     if record is None or now - record.last > SIMILAR_SECONDS:
@@ -153,7 +154,7 @@ def combine(correlator: Correlator, told: Told) -> tuple[Told, Hashable]:
         told.type,
         told.reason,
         f"(combined from similar events): {told.message}",
-        "",  # it is named when it is first counted
+        "",  # count() assigns a name on the first occurrence
         correlator.clock.timestamp(),
         combined=True,
     )
@@ -161,12 +162,12 @@ def combine(correlator: Correlator, told: Told) -> tuple[Told, Hashable]:
 
 
 # %% book/90_clients_events_metrics.ipynb#a876b4a8
-SPAM_BURST = 25  # events of one source on one object at once ...
-SPAM_QPS = 1 / 300  # ... and one more every five minutes
+SPAM_BURST = 25  # per source, object and event type
+SPAM_QPS = 1 / 300  # one token every five minutes
 
 
 def count(correlator: Correlator, told: Told, key: Hashable) -> EventLog:
-    """Count it."""
+    """Increment the event's count, and return its updated record."""
     before = correlator.seen.get(key)
     if before is None:
         name = told.name or correlator.names.next(told.obj.metadata.name)
@@ -178,7 +179,7 @@ def count(correlator: Correlator, told: Told, key: Hashable) -> EventLog:
 
 
 def is_spam(correlator: Correlator, told: Told) -> bool:
-    """Whether this source has told too much of this object."""
+    """Return whether the source has exceeded its event rate limit for this object and type."""
     bucket = correlator.buckets.get(told.about)
     if bucket is None:
         bucket = TokenBucket(SPAM_QPS, SPAM_BURST, correlator.clock)
@@ -187,7 +188,7 @@ def is_spam(correlator: Correlator, told: Told) -> bool:
 
 
 def correlate(correlator: Correlator, told: Told) -> tuple[Told, EventLog] | None:
-    """Return what to write; None if it is too much. What is not written is counted all the same."""
+    """Count an event and return the data to write, or None if the spam filter drops it."""
     told, key = combine(correlator, told)
     seen = count(correlator, told, key)
     return None if is_spam(correlator, told) else (told, seen)
@@ -198,12 +199,12 @@ QUEUE_LENGTH = 1000
 
 
 class EventRecorder:
-    """Writes events, in the background and one at a time; ``event`` never waits.
+    """Writes events one at a time in the background, so that ``event`` never blocks.
 
     Args:
-        client: Whose requests, and whose limit, they are.
-        component: Who tells it: the controller's name.
-        rng: For the first retry; by default one of the recorder's own, of fixed seed.
+        client: The client that writes the events. They count against its rate limit.
+        component: The event source, usually the controller's name.
+        rng: The source of jitter for the first retry. Defaults to a generator with a fixed seed.
     """
 
     def __init__(
@@ -216,13 +217,14 @@ class EventRecorder:
         self.busy, self.dropped = False, 0
 
     def event(self, obj: Object, type: str, reason: str, message: str) -> None:
-        """Tell that something happened to ``obj``.
+        """Record an event about ``obj``.
 
         Args:
-            obj: To whom. Cluster-scoped objects have their events in the namespace default.
-            type: Normal or Warning; another raises ``ValueError``.
-            reason: One word in UpperCamelCase, for programs.
-            message: For people.
+            obj: The involved object. Events for cluster-scoped objects are stored in the
+                ``default`` namespace.
+            type: ``Normal`` or ``Warning``. Any other value raises ``ValueError``.
+            reason: A machine-readable reason in UpperCamelCase.
+            message: A human-readable description.
         """
         if type not in ("Normal", "Warning"):
             raise ValueError(f"unsupported event type: {type!r}")
@@ -234,7 +236,7 @@ class EventRecorder:
 
 # %% book/90_clients_events_metrics.ipynb#1bc88e79
 def submit(recorder: EventRecorder, told: Told) -> None:
-    """Have it written: now if nothing else is being written, else in its turn."""
+    """Start writing an event, or queue it if another write is in progress."""
     if recorder.busy:
         if len(recorder.waiting) < QUEUE_LENGTH:
             recorder.waiting.append(told)
@@ -246,7 +248,7 @@ def submit(recorder: EventRecorder, told: Told) -> None:
 
 
 async def write_all(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
-    """Write one event, and then what has come meanwhile."""
+    """Write one event, and then drain the queue."""
     await record_to_sink(recorder, told, seen)
     while recorder.waiting:
         write = correlate(recorder.correlator, recorder.waiting.popleft())
@@ -261,7 +263,7 @@ RETRY_SECONDS = 10.0
 
 
 async def record_to_sink(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
-    """Write one event; try again if the server is not there, give up if it refuses."""
+    """Write one event. Retry after connection errors, but give up if the server rejects it."""
     for attempt in range(MAX_TRIES):
         if attempt:
             share = recorder.rng.random() if attempt == 1 else 1.0
@@ -276,7 +278,7 @@ async def record_to_sink(recorder: EventRecorder, told: Told, seen: EventLog) ->
 
 
 async def create_or_patch(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
-    """Create the event; patch it if it was told before, unless the server has it no more."""
+    """Patch the Event if it is a repeat that still exists on the server. Otherwise, create it."""
     event = make_event(recorder.component, told, seen)
     namespace, name = event.metadata.namespace, seen.name
     if seen.count > 1:
@@ -292,7 +294,7 @@ async def create_or_patch(recorder: EventRecorder, told: Told, seen: EventLog) -
 
 # %% book/90_clients_events_metrics.ipynb#b0afd543
 def make_event(component: str, told: Told, seen: EventLog) -> Event:
-    """Return the Event as it should be stored."""
+    """Build the Event object to send to the API server."""
     obj, meta = told.obj, told.obj.metadata
     return Event(
         metadata=ObjectMeta(name=seen.name, namespace=meta.namespace or "default"),

@@ -1,6 +1,6 @@
 # Generated from book/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
 
-"""Counters, gauges and histograms in Prometheus' text format; those of queues and of clients.
+"""Prometheus metric types, and the metrics for work queues, clients and leader election.
 
 See: chapter *Clients, events, metrics*; upstream ``k8s.io/component-base/metrics``.
 """
@@ -18,7 +18,7 @@ from kcm_lite.clock import Clock
 
 # %% book/90_clients_events_metrics.ipynb#1bcabe89
 class Counter:
-    """A number that only grows."""
+    """A metric whose value only increases."""
 
     TYPE: ClassVar[str] = "counter"
     __slots__ = ("value",)
@@ -30,20 +30,20 @@ class Counter:
         """Add ``amount``.
 
         Raises:
-            ValueError: It is negative.
+            ValueError: ``amount`` is negative.
         """
         if amount < 0:
             raise ValueError("a counter cannot decrease")
         self.value += amount
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """Yield (suffix of the name, extra label, value)."""
+        """Yield a (name suffix, extra label, value) tuple for each sample."""
         yield "", "", self.value
 
 
 # %% book/90_clients_events_metrics.ipynb#c7a8f0bd
 class Gauge:
-    """A number that goes up and down."""
+    """A metric whose value can go up or down."""
 
     TYPE: ClassVar[str] = "gauge"
     __slots__ = ("value",)
@@ -52,7 +52,7 @@ class Gauge:
         self.value = 0.0
 
     def set(self, value: float) -> None:
-        """Set it."""
+        """Set the gauge to ``value``."""
         self.value = value
 
     def inc(self, amount: float = 1.0) -> None:
@@ -60,13 +60,13 @@ class Gauge:
         self.value += amount
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """Yield (suffix of the name, extra label, value)."""
+        """Yield a (name suffix, extra label, value) tuple for each sample."""
         yield "", "", self.value
 
 
 # %% book/90_clients_events_metrics.ipynb#7bb91179
 def escape(text: str) -> str:
-    """Escape a help text."""
+    """Escape a help string."""
     return text.replace("\\", "\\\\").replace("\n", "\\n")
 
 
@@ -76,7 +76,7 @@ def quote(text: str) -> str:
 
 
 def number_text(value: float) -> str:
-    """Return a number as the text format has it."""
+    """Format a number for the Prometheus text format."""
     if isfinite(value):
         return repr(value).removesuffix(".0")
     return "NaN" if isnan(value) else "+Inf" if value > 0 else "-Inf"
@@ -84,10 +84,10 @@ def number_text(value: float) -> str:
 
 # %% book/90_clients_events_metrics.ipynb#9b4cba38
 class Histogram:
-    """How many observations were at most each bound, and their sum.
+    """A metric that counts observations in buckets and tracks their sum.
 
     Args:
-        bounds: Ascending; everything above the last goes into ``+Inf``.
+        bounds: The buckets' upper bounds, in ascending order. A ``+Inf`` bucket is always added.
     """
 
     TYPE: ClassVar[str] = "histogram"
@@ -101,12 +101,12 @@ class Histogram:
         self.sum = 0.0
 
     def observe(self, value: float) -> None:
-        """Count one observation."""
+        """Record one observation."""
         self.counts[bisect_left(self.bounds, value)] += 1
         self.sum += value
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """Yield (suffix of the name, extra label, value)."""
+        """Yield a (name suffix, extra label, value) tuple for each sample."""
         total = 0
         for bound, number in zip((*self.bounds, inf), self.counts, strict=True):
             total += number
@@ -116,7 +116,7 @@ class Histogram:
 
 
 def exponential_buckets(start: float, factor: float, number: int) -> tuple[float, ...]:
-    """Return ``number`` bounds, each ``factor`` times the one before."""
+    """Return ``number`` bucket bounds, each ``factor`` times the previous one."""
     bounds = [start]
     while len(bounds) < number:
         bounds.append(bounds[-1] * factor)
@@ -130,7 +130,7 @@ class Metric(Protocol):
     TYPE: ClassVar[str]
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
-        """Yield (suffix of the name, extra label, value)."""
+        """Yield a (name suffix, extra label, value) tuple for each sample."""
 
 
 M = TypeVar("M", bound=Metric)
@@ -138,7 +138,7 @@ M = TypeVar("M", bound=Metric)
 
 # %% book/90_clients_events_metrics.ipynb#9f1f4db4
 class Family(Generic[M]):
-    """One metric with labels: a counter, gauge or histogram for each choice of label values."""
+    """A metric family, with one counter, gauge or histogram per combination of label values."""
 
     def __init__(self, name: str, help: str, labels: Sequence[str], make: Callable[[], M]) -> None:
         for text in (name, *labels):
@@ -149,10 +149,10 @@ class Family(Generic[M]):
         self.children: dict[tuple[str, ...], M] = {}
 
     def with_labels(self, *values: str) -> M:
-        """Return the metric with these label values; the first to ask makes it.
+        """Return the metric with these label values, creating it on first use.
 
         Raises:
-            ValueError: Too few or too many values.
+            ValueError: The number of values does not match the number of labels.
         """
         if len(values) != len(self.labels):
             raise ValueError(f"{self.name} has the labels {self.labels}, not {values}")
@@ -161,12 +161,12 @@ class Family(Generic[M]):
         return self.children[values]
 
     def definition(self) -> tuple[object, ...]:
-        """Return what is registered: type, text, labels, bounds."""
+        """Return the family's type, help string, label names and bucket bounds."""
         metric = self._make()
         return metric.TYPE, self.help, self.labels, getattr(metric, "bounds", ())
 
     def expose(self) -> Iterator[str]:
-        """Yield the lines of the text format."""
+        """Yield the family's lines in the Prometheus text format."""
         kind = self._make().TYPE
         yield f"# HELP {self.name} {escape(self.help)}"
         yield f"# TYPE {self.name} {kind}"
@@ -181,27 +181,27 @@ class Family(Generic[M]):
 
 # %% book/90_clients_events_metrics.ipynb#13578712
 class Registry:
-    """All metrics of a process."""
+    """The collection of metrics that a process exposes."""
 
     def __init__(self) -> None:
         self._families: dict[str, Family[Any]] = {}
 
     def counter(self, name: str, help: str, labels: Sequence[str] = ()) -> Family[Counter]:
-        """Register a counter, or find it: several queues, or clients, share a metric.
+        """Register a counter, or return the existing one so that queues or clients can share it.
 
         Raises:
-            ValueError: The name is taken by a different metric, or no metric name.
+            ValueError: The name is invalid, or is registered with a different definition.
         """
         return self._register(Family(name, help, labels, Counter))
 
     def gauge(self, name: str, help: str, labels: Sequence[str] = ()) -> Family[Gauge]:
-        """Register a gauge. Errors as for `counter`."""
+        """Register a gauge. Raises the same errors as `counter`."""
         return self._register(Family(name, help, labels, Gauge))
 
     def histogram(
         self, name: str, help: str, labels: Sequence[str] = (), *, bounds: Sequence[float]
     ) -> Family[Histogram]:
-        """Register a histogram. Errors as for `counter`; bounds must ascend."""
+        """Register a histogram with ascending bounds. Raises the same errors as `counter`."""
         Histogram(bounds)
         return self._register(Family(name, help, labels, lambda: Histogram(bounds)))
 
@@ -212,7 +212,7 @@ class Registry:
         return known
 
     def expose(self) -> str:
-        """Return everything in the text format, by name."""
+        """Return all metrics in the Prometheus text format, sorted by name."""
         lines = [line for _, f in sorted(self._families.items()) for line in f.expose()]
         return "\n".join([*lines, ""])
 
@@ -232,11 +232,11 @@ HELP = {
     "workqueue been running.",
     "retries_total": "Total number of retries handled by workqueue",
 }
-"""The metrics of a work queue and what they are, in upstream's words."""
+"""Upstream's help strings for the work queue metrics."""
 
 
 class WorkQueueMetrics:
-    """The metrics of all work queues, with the queue as a label."""
+    """The metric families that all work queues share, labelled by queue name."""
 
     def __init__(self, registry: Registry, clock: Clock) -> None:
         self.clock = clock
@@ -250,18 +250,18 @@ class WorkQueueMetrics:
         self.retries = registry.counter(*named["retries_total"])
 
     def queue(self, name: str) -> MeasuredQueue:
-        """Return what the queue of this name reports to."""
+        """Return the metrics recorder for the named queue."""
         return MeasuredQueue(self, name)
 
 
 def queue_metrics(registry: Registry | None, name: str, clock: Clock) -> MeasuredQueue | None:
-    """Return what the queue of this name reports to; without a registry it reports nothing."""
+    """Return the metrics recorder for the named queue, or None if there is no registry."""
     return None if registry is None else WorkQueueMetrics(registry, clock).queue(name)
 
 
 # %% book/90_clients_events_metrics.ipynb#e94d8c90
 class MeasuredQueue:
-    """The metrics of one work queue: what `kcm_lite.client.workqueue.QueueMetrics` asks for."""
+    """Records one work queue's metrics. Implements `kcm_lite.client.workqueue.QueueMetrics`."""
 
     def __init__(self, metrics: WorkQueueMetrics, name: str) -> None:
         self._clock, self._adds = metrics.clock, metrics.adds.with_labels(name)
@@ -274,28 +274,28 @@ class MeasuredQueue:
         self._added, self._started = dict[Any, float](), dict[Any, float]()
 
     def add(self, item: Any) -> None:
-        """``item`` now needs work and did not before."""
+        """Record that ``item`` was added. The queue does not call this for duplicate adds."""
         self._adds.inc()
         self._depth.inc()
         self._added.setdefault(item, self._clock.time())
 
     def get(self, item: Any) -> None:
-        """A worker took ``item``."""
+        """Record that a worker started processing ``item``."""
         self._depth.inc(-1.0)
         self._started[item] = now = self._clock.time()
         self._latency.observe(round(now - self._added.pop(item, now), 9))
 
     def done(self, item: Any) -> None:
-        """A worker gave ``item`` back."""
+        """Record that a worker finished processing ``item``."""
         if item in self._started:
             self._work.observe(round(self._clock.time() - self._started.pop(item), 9))
 
     def retry(self) -> None:
-        """Some key was added with a delay."""
+        """Record that a key was added with a delay."""
         self._retries.inc()
 
     def update_unfinished_work(self) -> None:
-        """Measure how long the items in progress have been there."""
+        """Update the total and the longest processing time of the items in progress."""
         ages = [self._clock.time() - started for started in self._started.values()]
         self._unfinished.set(round(sum(ages), 9))
         self._longest.set(round(max(ages, default=0.0), 9))
@@ -318,17 +318,17 @@ CLIENT = {
     "rate_limiter_duration_seconds": "Client side rate limiter latency in seconds. Broken down by "
     "verb, and host.",
 }
-"""The metrics of clients and what they are, in upstream's words."""
+"""Upstream's help strings for the client metrics."""
 
 
 def code_text(code: int) -> str:
-    """Return the value of the label *code*."""
+    """Return the value of the ``code`` label."""
     return str(code) if code else "<error>"
 
 
 # %% book/90_clients_events_metrics.ipynb#190f6201
 class ClientMetrics:
-    """How many requests were answered with which code, and how long they took."""
+    """Records a client's request counts by status code, and its request latencies."""
 
     def __init__(self, registry: Registry, host: str = "") -> None:
         self._host = host
@@ -340,25 +340,25 @@ class ClientMetrics:
         self._wait = registry.histogram(*name["rate_limiter_duration_seconds"], by, bounds=bounds)
 
     def request(self, verb: str, code: int) -> None:
-        """Count a request; code 0 stands for no answer."""
+        """Count a request. Code 0 means that there was no response."""
         self._requests.with_labels(code_text(code), METHODS.get(verb, "GET"), self._host).inc()
 
     def retried(self, verb: str, code: int) -> None:
-        """Count a request that will be sent again."""
+        """Count a request that will be retried."""
         self._retries.with_labels(code_text(code), METHODS.get(verb, "GET"), self._host).inc()
 
     def throttled(self, verb: str, seconds: float) -> None:
-        """Observe how long a request waited for its token."""
+        """Record how long a request waited for the rate limiter."""
         self._wait.with_labels(METHODS.get(verb, "GET"), self._host).observe(seconds)
 
     def took(self, verb: str, seconds: float) -> None:
-        """Observe how long a request took."""
+        """Record a request's total latency."""
         self._time.with_labels(METHODS.get(verb, "GET"), self._host).observe(seconds)
 
 
 # %% book/90_clients_events_metrics.ipynb#840e2dfd
 class ElectionMetrics:
-    """What is counted of elections: what `LeaderMetrics` of ``client.leaderelection`` asks for."""
+    """Records leader election metrics. Implements `LeaderMetrics` in ``client.leaderelection``."""
 
     def __init__(self, registry: Registry) -> None:
         note = "'name' is the string used to identify the lease. Please make sure to group by name."
@@ -375,13 +375,13 @@ class ElectionMetrics:
         )
 
     def leader_on(self, name: str) -> None:
-        """This process leads."""
+        """Record that this process is the leader."""
         self._leader.with_labels(name).set(1)
 
     def leader_off(self, name: str) -> None:
-        """It does not."""
+        """Record that this process is not the leader."""
         self._leader.with_labels(name).set(0)
 
     def slowpath_exercised(self, name: str) -> None:
-        """A leader had to read the lock before it could renew."""
+        """Record that the leader had to read the lock before it could renew its lease."""
         self._slow.with_labels(name).inc()

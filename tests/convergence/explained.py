@@ -85,160 +85,173 @@ STALE = ("stale",)
 
 EXPLAINED: tuple[Explanation, ...] = (
     Explanation(
-        "deleted before the reason was written",
+        "pods deleted before Job success is recorded",
         ("crash", "stale"),
         "end",
         r"^Job/\S+: with status\.failed=\d+$",
-        "A Job that meets its success policy deletes its other pods and frees them in the same "
-        "sync, uncounted. If the manager dies after the deletions and before the status says why, "
-        "the next one finds pods that are being deleted, and those count as failed. Upstream: "
-        "trackJobStatusAndRemoveFinalizers looks at isPodFailed before the reason of the end.",
+        "When a Job meets its success policy, one sync deletes the remaining pods and removes "
+        "their finalizers without counting them. If the manager crashes between the deletions and "
+        "the status update, the next manager counts the terminating pods as failed. Upstream's "
+        "trackJobStatusAndRemoveFinalizers also checks isPodFailed before it checks why the Job "
+        "finished.",
         has_success_policy,
     ),
     Explanation(
-        "a back-off that is forgotten",
+        "Job backoff reset by a restart",
         ("crash", "stale"),
         "end",
         r"^(Job/\S+: status\.failed=\d+, not \d+$|(\d+ x )?Pod \S+ is (missing|unexpected): )",
-        "How many pods have failed in a row, and so how long to wait, is kept in memory. A new "
-        "manager makes the next pod at once; a deadline or a limit then meets the pods at another "
-        "moment, and one more or less has run. Upstream: podBackoffStore starts empty, and "
-        "getNewFinishedPods skips pods that are noted already.",
+        "The number of consecutive pod failures, which determines the backoff, is kept in memory. "
+        "A restarted manager creates the next pod immediately, so the Job may run one pod more or "
+        "fewer before it reaches its deadline or failure limit. Upstream's podBackoffStore also "
+        "starts empty, and getNewFinishedPods skips pods that are already recorded.",
         has_failing_pods,
     ),
     Explanation(
-        "a change of size that was not noted",
+        "HPA lastScaleTime not recorded",
         ("crash", "stale"),
         "end",
         r"^HorizontalPodAutoscaler/\S+: without status\.lastScaleTime$",
-        "An autoscaler writes the new size first and its own status after that. If the manager "
-        "dies in between, the next one finds the size as it should be and has nothing to note. "
-        "Upstream: reconcileAutoscaler, which sets lastScaleTime only when it rescales.",
+        "The HorizontalPodAutoscaler (HPA) controller scales its target before it updates the "
+        "HPA's status. If the manager crashes between the two writes, the next manager finds the "
+        "correct replica count and never records the scaling. Upstream's reconcileAutoscaler also "
+        "sets lastScaleTime only when it rescales.",
     ),
     Explanation(
-        "sets summed up from a cache",
+        "surge calculated from stale ReplicaSets",
         ("drop", "stale"),
         "surge",
         r"has \d+ replicas across its ReplicaSets, maximum \d+$",
-        "The Deployment controller keeps no account of its own writes: it sums up the sizes of the "
-        "sets in its cache. After a broken watch the Deployments may be up to date before the sets "
-        "are. The next sync puts it right. Upstream: NewRSNewReplicas, without expectations.",
+        "The Deployment controller adds up the replica counts in its cache, and does not track its "
+        "own writes. After a dropped watch, the Deployment cache may catch up before the "
+        "ReplicaSet cache, so the controller can exceed maxSurge until the next sync. Upstream's "
+        "NewRSNewReplicas does not use expectations either.",
     ),
     Explanation(
-        "pods that an old view does not show",
+        "new pods missing from the cache",
         STALE,
         "size",
         r"has \d+ active pods, maximum \d+$",
-        "What a manager expects to see, and which versions it wrote, it keeps in memory. A new one "
-        "that is served an old list creates pods again that it cannot see, and deletes the surplus "
-        "later. Upstream: kubernetes/kubernetes#59848; expectations and ConsistencyStore start "
-        "empty.",
+        "The manager keeps its expectations and the resource versions of its writes in memory. If "
+        "it receives a stale list after a restart, it creates duplicates of the pods that it "
+        "cannot see, and deletes the surplus later. Upstream's expectations and ConsistencyStore "
+        "also start empty; see kubernetes/kubernetes#59848.",
     ),
     Explanation(
-        "pods that an old view still shows",
+        "deleted pods still in the cache",
         STALE,
         "enough",
         r"has \d+ active pods left, minimum \d+$",
-        "Likewise the other way: it counts pods that have gone since, believes that there are too "
-        "many and deletes one more; it is replaced. Upstream: manageReplicas, as above.",
+        "The controller counts cached pods that have already been deleted, so it deletes a pod "
+        "that is still needed and has to replace it later. Upstream's manageReplicas also counts "
+        "the pods in its cache.",
     ),
     Explanation(
-        "available pods of an old view",
+        "availability overestimated from the cache",
         STALE,
         "floor",
         r"keeps \d+ of \d+ available pods, minimum \d+$",
-        "A rollout goes by the sizes and the status of its sets as its cache shows them; in an old "
-        "view more pods are available. Upstream: reconcileOldReplicaSets, without expectations.",
+        "A rolling update relies on the cached replica counts and status of its ReplicaSets. A "
+        "stale cache can show more available pods than actually exist. Upstream's "
+        "reconcileOldReplicaSets also reads the cache without using expectations.",
     ),
     Explanation(
-        "a deadline that passes unseen",
+        "Job deadline expires while the cache is stale",
         STALE,
         "end",
         r"^Job/.* status\.conditions\.Failed=True DeadlineExceeded(;|$)",
-        "While the manager reads an old replica a Job that was resumed stays as it was, and its "
-        "time runs. Upstream: pastActiveDeadline goes by the start time in the status.",
+        "While its cache is stale, the manager makes no progress on a resumed Job, but that time "
+        "still counts towards the Job's deadline. Upstream's pastActiveDeadline also measures from "
+        "the start time in the status.",
         has_deadline,
     ),
     Explanation(
-        "a status from an old object",
+        "status calculated from a stale object",
         STALE,
         "forward",
         r"has observed generation \d+, then \d+$",
-        "After a conflict the status is written once more onto the live object, as it was computed "
-        "from the old one. Upstream: updateReplicaSetStatus sets ObservedGeneration before its "
-        "retry.",
+        "After a conflict, the controller retries the status update on the latest object, but "
+        "reuses the status that it calculated from the stale object. As a result, "
+        "observedGeneration can decrease. Upstream's updateReplicaSetStatus also sets "
+        "ObservedGeneration before it retries.",
     ),
     Explanation(
-        "numbers of an old view",
+        "pods created for a stale StatefulSet spec",
         STALE,
         "numbered",
         r"creates \S+, although its highest ordinal is -?\d+$",
-        "A new manager that is served an old StatefulSet makes the pods that were wanted then, and "
-        "deletes them when it knows better. Upstream: kubernetes/kubernetes#59848.",
+        "A restarted manager that reads an outdated StatefulSet creates the pods for the old spec, "
+        "and deletes them when its cache catches up. For the upstream issue, see "
+        "kubernetes/kubernetes#59848.",
     ),
     Explanation(
-        "a claim for an old view's set",
+        "PVC adopted by a deleted StatefulSet",
         STALE,
         "adopted",
         r"PersistentVolumeClaim/\S+ was adopted by StatefulSet/",
-        "Before a claim gets its owner, nobody asks the server whether the set is still there, as "
-        "is done for pods. The claim is then collected, as its policy says. Upstream: "
-        "UpdatePodClaimForRetentionPolicy goes by the cache.",
+        "The controller checks that a StatefulSet still exists before it adopts a pod, but not "
+        "before it sets the owner of a PersistentVolumeClaim (PVC). The PVC is then garbage "
+        "collected, as the retention policy requires. Upstream's UpdatePodClaimForRetentionPolicy "
+        "also relies on the cache.",
     ),
     Explanation(
-        "a pod that has ended unseen is a surplus",
+        "finished pod deleted as surplus",
         STALE,
         "freed",
         r"released pod \S+ \((Succeeded|Failed)\) before it was counted$",
-        "A Job takes the finalizer off pods that it has no use for and deletes them, uncounted. In "
-        "an old view the pod is active; by now it has ended. Another one does its work. Upstream: "
-        "deleteJobPods patches what the cache shows.",
+        "The Job controller removes the finalizer from surplus pods and deletes them without "
+        "counting them. A pod that is active in a stale cache may already have finished, in which "
+        "case another pod repeats its work. Upstream's deleteJobPods also patches pods based on "
+        "their cached state.",
     ),
     Explanation(
-        "a Job's pods on an old view",
+        "duplicate pods counted in Job status",
         STALE,
         "end",
         r"^Job/\S+: ((; )?(with |without )?status\.(succeeded|failed)=\d+(, not (\d+|true))?)+$",
-        "Pods that were created twice run and are counted, each once: more successes than "
-        "completions, more failures than the limit. Upstream warns of TooManySucceededPods.",
+        "Duplicate pods run and are each counted once, so a Job can report more successes than its "
+        "completions or more failures than its limit. Upstream reports extra successes with a "
+        "TooManySucceededPods warning.",
     ),
     Explanation(
-        "other pods after an old view",
+        "different pods remain",
         STALE,
         "end",
         r"^(\d+ x )?Pod[ /]",
-        "Which pods are there at the end depends on which were created twice, and which of the "
-        "surplus went. How many a set has, and how a Job counts its pods, is in their status, and "
-        "that is compared.",
+        "The final set of pods depends on which pods were duplicated and which surplus pods were "
+        "deleted. The pod counts in each workload's status are still compared with the fault-free "
+        "run.",
     ),
     Explanation(
-        "other pods on a dead node after an old view",
+        "different pod count on a failed node",
         STALE,
         "end",
         r"^\w+/.*: (with|without) status\.terminatingReplicas=\d+$",
-        "A pod on a machine that is silent stays, terminating. How many pods were there depends on "
-        "which were created twice, and which of the surplus went.",
+        "Pods on an unreachable node remain in the terminating state. Their number depends on "
+        "which pods were duplicated and which surplus pods were deleted.",
         has_silent_node,
     ),
     Explanation(
-        "other victims after an old view",
+        "different pods chosen for scale-down",
         STALE,
         "end",
         r"^ReplicaSet/\S+: ((; |with |without )*status\.(ready|available)Replicas=[0-9, not]+)+$",
-        "Where pods differ for good (one never gets ready) and an old view decided who goes, "
-        "another number of them is ready. Upstream ranks victims by what its cache shows.",
+        "If the pods differ permanently, for example because one never becomes ready, a scale-down "
+        "based on a stale cache can leave a different number of ready pods. Upstream also ranks "
+        "pods for deletion by their cached state.",
         has_unlike_pods,
     ),
     Explanation(
-        "what came and went unseen",
+        "intermediate change never observed",
         STALE,
         "end",
         r"^Job/\S+: without status\.conditions\.Suspended=False JobResumed$"
         r"|^\w+/.*: (with )?annotations\.deployment\S+/revision(-history)?=[0-9, not]+$"
         r"|^ReplicaSet/(?!.* spec\.replicas=).* is missing: ",
-        "What a user changed and changed again while the manager read an old replica never was, "
-        "for it: no condition says that a Job was suspended, a template has no (empty) set and no "
-        "revision. Upstream: a sync sees the last state only.",
+        "If a user changes an object twice while the cache is stale, the controller never acts on "
+        "the intermediate state. A briefly suspended Job gets no Suspended condition, and a "
+        "short-lived pod template gets no ReplicaSet or revision. An upstream sync also sees only "
+        "the latest state.",
         changes_twice,
     ),
 )

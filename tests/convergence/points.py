@@ -14,20 +14,20 @@ from tests.convergence.runs import Ending, run_forked, run_to_end
 
 KINDS: Mapping[str, tuple[str, Sequence[Mapping[str, Any]]]] = {
     "crash": (
-        "the manager is killed and starts again after a second",
+        "the manager is killed and restarts one second later",
         [{"fault": "crashManager", "restartAfter": 1}],
     ),
     "stale": (
-        "likewise, and for ten seconds it reads a replica that stands where the server was five "
-        "seconds before",
+        "the manager is killed and restarts, and for ten seconds it reads from an API server "
+        "replica that is frozen at the state from five seconds before the crash",
         [
             {"fault": "crashManager", "restartAfter": 1},
             {"fault": "staleCache", "behind": 5, "for": 10},
         ],
     ),
     "drop": (
-        "all watches break; the server has forgotten where they were and takes new ones after "
-        "half a second",
+        "all watches are dropped and their resource versions expire; the API server accepts new "
+        "watches after half a second",
         [{"fault": "dropWatch", "expired": True, "for": 0.5}],
     ),
 }

@@ -311,10 +311,10 @@ def collection_is_seen_in_parts(scenario: dict[str, Any], golden: Run) -> bool:
 
 EXEMPTIONS = (
     Exemption(
-        "a collection seen in parts",
-        "The pods of a collection are marked one after the other. Whether a sync sees some of them "
-        "marked and others not is chance, and so is the status that it then writes. What lasts is "
-        "compared under the fair rules.",
+        "sync during a bulk deletion",
+        "Deleting a collection marks its pods one at a time. A sync may observe any intermediate "
+        "state, so the status that it writes varies. The fair comparison still checks the lasting "
+        "states.",
         tuple(
             f"{part}/{kind}/"
             for part, kind in (
@@ -327,26 +327,25 @@ EXEMPTIONS = (
         collection_is_seen_in_parts,
     ),
     Exemption(
-        "peers in one instant",
-        "Without a grid several pods of one owner change in the same instant. How many syncs see "
-        "them apart, and so which counts the status passes through, is chance. What lasts, and "
-        "what the controller does, is compared under the fair rules.",
+        "simultaneous pod changes",
+        "Unless the scenario staggers them, several pods of one owner change at the same time. The "
+        "number of syncs, and therefore the intermediate status counts, depend on a race. The fair "
+        "comparison still checks the lasting states and the controller's actions.",
         ("writes", "writes.set", "writes/replicasets/", "objects/ReplicaSet/"),
         peers_change_together,
     ),
     Exemption(
-        "owners in one instant",
-        "Two owners create their pods at the same time, so the order of creation among all pods, "
-        "and with it the node that each gets by turn, is chance.",
+        "owners create pods concurrently",
+        "Two owners create pods concurrently, so the overall creation order varies, and so does "
+        "the round-robin assignment of pods to nodes.",
         ("pods",),
         owners_start_together,
     ),
     Exemption(
-        "controllers in one instant",
-        "The controller of a Deployment or a CronJob and that of the sets or Jobs below it are "
-        "woken by the same write and work side by side. Whose next write is committed first "
-        "depends on latencies; each one's own writes, and every object's, are compared in order "
-        "all the same.",
+        "controllers write concurrently",
+        "One write triggers both the Deployment and ReplicaSet controllers, or both the CronJob "
+        "and Job controllers. Latency determines whose next write is committed first. The order of "
+        "writes is still compared for each controller and for each object.",
         ("writes",),
         lambda scenario, golden: (
             scenario.get("controller") in ("deployment", "cronjob")
@@ -354,41 +353,41 @@ EXEMPTIONS = (
         ),
     ),
     Exemption(
-        "a sync in the instant of a change",
-        "A change of a pod has its Job synced a second later. Without a grid pods go from step to "
-        "step in whole seconds as well, so whether a sync just sees the next step or just misses "
-        "it is chance, and with it which `ready` is written. What lasts, what the controller "
-        "does, and when, is compared under the fair rules.",
+        "sync races with a pod change",
+        "A pod change triggers a Job sync one second later. Unless the scenario staggers them, "
+        "pods also change state at whole-second intervals, so the sync races with the next change "
+        "and may write either `ready` count. The fair comparison still checks the lasting states, "
+        "the controller's actions and their timing.",
         ("writes", "objects/Job/"),
         changes_a_second_apart,
     ),
     Exemption(
-        "events of a lost write",
-        "The CronJob controller tells what it has seen before it writes its status. When that "
-        "write comes too late, the next sync tells it once more; whether it does is chance.",
+        "event repeated after a late status update",
+        "The CronJob controller records an event before it updates the status. If that update "
+        "loses a race, the next sync records the event again.",
         ("events", "events.set"),
         tells_again,
     ),
     Exemption(
-        "collector in one instant",
-        "The garbage collector deletes a Job's pods while the Job controller takes their "
-        "finalizers off. A delete that comes first names the version that it saw; one that is "
-        "refused for that is repeated without. Which pod fares which way is chance.",
+        "race with the garbage collector",
+        "The garbage collector deletes a Job's pods while the Job controller removes their "
+        "finalizers. The first delete request has a resourceVersion precondition, and is retried "
+        "without it if it is rejected. A race determines which pods need the retry.",
         ("writes", "writes.set"),
         collector_acts_together,
     ),
     Exemption(
-        "nodes in any order",
-        "An update of a DaemonSet takes the nodes in the order of a Go map. From the tenth on, "
-        "similar events are one, which names the last pod; whose that is, is chance.",
+        "arbitrary node order",
+        "A DaemonSet update visits nodes in Go's random map order. Starting with the tenth, "
+        "similar events are combined into one that names the last pod, so that name varies.",
         ("events", "events.set"),
         combines_by_chance,
     ),
     Exemption(
-        "revisions that are chased",
-        "A StatefulSet that waits for its pods to be deleted goes on making its revision, and the "
-        "collector goes on deleting it. Whether the collector sees the new one at once or with the "
-        "next change, and which pods are gone by then, is chance.",
+        "revision re-created during deletion",
+        "While a StatefulSet waits for its pods to be deleted, its controller keeps re-creating "
+        "the revision and the garbage collector keeps deleting it. A race determines when the "
+        "garbage collector observes each new revision, and which pods are gone by then.",
         (
             *("writes", "writes.set", "writes.createsAndDeletes", "writes/controllerrevisions/"),
             *("writes/statefulsets/", "objects/ControllerRevision/", "objects/StatefulSet/"),
@@ -396,10 +395,10 @@ EXEMPTIONS = (
         revisions_are_chased,
     ),
     Exemption(
-        "steps by chance",
-        "A rollout takes a step for whatever has become ready by the time a status is written. "
-        "Where the two recordings took different steps, the number of steps, and with it a set's "
-        "generation, is chance; that it came out the same twice is, too.",
+        "variable number of rollout steps",
+        "Each rollout step depends on which pods are ready when the status is written. If the two "
+        "recordings took different steps, the number of steps and the ReplicaSet's generation are "
+        "not deterministic, even if their final values happen to match.",
         ("final",),
         steps_are_chance,
     ),

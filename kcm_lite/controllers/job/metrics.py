@@ -1,6 +1,6 @@
 # Generated from book/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
 
-"""What the Job controller counts; its queues count for themselves.
+"""The Job controller's metrics. Its work queues report their metrics separately.
 
 See: chapter *Clients, events, metrics*; upstream ``pkg/controller/job/metrics``.
 """
@@ -18,7 +18,7 @@ from kcm_lite.controllers.job.indexes import parse_indexes, total
 # %% book/90_clients_events_metrics.ipynb#8a726731
 MODE = "completion_mode"
 SYNC = (MODE, "result", "action")
-# By their names after "job_controller_": text and labels.
+# Each counter's help string and labels, keyed by its name without the "job_controller_" prefix.
 COUNTERS = {
     "job_syncs_total": ("The number of job syncs", SYNC),
     "jobs_finished_total": ("The number of finished jobs", (MODE, "result", "reason")),
@@ -55,10 +55,10 @@ PODS_CREATED, PODS_DELETED = "pods_created", "pods_deleted"
 
 
 class JobMetrics:
-    """The numbers of the controller.
+    """The Job controller's counters and its sync duration histogram.
 
     Attributes:
-        actions: What the syncs that are under way do, by the Job's key.
+        actions: The ``action`` label of each sync in progress, by Job key.
     """
 
     def __init__(self, registry: Registry) -> None:
@@ -75,12 +75,12 @@ class JobMetrics:
         self.actions: dict[str, str] = {}
 
     def count(self, name: str, *labels: str, by: int = 1) -> None:
-        """Add to a counter of `COUNTERS`; adding 0 makes it show."""
+        """Increment a counter in `COUNTERS`. Adding 0 creates the series if it does not exist."""
         self.counters[name].with_labels(*labels).inc(by)
 
 
 def mode(job: Job) -> str:
-    """Return the value of the label completion_mode."""
+    """Return the value of the ``completion_mode`` label."""
     return batch.INDEXED if is_indexed(job) else batch.NON_INDEXED
 
 
@@ -88,7 +88,7 @@ def mode(job: Job) -> str:
 async def measured(
     metrics: JobMetrics | None, clock: Clock, job: Job, key: str, sync: Awaitable[None]
 ) -> None:
-    """Wait for a Job's sync; observe how long it took, what it did and how it went."""
+    """Await a Job sync, and record its duration, action and result."""
     if metrics is None:
         return await sync
     start, result = clock.time(), "error"
@@ -103,7 +103,7 @@ async def measured(
 
 # %% book/90_clients_events_metrics.ipynb#8bd70925
 def count_ended_pods(metrics: JobMetrics, job: Job, before: JobStatus) -> None:
-    """Count what a status that was just written counts beyond the one before."""
+    """Record the finished pods and indexes that the latest status update added."""
     status, good = job.status, job.status.succeeded - before.succeeded
     if is_indexed(job):
         limit = "global" if job.spec.backoff_limit_per_index is None else "perIndex"
@@ -118,7 +118,7 @@ def count_ended_pods(metrics: JobMetrics, job: Job, before: JobStatus) -> None:
 
 
 def _growth(job: Job, before: str, after: str) -> int:
-    """Return how many indexes more ``after`` has."""
+    """Return how many more indexes ``after`` contains than ``before``."""
     if before == after:
         return 0
     completions = job.spec.completions or 0
@@ -129,13 +129,13 @@ def _growth(job: Job, before: str, after: str) -> int:
 def count_created_pods(
     metrics: JobMetrics, job: Job, *, failed: int, terminating: int, made: int, refused: int
 ) -> None:
-    """Count the pods that one sync has made, and those that the server has refused.
+    """Record the successful and rejected pod creations of one sync.
 
-    As upstream, a refused one is in both numbers.
+    As in upstream, a rejected creation counts as both ``succeeded`` and ``failed``.
 
     Args:
-        failed: Pods of the Job that have failed.
-        terminating: Pods of the Job that are on their way out.
+        failed: The number of failed pods in the Job.
+        terminating: The number of terminating pods in the Job.
     """
     reason = "new"
     if failed and job.spec.pod_replacement_policy == "Failed":
