@@ -100,7 +100,7 @@ def test_a_long_timeline_keeps_the_action_and_what_it_did(show: Show) -> None:
     lines = show(crowd, *args, *chaos, "--until", "5m")
     at = next(i for i, line in enumerate(lines) if "Deployment/d-4: user sets spec.temp" in line)
     assert "ReplicaSet/d-4-" in " ".join(lines[at + 1 : at + 4])
-    assert any("fault: pods are hit at random" in line for line in lines)
+    assert any("fault: random pod faults" in line for line in lines)
     assert any("lines omitted; use --all to show them" in line for line in lines)
     assert any("9 Deployments (d-0 ... d-8): created by user" in line for line in lines)
 

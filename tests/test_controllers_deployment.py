@@ -409,7 +409,7 @@ def test_up_before_down_and_one_direction_a_sync() -> None:
     w = world(deployment(10), owned(replica_set(3, 3, age=1, revision="2")), old)
     w.sync()
     assert [c for c in w.calls if c.startswith("update")] == ["update web-9 5"]
-    assert w.decisions("scale") == ["from 10 to 5: 5 more are available than the promised 8"]
+    assert w.decisions("scale") == ["from 10 to 5: 5 available above the minimum of 8"]
 
 
 def test_another_number_of_replicas_is_no_rollout() -> None:
@@ -531,7 +531,7 @@ def test_a_rollout_that_stands_still_is_looked_at_again_after_the_deadline() -> 
     w = stuck(progressing("ReplicaSetUpdated"))
     w.sync()
     assert w.calls == []
-    assert w.decisions("requeue") == ["no progress: if there is none for 10 s more, say so"]
+    assert w.decisions("requeue") == ["no progress: the progress deadline expires in 10 s"]
     w.clock.run_for(10.9)
     assert w.queued() == []
     w.clock.run_for(0.1)
@@ -891,8 +891,8 @@ def test_explain_tells_why_a_set_was_scaled() -> None:
     cluster = running(4)
     set_image(cluster, "app:2", 10)
     text = str(cluster.explain("deploy/web"))
-    assert re.search(r"create \S+: no set has this template; 1 of its pods fit at first", text)
-    assert "more are available than the promised 3" in text
+    assert re.search(r"create \S+: new pod template; initial replica count 1", text)
+    assert "available above the minimum of 3" in text
 
 
 # --- whatever happens

@@ -101,7 +101,7 @@ def test_only_its_own_finalizer_is_taken_off_a_namespace() -> None:
     left = cluster.server.get(Namespace, "", "team")
     assert left.spec.finalizers == ("x.io/keep",)
     assert left.status.phase == "Terminating"
-    assert "x.io/keep keeps it" in str(cluster.explain("namespace/team"))
+    assert "remaining finalizers: x.io/keep" in str(cluster.explain("namespace/team"))
 
 
 def test_what_cannot_be_deleted_is_told_and_tried_again() -> None:

@@ -263,7 +263,10 @@ def test_the_old_label_of_a_zone_counts() -> None:
 
 @pytest.mark.parametrize(
     ("nodes", "why"),
-    [(3, "no node answers"), (4, "3 of 4 nodes of its zone are not ready: none is emptied")],
+    [
+        (3, "no node is ready"),
+        (4, "3 of 4 nodes in its zone are not ready: evictions are suspended"),
+    ],
 )
 def test_a_dead_node_explains_why_it_is_not_emptied(nodes: int, why: str) -> None:
     cluster = Cluster(nodes, faults=[NodeDeath(node=n, at=10) for n in (1, 2, 3)])

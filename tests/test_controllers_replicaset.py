@@ -412,7 +412,7 @@ def test_unfulfilled_expectations_stop_the_hand_not_the_status() -> None:
     w.rsc.expectations.expect_creations(KEY, 1)
     w.sync()
     assert w.calls == ["status 5"]
-    assert w.decisions("wait") == [(KEY, "still to be seen: 1 creations, 0 deletions")]
+    assert w.decisions("wait") == [(KEY, "not yet observed: 1 creations, 0 deletions")]
     w.clock.run_for(300.1)
     w.sync()
     assert w.calls.count("create") == 3
@@ -465,9 +465,9 @@ def test_a_burst_is_capped_both_ways() -> None:
     w.sync()
     assert w.calls.count("create") == 4
     assert w.counts() == (4, 0)
-    assert w.decisions("burst") == [(KEY, "7 pods to go, 4 at a time")]
+    assert w.decisions("burst") == [(KEY, "7 pods to create or delete, at most 4 per sync")]
     assert [reason for _, reason in w.decisions("batch")] == [
-        "1 of 4 at once", "2 of 4 at once", "1 of 4 at once",
+        "1 of 4 pods", "2 of 4 pods", "1 of 4 pods",
     ]  # fmt: skip
     w = world(rs(0), *(pod(f"p{i}") for i in range(7)), burst=4)
     w.sync()
@@ -486,7 +486,7 @@ def test_a_refused_creation_ends_the_sync_and_only_what_was_created_is_expected(
         "ReplicaFailure", "True", "FailedCreate", "exceeded quota",
     )  # fmt: skip
     assert condition.last_transition_time == START
-    assert w.decisions("batch")[-1][1] == "2 of 10 at once, 1 failed: 7 more are not tried"
+    assert w.decisions("batch")[-1][1] == "2 of 10 pods, 1 failed: 7 more skipped"
 
 
 def test_the_failure_is_written_once_and_taken_back_when_it_is_over() -> None:
@@ -535,7 +535,7 @@ def test_the_pods_of_all_sets_of_one_deployment_crowd_a_node_bare_sets_do_not() 
     w = world(rs(1), old, *mine, other)
     w.sync()
     assert w.calls[0] == "delete a"
-    assert w.decisions("victim")[0][1].startswith("like b in everything")
+    assert w.decisions("victim")[0][1].startswith("tied with b on every criterion")
 
 
 def test_nobody_elses_pod_is_ever_a_victim() -> None:

@@ -90,7 +90,7 @@ def test_a_template_that_comes_back_is_an_old_revision_with_a_new_number() -> No
             cluster.set_image("sts/db", {"c": image})
             cluster.run_for(10)
         assert revisions(cluster) == {2: "app:2", 3: "app:1"}
-        assert "was revision 1, is 3 now" in str(cluster.explain("sts/db"))
+        assert "was revision 1, now 3" in str(cluster.explain("sts/db"))
 
 
 def test_old_revisions_go_when_there_are_too_many() -> None:

@@ -121,7 +121,7 @@ def test_times_of_one_rank_are_decided_by_uid_with_the_words_to_say_it() -> None
     a, b = pair(pod("a", ready=20, uid="2"), pod("b", ready=25, uid="1"))
     assert compare(b, a) < 0
     assert reason(b, a, NOW).text == (
-        "ready for 25 s; a for 20 s: the same log2, so the lower UID goes"
+        "ready for 25 s; a for 20 s: same log2 bucket, so the lower UID is first"
     )
     exact = VictimRules(NOW, logarithmic_scale_down=False)
     a, b = pair(pod("a", ready=20, uid="2"), pod("b", ready=25, uid="1"), exact)
@@ -143,7 +143,7 @@ def test_the_relation_is_not_transitive() -> None:
 def test_a_missing_time_goes_first_and_equal_pods_keep_their_order() -> None:
     a, b = pair(pod("a", age=None), pod("b", age=1))
     assert compare(a, b) < 0
-    assert "no time" in reason(a, b, NOW).text
+    assert "unknown time" in reason(a, b, NOW).text
     a, b = pair(pod("a"), pod("b"))
     assert compare(a, b) == compare(b, a) == 0
     assert reason(a, b, NOW).criterion == 0

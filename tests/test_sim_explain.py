@@ -117,7 +117,7 @@ def test_victims_and_all() -> None:
     (why,) = told(cluster, "rs/web", "victim", f"Pod/{first}")
     assert why.startswith("is not ready; ") and why.split("; ")[1].removesuffix(" is") in others
     assert told(cluster, "rs/web", "all go") == [
-        f"all {len(others)} pods go: the order does not matter"
+        f"all {len(others)} pods are deleted, so no ranking is needed"
     ]
 
 
@@ -142,7 +142,7 @@ def test_what_is_not_yet_seen_is_waited_for(manifest: dict[str, Any]) -> None:
     ref = f"{manifest['kind']}/{manifest['metadata']['name']}"
     cluster.patch(ref, {"metadata": {"annotations": {"look": "again"}}})
     cluster.run_for(20)
-    waits = [numbers(t) for t in told(cluster, ref, "wait") if t.startswith("still to be seen")]
+    waits = [numbers(t) for t in told(cluster, ref, "wait") if t.startswith("not yet observed")]
     assert waits and all(0 < adds <= 9 and dels == 0 for adds, dels in waits)
 
 
@@ -212,20 +212,18 @@ def test_which_limit_scales_and_which_holds() -> None:
     cluster = play(deployment(4, strategy=strategy), actions=[image(6)], until=60)
     old, new = (rs.metadata.name for rs in sorted(cluster.objects(ReplicaSet), key=created_at))
     assert told(cluster, "deploy/web", "create", f"ReplicaSet/{old}") == [
-        "no set has this template; 4 of its pods fit at first"
+        "new pod template; initial replica count 4"
     ]
     assert told(cluster, "deploy/web", "create", f"ReplicaSet/{new}") == [
-        "no set has this template; 1 of its pods fit at first"
+        "new pod template; initial replica count 1"
     ]
     ups = [numbers(t) for t in told(cluster, "deploy/web", "scale", f"ReplicaSet/{new}")]
     assert all(total + more <= most == 5 for _, _, total, more, most in ups) and ups
     downs = [numbers(t) for t in told(cluster, "deploy/web", "scale", f"ReplicaSet/{old}")]
-    assert downs[0] == [4, 3, 1, 3]  # from 4 to 3: 1 more is available than the promised 3
+    assert downs[0] == [4, 3, 1, 3]  # from 4 to 3: 1 available above the minimum of 3
     holds = told(cluster, "deploy/web", "hold")
-    assert any(
-        t.startswith("maxSurge: 5 pods are wanted, at most 5 may be; maxUnav") for t in holds
-    )
-    assert "3 are old or available, 3 must stay" in " ".join(holds)
+    assert any(t.startswith("maxSurge: 5 replicas in total, limit 5; maxUnav") for t in holds)
+    assert "3 old or available pods, minimum 3" in " ".join(holds)
     assert holds[-1].endswith("of 4 new pods are available")
 
 
@@ -236,9 +234,7 @@ def created_at(rs: ReplicaSet) -> Any:
 def test_a_set_that_begins_empty_is_told_too() -> None:
     strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
     cluster = play(deployment(2, strategy=strategy), actions=[image(6)])
-    assert "no set has this template; 0 of its pods fit at first" in told(
-        cluster, "deploy/web", "create"
-    )
+    assert "new pod template; initial replica count 0" in told(cluster, "deploy/web", "create")
 
 
 def test_shares_of_a_rollout_that_is_scaled() -> None:
@@ -248,9 +244,9 @@ def test_shares_of_a_rollout_that_is_scaled() -> None:
         kubelet={"overrides": [{"match": {"image": "app:2"}, "neverReady": True}]},
         actions=[image(6), action(10, "scale", "Deployment", "web", replicas=20)],
     )
-    shares = [t for t in told(cluster, "deploy/web", "scale") if "its share of" in t]
+    shares = [t for t in told(cluster, "deploy/web", "scale") if "proportional share" in t]
     assert len(shares) == 2
-    assert all("its share of 23, the surge included" in t for t in shares)
+    assert all("its proportional share of 23 replicas, including surge" in t for t in shares)
     assert sum(numbers(t)[1] for t in shares) == 23
 
 
@@ -262,7 +258,7 @@ def test_recreate_waits_for_the_old_pods() -> None:
         until=30,
     )
     holds = [t for t in told(cluster, "deploy/web", "hold") if t.startswith("Recreate")]
-    assert holds and all("reported" in t and numbers(t)[0] <= 2 for t in holds)
+    assert holds and all("in status" in t and numbers(t)[0] <= 2 for t in holds)
 
 
 def test_paused_and_cleaned_up() -> None:
@@ -282,7 +278,7 @@ def test_paused_and_cleaned_up() -> None:
     assert gone
     for name in gone:
         (why,) = told(cluster, "deploy/web", "clean up", f"ReplicaSet/{name}")
-        assert why == "2 old sets, 1 are kept"
+        assert why == "2 old ReplicaSets, limit 1"
 
 
 def test_rollbacks() -> None:
@@ -292,8 +288,8 @@ def test_rollbacks() -> None:
         cluster.patch("deploy/web", {"metadata": {"annotations": {wish: revision}}})
         cluster.run_for(10)
     back, none = told(cluster, "deploy/web", "rollback")
-    assert back == "its template comes back, of revision 1"
-    assert none == "none: Unable to find the revision to rollback to."
+    assert back == "restoring the pod template of revision 1"
+    assert none == "skipped: Unable to find the revision to rollback to."
     assert cluster.object("deploy/web").spec.template.spec.containers[0].image == "app:1"
 
 
@@ -317,7 +313,7 @@ def test_collisions() -> None:
     cluster = play(other, deployment(1))
     count = cluster.object("deploy/web").status.collision_count
     whys = told(cluster, "deploy/web", "collision", f"ReplicaSet/{rs.metadata.name}")
-    assert count and f"the name is taken; try {count} gives another" in whys
+    assert count and f"the name is taken; retrying with collisionCount {count}" in whys
 
 
 def test_sets_adopted_and_released() -> None:
@@ -359,14 +355,14 @@ def test_batches_indexes_and_the_end_of_a_job() -> None:
         kubelet={"exit": {"after": 4}},
         until=60,
     )
-    assert told(cluster, "job/batch", "index")[0] == "0-2: the lowest that are free"
+    assert told(cluster, "job/batch", "index")[0] == "0-2: the lowest pending indexes"
     assert [numbers(t) for t in told(cluster, "job/batch", "batch")][:2] == [[1, 3], [2, 3]]
     assert told(cluster, "job/batch", "end")[0] == "CompletionsReached: 5 of 5"
     freed = list(cluster.trace.of(Decision, what="finalizer"))
     assert len(freed) == 5
     for decision in freed:
         text = str(cluster.explain(f"pod/{decision.subject.split('/')[1]}"))
-        assert "finalizer (job-controller): it is noted as Succeeded" in text
+        assert "finalizer (job-controller): it is recorded as Succeeded" in text
 
 
 def test_back_off() -> None:
@@ -375,7 +371,7 @@ def test_back_off() -> None:
     assert [first for first, *_ in waits][:1] == [1] and 0 < waits[0][1] <= 10
     assert any(n == 2 and 10 < s <= 20 for n, s in waits)
     assert told(cluster, "job/batch", "end")[0].startswith("BackoffLimitExceeded")
-    assert "it is noted as Failed" in told(cluster, "job/batch", "finalizer")[0]
+    assert "it is recorded as Failed" in told(cluster, "job/batch", "finalizer")[0]
 
 
 RULES: dict[str, Any] = {
@@ -397,7 +393,13 @@ def test_rules_that_failed_pods_match() -> None:
     )
     pods = names(cluster, "job-controller", "create")
     for name, why in zip(
-        pods, ("rule 0 says Ignore", "no rule: it counts", "rule 1 says FailJob"), strict=True
+        pods,
+        (
+            "matches rule 0: Ignore",
+            "no rule matches: counted as a failure",
+            "matches rule 1: FailJob",
+        ),
+        strict=True,
     ):
         assert told(cluster, "job/batch", "policy", f"Pod/{name}")[0] == why
     assert "PodFailurePolicy: " in told(cluster, "job/batch", "end")[0]
@@ -420,8 +422,8 @@ def test_success_policy() -> None:
         until=40,
     )
     assert told(cluster, "job/batch", "end")[0] == "SuccessPolicy: Matched rules at index 0"
-    waits = [t for t in told(cluster, "job/batch", "wait") if "on their way out" in t]
-    assert waits[0] == "Complete waits for 3 pods on their way out"
+    waits = [t for t in told(cluster, "job/batch", "wait") if "terminating pods" in t]
+    assert waits[0] == "Complete waits for 3 terminating pods"
 
 
 def test_suspended_resumed_and_removed() -> None:
@@ -438,8 +440,8 @@ def test_suspended_resumed_and_removed() -> None:
     assert told(cluster, "job/batch", "suspended") == ["spec.suspend is true"]
     assert told(cluster, "job/batch", "resumed") == ["spec.suspend is false"]
     assert told(cluster, "job/batch", "remove") == [
-        "3 active, 0 wanted: 3 go uncounted",
-        "3 active, 1 wanted: 2 go uncounted",
+        "3 active, 0 desired: deleting 3 (not counted as failed)",
+        "3 active, 1 desired: deleting 2 (not counted as failed)",
     ]
 
 
@@ -453,7 +455,7 @@ def test_the_time_that_a_job_has() -> None:
     assert left and all(0 < n <= limit == 9 for n, limit in left)
     assert told(cluster, "job/batch", "end")[0].startswith("DeadlineExceeded")
     *soon, last = told(cluster, "job/batch", "ttl")
-    assert soon and all(0 < numbers(t)[0] <= numbers(t)[1] == 20 for t in soon)
+    assert soon and all(0 < numbers(t)[1] <= numbers(t)[0] == 20 for t in soon)
     assert numbers(last)[0] == 20 and last.startswith("deleted")
     assert not cluster.objects(Job)
 
@@ -468,7 +470,7 @@ def test_what_is_on_its_way_out_is_not_replaced_before_its_end() -> None:
     cluster.delete(f"pod/{victim.metadata.name}")
     cluster.run_for(30)
     assert set(told(cluster, "job/batch", "hold")) == {
-        "1 pods on their way out are replaced when they have ended"
+        "1 terminating pods will be replaced after they terminate"
     }
     assert len(names(cluster, "job-controller", "create")) == 2
 
@@ -498,7 +500,7 @@ def test_a_replication_controller_is_told_as_a_set() -> None:
     assert [numbers(t) for t in told(cluster, "rc/web", "batch")] == [[1, 3], [2, 3]]
     (name, *_) = names(cluster, "replication-controller", "create")
     text = str(cluster.explain(f"pod/{name}"))
-    assert "for ReplicationController/web, in a batch of 1 of 3 at once" in text
+    assert "for ReplicationController/web, in a batch of 1 of 3 pods" in text
 
 
 def test_pods_of_a_job_that_is_gone() -> None:
@@ -530,7 +532,7 @@ def test_foreground_waits_for_those_that_block() -> None:
     assert [n for n, _ in waits] == sorted((n for n, _ in waits), reverse=True)
     assert suffered(cluster, "rs/web", "finalizer") == ["blocked by 0 of 0 dependents"]
     (first, *_) = names(cluster, "replicaset-controller", "create")
-    assert "its owner waits for it" in str(cluster.explain(f"pod/{first}"))
+    assert "its owner is waiting for it" in str(cluster.explain(f"pod/{first}"))
 
 
 def suffered(cluster: Cluster, ref: str, what: str) -> list[str]:
@@ -543,14 +545,14 @@ def test_orphans_and_those_with_another_owner() -> None:
     cluster = play(replica_set(2), until=6)
     cluster.delete("rs/web", propagation="Orphan")
     cluster.run_for(5)
-    assert suffered(cluster, "rs/web", "orphan") == ["dependents that stay: 2"]
+    assert suffered(cluster, "rs/web", "orphan") == ["dependents to orphan: 2"]
     a, b = (cluster.create(config(name)) for name in "ab")
     cluster.create(config("child", a, b))
     cluster.run_for(2)
     cluster.delete("cm/a")
     cluster.run_for(2)
     assert suffered(cluster, "cm/child", "absent owner") == ["ConfigMap/a is gone"]
-    assert suffered(cluster, "cm/child", "keep") == ["1 living owner(s); 1 reference(s) dropped"]
+    assert suffered(cluster, "cm/child", "keep") == ["1 remaining owner(s); 1 reference(s) dropped"]
 
 
 def config(name: str, *owners: Any, block: bool = False) -> Any:

@@ -78,7 +78,7 @@ def test_a_call_fails_as_it_should_and_the_set_gets_there(
         CallError(error=error, resource="pods", verb="create", times=1, after=2, retry_after=3)
     )
     (note,) = notes(run)
-    assert note.text == f"{RS}: create pods meets {error}"
+    assert note.text == f"{RS}: create pods fails ({error})"
     told = {"fault": "callError", "number": 1, "error": error, "agent": RS, "name": ""}
     assert note.data == told
     assert note.t == pytest.approx(0.015, abs=0.01)
@@ -131,7 +131,7 @@ def test_filters_say_which_calls_and_windows_say_when() -> None:
             for t in (4, 6, 10)
         ],
     )
-    hits = [n for n in notes(run) if "meets" in n.text]
+    hits = [n for n in notes(run) if " fails (" in n.text]
     assert hits
     assert all(5 <= n.t <= 8 for n in hits)
     assert notes(run)[-1].text == "callError is over"
@@ -158,7 +158,7 @@ def test_calls_take_as_long_as_the_latency_says() -> None:
     assert first[1] == pytest.approx(first[0] + 0.995)
     delays = [w.t for w in creates(slow)]
     assert len(set(delays)) == 3
-    assert notes(run)[0].text == "other latencies of pods until 00:20.0"
+    assert notes(run)[0].text == "latency changes for pods until 00:20.0"
 
 
 # ---- watches
@@ -204,7 +204,7 @@ def test_a_watch_latency_counts_from_the_write() -> None:
 def test_a_dropped_watch_begins_again_where_it_was() -> None:
     run = hurt(DropWatch(resource="pods", at=1.5))
     (note,) = notes(run)
-    assert note.text == "1 watch breaks (of pods)"
+    assert note.text == "dropped 1 watch for pods"
     (text,) = [n.text for n in run.cluster.trace.of(Note, source="reflector")]
     assert "watch closed: connection reset by peer" in text
     versions = [[d.resource_version for d in deliveries(r)] for r in (run, hurt())]
@@ -222,7 +222,7 @@ def test_an_expired_watch_lists_again() -> None:
     run = hurt(DropWatch(at=1.5, expired=True))
     texts = [n.text for n in run.cluster.trace.of(Note, source="reflector")]
     assert [t for t in texts if "pods: too old resource version" in t]
-    assert "has forgotten" in notes(run)[0].text
+    assert "resourceVersion has expired" in notes(run)[0].text
     assert run.cluster.object("rs/web").status.ready_replicas == 3
 
 
@@ -301,8 +301,8 @@ def test_a_crash_without_a_manager_is_said() -> None:
     run = hurt(CrashManager(at=1, restart_after=None), CrashManager(at=2), LoseLease(at=3))
     assert [n.text for n in notes(run)] == [
         "the manager crashes",
-        "no manager runs that could crash",
-        "no manager runs that could lose its lease",
+        "crash skipped: no manager is running",
+        "lease loss skipped: no manager is running",
     ]
 
 
@@ -312,7 +312,7 @@ def test_a_stale_manager_reads_the_past_and_its_writes_meet_the_present() -> Non
     run, fresh = hurt(*faults, until=60), hurt(faults[0], until=60)
     assert [len(creates(r)) for r in (run, fresh)] == [6, 3]
     assert [len(pods(r)) for r in (run, fresh)] == [3, 3]
-    text = "a manager that starts reads a replica that is 11 changes behind until 00:09.0"
+    text = "new managers read from an API server that is 11 changes behind until 00:09.0"
     assert notes(run)[1].text == text
     old = [n.text for n in run.cluster.trace.of(Note, source="reflector")]
     assert [t for t in old if "pods: streamed list failed, falling back to list" in t]
@@ -359,14 +359,14 @@ def test_a_running_manager_does_not_notice_an_older_replica() -> None:
 def test_a_lost_lease_leads_to_another_manager_at_most_beside_the_old_one() -> None:
     run = hurt(LoseLease(at=5, taken_over_after=3))
     assert [(n.t, n.text) for n in notes(run)] == [
-        (5, "the manager loses its lease; another one leads in 3 s"),
-        (5, "the manager that has lost its lease ends"),
-        (8, "another manager leads"),
+        (5, "the manager loses its lease; another one takes over in 3 s"),
+        (5, "the manager that lost its lease exits"),
+        (8, "another manager becomes the leader"),
     ]
     both = hurt(LoseLease(at=5, taken_over_after=3, overlap=4))
     assert [(n.t, n.text) for n in notes(both)][1:] == [
-        (8, "another manager leads"),
-        (12, "the manager that has lost its lease ends"),
+        (8, "another manager becomes the leader"),
+        (12, "the manager that lost its lease exits"),
     ]
     for done in (run, both):
         assert len(done.cluster.manager.processes) == 1
@@ -458,8 +458,8 @@ def test_a_node_dies_once() -> None:
     run = hurt(NodeDeath(node=1, at=1), NodeDeath(node=1, at=2), NodeDeath(node=9, at=3))
     assert [n.text for n in notes(run)] == [
         "Node/node-1 dies",
-        "Node/node-1 is not there, or dead already",
-        "Node/node-9 is not there, or dead already",
+        "Node/node-1 does not exist or has already failed",
+        "Node/node-9 does not exist or has already failed",
     ]
 
 

@@ -370,7 +370,7 @@ def test_why_a_key_came_back_and_what_limited_a_batch() -> None:
     for text in (
         "sync by worker",
         "triggered by 1 x ADDED replicasets",
-        "batch: 1 of 4 at once",
+        "batch: 1 of 4 pods",
         "1 failed",
         "sync failed: pods",
         "requeued with a delay of 0.005 s because the sync failed",

@@ -466,7 +466,7 @@ def test_taints_come_off_and_the_node_comes_back() -> None:
     bound = next(cluster.trace.of(ApiWrite, subresource="binding"))
     assert bound.t == pytest.approx(4, abs=1.1)
     assert not cluster.machines.by_name[node_name(1)].frozen
-    assert "falls silent" in next(cluster.trace.of(Note, source="scenario")).text
+    assert "stops sending heartbeats" in next(cluster.trace.of(Note, source="scenario")).text
 
 
 def test_a_namespace_named_null_is_the_scenarios_own() -> None:

@@ -110,7 +110,7 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
 
 
 # %% book/01_startup.ipynb#6f87e6b5
-NOT_BUILT = "kcm_lite knows the name and has no such controller"
+NOT_BUILT = "not implemented in kcm-lite"
 
 
 def _skip(descriptor: ControllerDescriptor, config: Config) -> str:

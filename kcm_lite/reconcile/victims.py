@@ -263,7 +263,7 @@ def reason(a: Candidate, b: Candidate, now: datetime) -> Reason:
     if a.created != b.created:
         tie = a.created_rank is not None and a.created_rank == b.created_rank
         return Reason(8, _times("alive", other, a.created, b.created, tie, now))
-    return Reason(0, f"like {other} in everything: the order of the cache decides")
+    return Reason(0, f"tied with {other} on every criterion, so cache order decides")
 
 
 # %% book/07b_victims.ipynb#6c50a74b
@@ -285,7 +285,7 @@ def _times(
 ) -> str:
     """Explain a choice that was made by comparing two timestamps."""
     if a is None or b is None:
-        return f"has no time since when it is {what}; {other} has one"
+        return f"{what} since an unknown time; {other} has a timestamp"
     mine, its = ((now - t).total_seconds() for t in (a, b))
-    rest = ": the same log2, so the lower UID goes" if tie else ""
+    rest = ": same log2 bucket, so the lower UID is first" if tie else ""
     return f"{what} for {mine:.0f} s; {other} for {its:.0f} s{rest}"

@@ -39,7 +39,7 @@ async def cleanup_deployment(
         seen = rs.metadata.generation <= rs.status.observed_generation
         if wanted(rs) or rs.status.replicas or not seen:
             continue
-        decide(dc, d, "clean up", rs, f"{len(alive)} old sets, {limit} are kept")
+        decide(dc, d, "clean up", rs, f"{len(alive)} old ReplicaSets, limit {limit}")
         try:
             await dc.client.delete(ReplicaSet, rs.metadata.namespace, rs.metadata.name)
         except NotFound:
@@ -83,7 +83,7 @@ async def rollback(dc: DeploymentController, view: View, wish: int) -> None:
         target = None
     else:
         view.d = rolled_back(view.d, target)
-        decide(dc, view.d, "rollback", target, f"its template comes back, of revision {wish}")
+        decide(dc, view.d, "rollback", target, f"restoring the pod template of revision {wish}")
     await dc.client.update(without_wish(view.d))
     if target is not None:
         done = f"Rolled back deployment {called} to revision {wish}"
@@ -110,5 +110,5 @@ def without_wish(d: Deployment) -> Deployment:
 
 def warn(dc: DeploymentController, d: Deployment, reason: str, message: str) -> None:
     """Record a warning event that explains why the rollback was skipped."""
-    decide(dc, d, "rollback", d, f"none: {message}")
+    decide(dc, d, "rollback", d, f"skipped: {message}")
     dc.recorder.event(d, "Warning", reason, message)

@@ -120,12 +120,12 @@ def scale_down_steps(
             raise ValueError(f"{rs.metadata.name} has {-unhealthy} pods more than it wants")
         if (remove := min(unhealthy, budget)) > 0:
             budget, counts[i] = budget - remove, counts[i] - remove
-            yield i, counts[i], f"{unhealthy} of its pods are not available anyway"
+            yield i, counts[i], f"{unhealthy} of its pods are already unavailable"
 
     spare = available([*old, new]) - minimum
     for i in range(len(old)):  # pass 2: available replicas above the minimum
         if (remove := min(counts[i], spare)) > 0:
-            yield i, counts[i] - remove, f"{spare} more are available than the promised {minimum}"
+            yield i, counts[i] - remove, f"{spare} available above the minimum of {minimum}"
             spare -= remove
 
 
@@ -194,10 +194,10 @@ def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
     sets, limits = [*old, new], []
     if wanted(new) < wanted(d):
         most = wanted(d) + max_surge(d)
-        limits.append(f"maxSurge: {total(sets)} pods are wanted, at most {most} may be")
+        limits.append(f"maxSurge: {total(sets)} replicas in total, limit {most}")
     if active(old):
         least, have = wanted(d) - max_unavailable(d), total(old) + available([new])
-        limits.append(f"maxUnavailable: {have} are old or available, {least} must stay")
+        limits.append(f"maxUnavailable: {have} old or available pods, minimum {least}")
     if not limits and available([new]) < wanted(d):
         limits.append(f"{available([new])} of {wanted(d)} new pods are available")
     return "; ".join(limits)

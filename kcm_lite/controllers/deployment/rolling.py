@@ -56,11 +56,11 @@ async def reconcile_new_replica_set(
     if current == desired:
         return False
     if current > desired:
-        await scale_replica_set(dc, d, new, desired, "no more are wanted")
+        await scale_replica_set(dc, d, new, desired, "it exceeds the desired replica count")
         return True
     replicas = new_rs_new_replicas(d, [*old, new], new)
-    why = f"{total([*old, new])} pods are wanted by all sets, {replicas - current} more fit"
-    why += f" under {desired + max_surge(d)}"
+    why = f"{total([*old, new])} replicas in total, room for {replicas - current} more"
+    why += f" within the limit of {desired + max_surge(d)}"
     await scale_replica_set(dc, d, new, replicas, why)
     return replicas != current
 
@@ -95,7 +95,7 @@ async def rollout_recreate(dc: DeploymentController, view: View) -> None:
             await cleanup_deployment(dc, view.d, old)
     elif not active_old:
         left = sum(rs.status.replicas for rs in old)
-        decide(dc, view.d, "hold", view.d, f"Recreate: old pods are left, {left} reported")
+        decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
     await sync_rollout_status(dc, view, new, old)
 
 

@@ -71,13 +71,13 @@ async def scale(
     """
     only = find_active_or_latest(new, old)
     if only is not None:
-        await scale_replica_set(dc, d, only, wanted(d), "it is the only one with pods")
+        await scale_replica_set(dc, d, only, wanted(d), "no other ReplicaSet is active")
     elif is_saturated(d, new):
         for rs in active(by_creation(old)[::-1]):
-            await scale_replica_set(dc, d, rs, 0, "the new set has every pod that is wanted")
+            await scale_replica_set(dc, d, rs, 0, "the new ReplicaSet is fully available")
     elif is_rolling_update(d):
         sets = active([*by_creation(old)[::-1], *([] if new is None else [new])])
-        share = f"its share of {wanted(d) + max_surge(d)}, the surge included, stays the same"
+        share = f"its proportional share of {wanted(d) + max_surge(d)} replicas, including surge"
         for rs, size in proportional_sizes(d, sets):
             await scale_replica_set(dc, d, rs, size, share, force=True)
 

@@ -118,7 +118,7 @@ async def create_new_replica_set(
     if is_new and size > 0:
         tell_scaled(dc, d, name, 0, size)
     if is_new:
-        text = f"no set has this template; {size} of its pods fit at first"
+        text = f"new pod template; initial replica count {size}"
         decide(dc, d, "create", created, text)
     view.d = set_deployment_revision(d, number)
     if is_new and has_progress_deadline(d):
@@ -145,7 +145,7 @@ async def own_or_collide(
     if mine and equal_ignore_hash(d.spec.template, rs.spec.template):
         return rs
     count = (d.status.collision_count or 0) + 1
-    decide(dc, d, "collision", rs, f"the name is taken; try {count} gives another")
+    decide(dc, d, "collision", rs, f"the name is taken; retrying with collisionCount {count}")
     with suppress(StatusError, OSError):
         await dc.client.update_status(replace(d, status=replace(d.status, collision_count=count)))
     raise error

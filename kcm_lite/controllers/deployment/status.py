@@ -219,7 +219,7 @@ def requeue_stuck_deployment(
         return
     since = current.last_update_time or EPOCH
     left = (since - dc.clock.now()).total_seconds() + deadline
-    decide(dc, d, "requeue", d, f"no progress: if there is none for {left:g} s more, say so")
+    decide(dc, d, "requeue", d, f"no progress: the progress deadline expires in {left:g} s")
     if left < 1:
         dc.queue.add_rate_limited(object_key(d))
     else:
@@ -236,4 +236,4 @@ def record_timeout(
     if after.reason == TIMED_OUT:
         spent = (now - (before.last_update_time or EPOCH)).total_seconds()
         limit = d.spec.progress_deadline_seconds
-        decide(dc, d, "deadline", d, f"no progress for {spent:g} s, {limit} s are allowed")
+        decide(dc, d, "deadline", d, f"no progress for {spent:g} s; the deadline is {limit} s")

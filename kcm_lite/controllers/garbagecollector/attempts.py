@@ -182,22 +182,20 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
                 gc,
                 node,
                 "keep",
-                f"{len(refs.solid)} living owner(s); {len(lost)} reference(s) dropped",
+                f"{len(refs.solid)} remaining owner(s); {len(lost)} reference(s) dropped",
             )
             await patch(gc, node.identity, release_patch(lost, node.identity.uid))
     elif refs.waiting and node.dependents:
         if any(dependent.deleting_dependents for dependent in node.dependents):
             await unblock_owners(gc, node)  # a reference cycle would otherwise deadlock
-        await delete(
-            gc, node, latest, "Foreground", "its owner waits, and it has dependents itself"
-        )
+        await delete(gc, node, latest, "Foreground", "it has dependents and its owner is waiting")
     else:
         finalizers = latest.metadata.finalizers
         policy = "Orphan" if "orphan" in finalizers else "Background"
         policy = (
             "Foreground" if "foregroundDeletion" in finalizers and policy != "Orphan" else policy
         )
-        why = "its owner waits for it" if refs.waiting else "no owner is left"
+        why = "its owner is waiting for it" if refs.waiting else "no owner is left"
         await delete(gc, node, latest, policy, why)
 
 
@@ -257,7 +255,7 @@ async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
         if r.block_owner_deletion
     ]
     if refs:
-        decide(gc, node, "unblock", f"perhaps a circle; owners set free: {len(refs)}")
+        decide(gc, node, "unblock", f"possible ownership cycle; owners unblocked: {len(refs)}")
         await patch(
             gc, node.identity, {"metadata": {"uid": node.identity.uid, "ownerReferences": refs}}
         )
@@ -283,7 +281,7 @@ async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
         ExceptionGroup: Some dependents could not be patched. The node is retried later.
     """
     owner = node.identity
-    decide(gc, node, "orphan", f"dependents that stay: {len(node.dependents)}")
+    decide(gc, node, "orphan", f"dependents to orphan: {len(node.dependents)}")
     results = await asyncio.gather(
         *(
             patch(gc, dependent.identity, release_patch([owner.uid], dependent.identity.uid))

@@ -79,7 +79,7 @@ async def manage_job(jc: JobController, view: View) -> Exception | None:
     terminating = view.terminating if only_replace_failed_pods(job) else 0
     missing = wanted_active(view) - terminating - active
     if terminating and wanted_active(view) > active:
-        why = f"{terminating} pods on their way out are replaced when they have ended"
+        why = f"{terminating} terminating pods will be replaced after they terminate"
         decide(jc, view.key, "hold", view.key, why)
     note_action(jc, view, PODS_CREATED if missing > 0 else TRACKING)
     return await create_missing(jc, view, missing) if missing > 0 else None
@@ -119,11 +119,11 @@ async def create_pods(
 
     def report(size: int, failures: int) -> None:
         end = f", {failures} failed" if failures else ""
-        decide(jc, key, "batch", key, f"{size} of {count} at once{end}")
+        decide(jc, key, "batch", key, f"{size} of {count} pods{end}")
 
     if indexes:
         some = format_indexes(with_indexes((), indexes))
-        decide(jc, key, "index", key, f"{some}: the lowest that are free")
+        decide(jc, key, "index", key, f"{some}: the lowest pending indexes")
     start = SLOW_START_INITIAL_BATCH_SIZE
     successes, error = await slow_start_batch(count, start, create, on_batch=report)
     jc.expectations.lower_expectations(key, count - successes, 0)
@@ -228,7 +228,8 @@ async def delete_surplus(jc: JobController, view: View, pods: Sequence[Pod]) -> 
     jc.expectations.expect_deletions(key, len(pods))
     if pods:
         desired = 0 if view.job.spec.suspend else wanted_active(view)
-        text = f"{len(view.active)} active, {desired} wanted: {len(pods)} go uncounted"
+        text = f"{len(view.active)} active, {desired} desired: deleting {len(pods)}"
+        text += " (not counted as failed)"
         decide(jc, key, "remove", key, text)
 
     async def delete(pod: Pod) -> None:

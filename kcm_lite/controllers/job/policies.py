@@ -34,7 +34,11 @@ class FailureMatch:
     @property
     def text(self) -> str:
         """A description of the match for the trace."""
-        return f"rule {self.rule} says {self.action}" if self.action else "no rule: it counts"
+        return (
+            f"matches rule {self.rule}: {self.action}"
+            if self.action
+            else "no rule matches: counted as a failure"
+        )
 
     @property
     def counts(self) -> bool:

@@ -65,7 +65,7 @@ def _failure(jc: JobController, view: View) -> tuple[str, str]:
         left = (deadline - jc.clock.now()).total_seconds()
         if left <= 0:
             return "DeadlineExceeded", "Job was active longer than specified deadline"
-        text = f"{left:g} s are left of {spec.active_deadline_seconds}"
+        text = f"{left:g} s of {spec.active_deadline_seconds} s remaining"
         decide(jc, view.key, "deadline", view.key, text)
         jc.queue.add_after(view.key, left)
     if view.failed_indexes is not None:
@@ -97,7 +97,7 @@ def enact_end(jc: JobController, view: View) -> bool:
     if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
         return False
     if view.terminating > 0:
-        text = f"{end.type} waits for {view.terminating} pods on their way out"
+        text = f"{end.type} waits for {view.terminating} terminating pods"
         decide(jc, view.key, "wait", view.key, text)
         return False
     status = replace(status, conditions=with_condition(status.conditions, end) or status.conditions)

@@ -214,4 +214,6 @@ async def write_and_count(jc: JobController, view: View, before: JobStatus) -> N
 def _why_free(pod: Pod) -> str:
     phase = pod.status.phase
     ended = phase in ("Succeeded", "Failed")
-    return f"it is noted as {phase}" if ended else f"it is {phase}, and its Job is over"
+    return (
+        f"it is recorded as {phase}" if ended else f"it is {phase}, and its Job no longer tracks it"
+    )

@@ -251,7 +251,7 @@ def record_wait(jc: JobController, key: str) -> None:
     """Record a Job's unsatisfied expectations in the trace."""
     counts = jc.expectations.get(key)
     if counts is not None:
-        text = f"still to be seen: {counts.add} creations, {counts.dele} deletions"
+        text = f"not yet observed: {counts.add} creations, {counts.dele} deletions"
         decide(jc, key, "wait", key, text)
 
 

@@ -49,8 +49,8 @@ async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exc
     def report(size: int, failures: int) -> None:
         nonlocal left
         left -= size
-        end = f", {failures} failed: {left} more are not tried" if failures else ""
-        decide(rsc, key, "batch", key, f"{size} of {count} at once{end}", (size, failures))
+        end = f", {failures} failed: {left} more skipped" if failures else ""
+        decide(rsc, key, "batch", key, f"{size} of {count} pods{end}", (size, failures))
 
     successes, error = await slow_start_batch(
         count, SLOW_START_INITIAL_BATCH_SIZE, create, on_batch=report
@@ -88,7 +88,7 @@ def choose_victims(
 ) -> list[Pod]:
     """Choose the pods to delete, and record why each ranks before the first pod that is kept."""
     if count >= len(active):
-        text = f"all {len(active)} pods go: the order does not matter"
+        text = f"all {len(active)} pods are deleted, so no ranking is needed"
         decide(rsc, object_key(rs), "all go", object_key(rs), text)
         return list(active)
     now, gates = rsc.clock.now(), rsc.gates
@@ -138,7 +138,7 @@ async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> 
     if diff == 0:
         return None
     if abs(diff) > rsc.burst_replicas:
-        text = f"{abs(diff)} pods to go, {rsc.burst_replicas} at a time"
+        text = f"{abs(diff)} pods to create or delete, at most {rsc.burst_replicas} per sync"
         decide(rsc, object_key(rs), "burst", object_key(rs), text)
     if diff < 0:
         return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))

@@ -104,7 +104,7 @@ async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
 def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
     counts = rsc.expectations.get(key)
     if counts is not None:
-        text = f"still to be seen: {counts.add} creations, {counts.dele} deletions"
+        text = f"not yet observed: {counts.add} creations, {counts.dele} deletions"
         decide(rsc, key, "wait", key, text)
 
 

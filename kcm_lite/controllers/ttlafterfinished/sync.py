@@ -32,7 +32,7 @@ def is_expired(tc: TTLController, job: Job) -> bool:
     left = (expires_at(job) - tc.clock.now()).total_seconds()
     if left > 0:
         ttl = job.spec.ttl_seconds_after_finished
-        decide(tc, object_key(job), f"{left:g} s are left of {ttl} after its end")
+        decide(tc, object_key(job), f"its TTL of {ttl} s expires in {left:g} s")
         tc.queue.add_after(object_key(job), left)
     return left <= 0
 
@@ -50,7 +50,7 @@ async def process_job(tc: TTLController, key: str) -> None:
     if is_expired(tc, fresh):
         late = (tc.clock.now() - expires_at(fresh)).total_seconds()
         ttl = fresh.spec.ttl_seconds_after_finished
-        decide(tc, key, f"deleted: it ended {ttl} s ago, and {late:g} s more")
+        decide(tc, key, f"deleted: its TTL of {ttl} s expired {late:g} s ago")
         options = DeleteOptions(
             propagation_policy="Foreground", preconditions=Preconditions(uid=fresh.metadata.uid)
         )

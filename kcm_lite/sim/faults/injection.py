@@ -144,7 +144,7 @@ def until(end: End) -> str:
 
 def what(resource: str | None) -> str:
     """Format the affected resource for the trace."""
-    return f"of {resource}" if resource else "of everything"
+    return f"for {resource}" if resource else "for all resources"
 
 
 # ---- calls
@@ -196,7 +196,7 @@ def call_error(harm: Harm, fault: faults.CallError, rng: Random, end: End) -> Un
             return None
         left = None if left is None else left - 1
         resource = "/".join(filter(None, (BY_TYPE[request.type].name, request.subresource)))
-        text = f"{request.agent}: {request.verb} {resource} meets {fault.error}"
+        text = f"{request.agent}: {request.verb} {resource} fails ({fault.error})"
         harm.note(text, error=fault.error, agent=request.agent, name=request.name)
         return fate_of(fault, request)
 
@@ -219,7 +219,7 @@ def latency(harm: Harm, fault: faults.Latency, rng: Random, end: End) -> Undo:
             return max(0.0, draw(way, rng) - wire.latency.watch) if mine(kind) else 0.0
 
         undo.append(standing(wire.watch_times, watch_time))
-    harm.note(f"other latencies {what(fault.resource)}{until(end)}")
+    harm.note(f"latency changes {what(fault.resource)}{until(end)}")
 
     def undo_all() -> None:
         for act in undo:
@@ -250,7 +250,7 @@ def stall_watch(harm: Harm, fault: faults.StallWatch, rng: Random, end: End) -> 
     def held(kind: type[Object]) -> float:
         return end - clock.time() if mine(kind) else 0.0
 
-    harm.note(f"watches {what(fault.resource)} are silent{until(end)}")
+    harm.note(f"watches {what(fault.resource)} are stalled{until(end)}")
     return standing(harm.cluster.transport.watch_times, held)
 
 
@@ -258,17 +258,17 @@ def drop_watch(harm: Harm, fault: faults.DropWatch, rng: Random, end: End) -> Un
     """Close open watch connections."""
     wire, mine = harm.cluster.transport, watches_of(fault.resource)
     broken = wire.break_watches(mine, expired=fault.expired)
-    many = "1 watch breaks" if broken == 1 else f"{broken} watches break"
-    gone = ", and the server has forgotten where they were" if fault.expired else ""
-    refused = f"; new ones are refused{until(end)}" if end is not None else ""
-    harm.note(f"{many} ({what(fault.resource)}){gone}{refused}", broken=broken)
+    many = "1 watch" if broken == 1 else f"{broken} watches"
+    gone = "; the resourceVersion has expired" if fault.expired else ""
+    refused = f"; new watches are refused{until(end)}" if end is not None else ""
+    harm.note(f"dropped {many} {what(fault.resource)}{gone}{refused}", broken=broken)
     return None if end is None else standing(wire.refusing, mine)
 
 
 def duplicate_events(harm: Harm, fault: faults.DuplicateEvents, rng: Random, end: End) -> Undo:
     """Deliver watch events twice."""
     mine = watches_of(fault.resource)
-    harm.note(f"watch events {what(fault.resource)} come twice{until(end)}")
+    harm.note(f"watch events {what(fault.resource)} are delivered twice{until(end)}")
     rules = harm.cluster.transport.doubling
     return standing(rules, lambda kind: mine(kind) and chance(fault.rate, rng))
 
@@ -282,7 +282,7 @@ def stale_cache(harm: Harm, fault: faults.StaleCache, rng: Random, end: End) -> 
     version = version_at(store, cluster.trace.records, cluster.now - fault.behind) - fault.versions
     version = max(version, 1)
     assert end is not None
-    text = f"a manager that starts reads a replica that is {store.revision - version} changes"
+    text = f"new managers read from an API server that is {store.revision - version} changes"
     harm.note(f"{text} behind{until(end)}", version=version)
     return standing(cluster.manager.ways, lambda: OlderReplica(cluster.transport, version, end))
 
@@ -291,7 +291,7 @@ def crash_manager(harm: Harm, fault: faults.CrashManager, rng: Random, end: End)
     """Kill the manager, and schedule its restart if there is one."""
     manager = harm.cluster.manager
     if not manager.alive:
-        harm.note("no manager runs that could crash")
+        harm.note("crash skipped: no manager is running")
         return
     back = fault.restart_after
     again = "" if back is None else f", a new one starts in {back:g} s"
@@ -312,20 +312,20 @@ def lose_lease(harm: Harm, fault: faults.LoseLease, rng: Random, end: End) -> No
     """Fail over to a new manager."""
     manager = harm.cluster.manager
     if not manager.alive:
-        harm.note("no manager runs that could lose its lease")
+        harm.note("lease loss skipped: no manager is running")
         return
     old, late = manager.processes, fault.overlap > 0
 
     def stop() -> None:
-        harm.note("the manager that has lost its lease ends", over=late)
+        harm.note("the manager that lost its lease exits", over=late)
         manager.kill(old)
 
     def take_over() -> None:
-        harm.note("another manager leads", over=not late)
+        harm.note("another manager becomes the leader", over=not late)
         manager.start()
 
     later = fault.taken_over_after
-    harm.note(f"the manager loses its lease; another one leads in {later:g} s")
+    harm.note(f"the manager loses its lease; another one takes over in {later:g} s")
     if not late:
         stop()
     harm.later(later, take_over)
@@ -364,7 +364,7 @@ def pod_chaos(harm: Harm, fault: faults.PodChaos, rng: Random, end: End) -> Undo
                 harm.note(f"Pod/{name}: {fault.effect}", pod=name)
                 hit(harm.cluster, seen, fault.effect)
 
-    harm.note(f"pods are hit at random: {fault.effect}{until(end)}")
+    harm.note(f"random pod faults: {fault.effect}{until(end)}")
     task = harm.cluster.clock.spawn(strike(), name="pod chaos")
     harm.plans.append(task)
 

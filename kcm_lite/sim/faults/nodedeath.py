@@ -31,7 +31,7 @@ def die(
     name = cluster.machines.named(fault.node)
     machine = cluster.machines.by_name.get(name)
     if machine is None or machine.frozen:
-        note(f"Node/{name} is not there, or dead already")
+        note(f"Node/{name} does not exist or has already failed")
         return
     note(f"Node/{name} dies")
     kubelets, grace = cluster.kubelets, USUAL.monitor_grace_period

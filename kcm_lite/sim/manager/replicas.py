@@ -166,7 +166,7 @@ class Replicas:
     def terminate(self, name: str) -> None:
         """Shut down a manager gracefully, as SIGTERM would."""
         self._alive(name)
-        self._note(name, "asked to end")
+        self._note(name, "received SIGTERM")
         terminate(self.managers[name])
 
     def freeze(self, name: str) -> None:
@@ -184,7 +184,7 @@ class Replicas:
         process = self._alive(name)
         if not process.frozen:
             raise ValueError(f"{name} is not frozen")
-        self._note(name, "goes on")
+        self._note(name, "resumed")
         for lease in self._frozen.pop(name):
             self.spans.append(Span(name, lease, self.cluster.now))
         process.freeze(False)
@@ -211,7 +211,7 @@ class Replicas:
 
     def _leads(self, name: str, lease: str) -> None:
         self.spans.append(Span(name, lease, self.cluster.now))
-        self._note(name, f"leads ({lease})")
+        self._note(name, f"became leader ({lease})")
 
     def _exit(self, process: Process, why: str) -> None:
         if process.alive:

@@ -203,7 +203,7 @@ def _set_pod_phase(cluster: Cluster, args: Args) -> None:
 def _set_pod_ready(cluster: Cluster, args: Args) -> None:
     for seen in picked(cluster, args):
         state = "ready" if args["ready"] else "not ready"
-        cluster.note("scenario", f"Pod/{seen.pod.metadata.name} is set {state}")
+        cluster.note("scenario", f"Pod/{seen.pod.metadata.name} is marked {state}")
         cluster.kubelets.set_ready(seen, args["ready"])
 
 
@@ -215,7 +215,7 @@ def _set_node_ready(cluster: Cluster, args: Args) -> None:
     cluster.server.get(Node, "", name)  # raises NotFound for an unknown node
     if args.get("stopHeartbeat", False):
         cluster.kubelets.fall_silent(name)
-        cluster.note("scenario", f"Node/{name}: its kubelet falls silent")
+        cluster.note("scenario", f"Node/{name}: its kubelet stops sending heartbeats")
     elif cluster.machines.by_name[name].frozen:
         cluster.kubelets.resume(name, ready=ready)
     else:
@@ -284,7 +284,7 @@ def _inject(cluster: Cluster, args: Args) -> None:
 
 
 def _restart_manager(cluster: Cluster, args: Args) -> None:
-    cluster.note("scenario", "the manager is started again")
+    cluster.note("scenario", "the manager restarts")
     cluster.manager.kill()
     cluster.manager.start()
 
