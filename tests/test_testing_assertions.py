@@ -39,12 +39,10 @@ def test_a_good_rollout_passes(rolled: Cluster) -> None:
 
 
 def test_a_dip_is_named_with_its_moment_and_what_happened_then(rolled: Cluster) -> None:
-    with pytest.raises(
-        AssertionError, match=r"8 available pods, want never fewer than 9, at 0"
-    ) as e:
+    with pytest.raises(AssertionError, match=r"8 available pods, expected at least 9, at 0") as e:
         assert_never_fewer(rolled, "deployment/shop", 9)
     assert "2 pods being deleted" in str(e.value)
-    with pytest.raises(AssertionError, match="13 pods, want never more than 12"):
+    with pytest.raises(AssertionError, match="13 pods, expected at most 12"):
         assert_never_more(rolled, "deployment/shop", 12)
     with pytest.raises(AssertionError, match="atLeast: 9; found 8, at 00:"):
         assert_expected(rolled, {"always": [5, 9], "pods": {"ready": True}, "atLeast": 9})

@@ -55,7 +55,7 @@ def test_plain(kcm_cluster):
 @pytest.mark.parametrize(
     ("marker", "message"),
     [
-        ("kcm_faults({})", "wants plans by name"),
+        ("kcm_faults({})", "takes plans as keyword arguments"),
         ("kcm_faults(bad={'fault': 'crashManger'})", 'did you mean "crashManager"'),
         ("kcm_cluster(profile={'strat': 1})", "strat"),
     ],
@@ -100,7 +100,7 @@ def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     manifest.write_text(bold)
     code, said = run_pytest(tmp_path, BASE="HEAD")
     assert code == 1
-    assert "available pods, want never fewer than 8" in said
+    assert "available pods, expected at least 8" in said
 
 
 def test_a_served_cluster_is_where_kubeconfig_leads(tmp_path: Path) -> None:

@@ -1,4 +1,5 @@
-"""For tests of your own manifests, controllers and operators: a pytest plugin, and assertions.
+"""A pytest plugin and assertions for testing your own manifests, controllers and operators.
 
-``plugin`` has the fixtures, which pytest finds by itself; ``assertions`` works with any runner.
+``plugin`` defines the fixtures, which pytest discovers automatically. ``assertions`` works with any
+test runner.
 """

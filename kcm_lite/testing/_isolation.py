@@ -53,7 +53,7 @@ def isolated(kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None)
     """Keep clients away from the user's clusters until the block ends.
 
     Args:
-        kubeconfig: That of the served cluster. With None, clients fail before they send anything.
+        kubeconfig: The served cluster's kubeconfig. If None, clients fail before sending anything.
         on_use: Called whenever the official Python client is used.
     """
     saved = cluster_variables()

@@ -1,4 +1,4 @@
-"""The ``kcm-lite serve`` subprocess: its start, its output, and how it exited."""
+"""Start the ``kcm-lite serve`` subprocess, capture its output and report crashes."""
 
 from __future__ import annotations
 

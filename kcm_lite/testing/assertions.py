@@ -1,4 +1,4 @@
-"""Assertions about a whole run, not only about its end.
+"""Assertions that check the whole history of a simulation, not only its final state.
 
 >>> cluster.apply(manifests)                                                # doctest: +SKIP
 >>> assert_converges(cluster, within=60)
@@ -7,7 +7,8 @@
 >>> assert_never_fewer(cluster, "deployment/web", 8)
 >>> assert_never_more(cluster, "deployment/web", 13)
 
-An error names the moment and prints what happened around it; pytest shows the line of the test.
+A failure message gives the time of the violation and the surrounding timeline. pytest's traceback
+points to the calling line in your test.
 """
 
 from __future__ import annotations
@@ -26,34 +27,35 @@ from kcm_lite.sim.scenario.run import has_converged
 from kcm_lite.testing.podcounts import Count, pod_counts
 
 DONE = ("finished", "complete", "Complete", "deleted", "paused", "Suspended")
-"""What an answer says of a workload that needs no more time."""
+"""The workload states that count as converged."""
 
 AT_ONCE = 0.1
-"""Seconds after which the controllers have seen what a user did, unless a fault is in the way."""
+"""Seconds that the controllers need to observe a change, unless a fault delays them."""
 
 
 def assert_converges(cluster: Cluster, within: float) -> float:
-    """Let time pass until every workload is where its spec wants it, and no pod is on its way out.
+    """Run until every workload has reached its desired state and no pod is terminating.
 
     Args:
-        within: Seconds from now that this may take.
+        within: The time limit, in simulated seconds from now.
 
     Returns:
-        How long it took, to the next whole second.
+        The time taken to converge. Convergence is checked once per simulated second.
 
     Raises:
-        AssertionError: It took longer; the message says what is not finished, and why.
+        AssertionError: The time limit was exceeded. The message lists the unfinished workloads and
+            explains why they have not converged.
     """
     __tracebackhide__ = True
     start = cluster.now
-    cluster.run_until(start + min(AT_ONCE, within))  # what was just written has not been seen yet
+    cluster.run_until(start + min(AT_ONCE, within))  # let the controllers observe recent writes
     while not has_converged(cluster) and cluster.now < start + within:
         cluster.run_until(min(math.floor(cluster.now) + 1.0, start + within))
     if has_converged(cluster):
         return cluster.now - start
     found = [a for a in answers(cluster, cluster.now) if a.state not in DONE]
     lines = [line for answer in found for line in answer.lines()]
-    lines = lines or ["all workloads are finished, but pods are still on their way out"]
+    lines = lines or ["all workloads are finished, but pods are still terminating"]
     raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
 
 
@@ -69,12 +71,13 @@ def assert_never_fewer(
 
     Args:
         ref: ``kind/name``, such as ``deployment/web``.
-        start: Count from this second of the run; by default from when so many were first available.
-        namespace: By default the cluster's.
+        start: The simulated time at which checking starts, in seconds. Defaults to the first time
+            that ``least`` pods were available.
+        namespace: Defaults to the cluster's namespace.
 
     Raises:
-        AssertionError: It had fewer, or never so many.
-        LookupError: There was no such workload.
+        AssertionError: The number of available pods fell below ``least`` or never reached it.
+        LookupError: The workload never existed.
     """
     __tracebackhide__ = True
     counts = _until_now(cluster, pod_counts(cluster, ref, namespace))
@@ -87,45 +90,45 @@ def assert_never_fewer(
     _check(
         cluster,
         [c for c in _since(counts, start) if c.available < least],
-        lambda c: f"{ref}: {c.available} available pods, want never fewer than {least}",
+        lambda c: f"{ref}: {c.available} available pods, expected at least {least}",
     )
 
 
 def assert_never_more(
     cluster: Cluster, ref: str, most: int, *, start: float = 0.0, namespace: str = ""
 ) -> None:
-    """Check that a workload never had more pods than ``most``; those on their way out are left out.
+    """Check that a workload never had more pods than ``most``, excluding terminating pods.
 
     Args:
         ref: ``kind/name``, such as ``job/report``.
-        start: Count from this second of the run.
-        namespace: By default the cluster's.
+        start: The simulated time at which checking starts, in seconds.
+        namespace: Defaults to the cluster's namespace.
 
     Raises:
-        AssertionError: It had more.
-        LookupError: There was no such workload.
+        AssertionError: The number of pods exceeded ``most``.
+        LookupError: The workload never existed.
     """
     __tracebackhide__ = True
     counts = _until_now(cluster, pod_counts(cluster, ref, namespace))
     _check(
         cluster,
         [c for c in _since(counts, start) if c.pods > most],
-        lambda c: f"{ref}: {c.pods} pods, want never more than {most}",
+        lambda c: f"{ref}: {c.pods} pods, expected at most {most}",
     )
 
 
 def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
-    """Check expectations as scenario files write them, against the run up to now.
+    """Check assertions written in the scenario format against the simulation so far.
 
     >>> assert_expected(cluster, {"event": {"reason": "FailedCreate"}, "count": 0})
     ... # doctest: +SKIP
 
     Args:
-        expectations: Each with the keys that `kcm_lite.sim.scenario.expect` lists.
+        expectations: The assertions. `kcm_lite.sim.scenario.expect` lists their keys.
 
     Raises:
-        AssertionError: One did not hold.
-        BadInput: One makes no sense.
+        AssertionError: An assertion failed.
+        BadInput: An assertion is malformed.
     """
     __tracebackhide__ = True
     problems: list[Problem] = []
@@ -144,7 +147,7 @@ def _until_now(cluster: Cluster, counts: Iterable[Count]) -> list[Count]:
 
 
 def _since(counts: list[Count], start: float) -> list[Count]:
-    """Return what held at ``start`` and what followed."""
+    """Return the count in effect at ``start``, followed by all later counts."""
     before = [count._replace(t=start) for count in counts if count.t <= start]
     return [*before[-1:], *(count for count in counts if count.t > start)]
 
@@ -156,6 +159,6 @@ def _check(cluster: Cluster, wrong: list[Count], say: Callable[[Count], str]) ->
 
 
 def _told(cluster: Cluster, text: str, t: float) -> str:
-    """Return an error with its moment and what happened around it."""
+    """Add the time and the surrounding timeline to a failure message."""
     lines = around(timeline(cluster.trace), t)
     return "\n".join([f"{text}, at {stamp(t)}", *(f"    {line}" for line in lines)])

@@ -1,7 +1,7 @@
-"""The pytest plugin: clusters as fixtures, fault plans as parameters.
+"""The pytest plugin: fixtures for simulated clusters, and a marker for fault injection.
 
-pytest loads it when kcm-lite is installed. Whatever costs time is imported by the first test that
-asks for a cluster::
+pytest loads the plugin automatically when kcm-lite is installed. Slow imports are deferred until a
+test requests a cluster::
 
     @pytest.mark.kcm_cluster(nodes=5, seed=1)
     @pytest.mark.kcm_faults(
@@ -14,14 +14,15 @@ asks for a cluster::
 Fixtures:
 
 ``kcm_cluster``
-    A cluster in virtual time: a `kcm_lite.sim.cluster.Cluster`. The marker of the same name holds
-    its arguments.
+    A cluster in virtual time: a `kcm_lite.sim.cluster.Cluster`. The marker of the same name sets
+    its constructor arguments.
 ``kcm_faults``
-    What goes wrong in it. The marker of the same name runs a test once for each plan: a fault, or
-    a list of them, with the keys of scenario files (`kcm_lite.sim.faults.types`).
+    The faults to inject into ``kcm_cluster``. The marker of the same name runs the test once for
+    each fault plan. A plan is a fault or a list of faults, written with the same keys as in a
+    scenario file (`kcm_lite.sim.faults.types`).
 ``kcm_served``
-    A cluster behind the Kubernetes API, for kubectl and operators, see `kcm_lite.testing.served`.
-    The marker of the same name holds manifests and options: ``kcm_served("deploy/", speed=10)``.
+    A cluster that serves the Kubernetes API to kubectl and operators (`kcm_lite.testing.served`).
+    The marker of the same name takes manifests and options: ``kcm_served("deploy/", speed=10)``.
     If the server dies, the test fails and shows the server's output.
 
 A test that uses ``kcm_served`` is isolated from your own clusters, starting with its first fixture:
@@ -64,9 +65,9 @@ if TYPE_CHECKING:
     from kcm_lite.testing.served import Served
 
 MARKERS = (
-    "kcm_cluster(**arguments): what kcm_lite's Cluster gets, such as nodes=5 or seed=1",
-    "kcm_served(*paths, **options): what kcm-lite serve gets, such as speed=10",
-    "kcm_faults(**plans): run the test once for each plan, with these faults in kcm_cluster",
+    "kcm_cluster(**arguments): arguments for the simulated Cluster, such as nodes=5 or seed=1",
+    "kcm_served(*paths, **options): manifests and options for kcm-lite serve, such as speed=10",
+    "kcm_faults(**plans): run the test once per plan, injecting its faults into kcm_cluster",
 )
 
 _HOOKS = "kcm-lite-served"
@@ -86,18 +87,20 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         return
     if marker.args or not marker.kwargs:
         raise pytest.UsageError(
-            f"{metafunc.definition.nodeid}: kcm_faults wants plans by name, such as "
+            f"{metafunc.definition.nodeid}: kcm_faults takes plans as keyword arguments, such as "
             'crash={"fault": "crashManager", "afterWrite": 4}'
         )
     if "kcm_faults" not in metafunc.fixturenames:
-        raise pytest.UsageError(f"{metafunc.definition.nodeid}: kcm_faults without kcm_cluster")
+        raise pytest.UsageError(
+            f"{metafunc.definition.nodeid}: kcm_faults requires the kcm_cluster fixture"
+        )
     plans = marker.kwargs
     metafunc.parametrize("kcm_faults", list(plans.values()), ids=list(plans), indirect=True)
 
 
 @pytest.fixture
 def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
-    """What goes wrong in this test; nothing, unless its marker says so."""
+    """The faults to inject in this test. Empty unless the test has a ``kcm_faults`` marker."""
     from kcm_lite.sim.faults.types import Fault, read_fault
 
     plan: Any = getattr(request, "param", ())
@@ -120,7 +123,7 @@ def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -
 
 @pytest.fixture
 def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Served]:
-    """A simulated cluster behind the Kubernetes API; it needs the serve extra."""
+    """A simulated cluster that serves the Kubernetes API. Requires the ``serve`` extra."""
     del monkeypatch  # part of the released signature; the hooks change the environment
     hooks = request.config.pluginmanager.get_plugin(_HOOKS)
     if not isinstance(hooks, ServedHooks):  # a conftest.py imported the fixture without the plugin

@@ -1,4 +1,4 @@
-"""How many pods a workload had at every moment of a run, and how many of them were available."""
+"""Count a workload's total and available pods over the course of a simulation."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kcm_lite.trace import ApiWrite
 
 
 class Count(NamedTuple):
-    """How things stand from ``t`` on; pods on their way out do not count."""
+    """The pod counts from time ``t`` onward, excluding terminating pods."""
 
     t: float
     pods: int
@@ -23,21 +23,21 @@ class Count(NamedTuple):
 
 
 def pod_counts(cluster: Cluster, ref: str, namespace: str = "") -> list[Count]:
-    """Return the pods of ``kind/name`` over time.
+    """Return the pod counts over time for the workload ``kind/name``.
 
-    A Deployment's pod is available when it has been ready for ``minReadySeconds``, a pod of any
-    other workload when it is ready.
+    A Deployment's pod is available once it has been ready for ``minReadySeconds``. For other
+    workloads, a pod counts as available as soon as it is ready.
 
     Raises:
-        LookupError: There was no such workload.
-        ValueError: ``ref`` is not of that form.
+        LookupError: The workload never existed.
+        ValueError: ``ref`` is not in the form ``kind/name``.
     """
     resource, where, name = cluster.locate(ref, namespace)
     if resource.type is Deployment:
         found = measure(cluster.trace, f"{where}/{name}")
         return [Count(p.t, p.pods, p.available) for p in found.points]
     uid, out = "", list[Count]()
-    pods: dict[str, bool] = {}  # by uid: whether it is available
+    pods: dict[str, bool] = {}  # availability by pod UID
     for w in cluster.trace.of(ApiWrite):
         obj = w.new if w.new is not None else w.old
         if obj is None or w.code >= 300:

@@ -1,4 +1,4 @@
-"""The pods of a cluster that is served, or real, watched from outside while a test goes on.
+"""Watch the pods of a served or real cluster through the Kubernetes API during a test.
 
 >>> with watch_pods(cluster.kubeconfig, "app=shop") as pods:                # doctest: +SKIP
 ...     pods.wait(ready=8)
@@ -31,10 +31,10 @@ from kcm_lite.testing.podcounts import Count
 
 
 class PodWatch:
-    """What was seen of some pods.
+    """The observed history of a set of pods.
 
     Attributes:
-        counts: Each time that a number changed; ``available`` are those that are ready.
+        counts: One entry for each change in the pod counts. ``available`` counts ready pods.
     """
 
     def __init__(self) -> None:
@@ -45,23 +45,23 @@ class PodWatch:
 
     @property
     def lowest(self) -> int:
-        """The fewest ready pods since the first `wait` was over."""
+        """The minimum number of ready pods since the first call to `wait` returned."""
         return min(count.available for count in self.counts[self._since - 1 :])
 
     @property
     def names(self) -> frozenset[str]:
-        """The names of the pods that there are now."""
+        """The names of the currently active pods."""
         return frozenset(pod.metadata.name for pod in self._pods)
 
     def wait(self, *, ready: int, without: Collection[str] = (), seconds: float = 60.0) -> None:
-        """Wait until so many pods are ready, and there are no others.
+        """Wait until exactly ``ready`` pods are active and all of them are ready.
 
         Args:
             without: Names of pods that must be gone.
             seconds: How long to wait.
 
         Raises:
-            TimeoutError: They are not; the message says how many there are.
+            TimeoutError: The wait timed out. The message gives the current pod counts.
         """
 
         def done() -> bool:
@@ -71,12 +71,12 @@ class PodWatch:
         with self._changed:
             if not self._changed.wait_for(done, seconds):
                 last = self.counts[-1] if self.counts else Count(0.0, 0, 0)
-                text = f"{last.available} of {last.pods} pods ready, want {ready}"
+                text = f"{last.available} of {last.pods} pods ready, expected {ready}"
                 raise TimeoutError(f"{text} after {seconds:g} s")
             self._since = self._since or len(self.counts)
 
     def see(self, pods: tuple[Pod, ...]) -> None:
-        """Take in the pods as they are now."""
+        """Record the current state of the pods."""
         with self._changed:
             self._pods = tuple(filter(is_pod_active, pods))
             now = Count(
@@ -91,12 +91,12 @@ class PodWatch:
 
 @contextmanager
 def watch_pods(kubeconfig: str | Path, labels: str, namespace: str = "") -> Iterator[PodWatch]:
-    """Watch pods from a thread of its own until the block ends.
+    """Watch pods in a background thread until the ``with`` block exits.
 
     Args:
-        kubeconfig: The file that leads to the cluster.
+        kubeconfig: The path to the cluster's kubeconfig.
         labels: A label selector, such as ``app=shop``.
-        namespace: By default all.
+        namespace: Defaults to all namespaces.
     """
     selector, seen = parse_selector(labels), PodWatch()
     access, loop = read_access(kubeconfig), asyncio.new_event_loop()
@@ -130,7 +130,7 @@ def watch_pods(kubeconfig: str | Path, labels: str, namespace: str = "") -> Iter
             pass
         finally:
             ready.set()
-            loop.run_until_complete(asyncio.sleep(0))  # the informers end
+            loop.run_until_complete(asyncio.sleep(0))  # let the informers shut down
             loop.close()
 
     thread = threading.Thread(target=run, name="pod-watch", daemon=True)

@@ -1,4 +1,4 @@
-"""A served cluster for the length of a test: ``kcm-lite serve`` in a process of its own.
+"""Run ``kcm-lite serve`` in a subprocess for the duration of a test.
 
 >>> with served("deploy/") as cluster:                                      # doctest: +SKIP
 ...     subprocess.run(["kubectl", f"--kubeconfig={cluster.kubeconfig}", "get", "pods"])
@@ -16,7 +16,7 @@ from pathlib import Path
 from kcm_lite.testing._server import ServerProcess
 
 PATIENCE = 10.0
-"""Seconds that the process gets to end in good order."""
+"""Seconds to wait for the server to shut down gracefully."""
 
 
 @dataclass(frozen=True)
@@ -24,7 +24,7 @@ class Served:
     """A cluster that other programs can talk to.
 
     Attributes:
-        kubeconfig: The file that leads to it.
+        kubeconfig: The path to the cluster's kubeconfig.
         process: The server. ``terminate()`` stops it early; ``kill()`` counts as a crash.
     """
 
@@ -34,14 +34,15 @@ class Served:
 
 @contextmanager
 def served(*paths: str | Path, speed: float | str = 1.0, **options: object) -> Iterator[Served]:
-    """Serve a cluster on this machine until the block ends.
+    """Serve a cluster on localhost until the ``with`` block exits.
 
-    Unlike the ``kcm_served`` fixture, this redirects no client: pass the kubeconfig to each one.
+    Unlike the ``kcm_served`` fixture, this function does not reconfigure clients, so pass the
+    kubeconfig to each client explicitly.
 
     Args:
-        paths: Manifests, folders, or a scenario, to begin with.
-        speed: How many of the cluster's seconds pass in one; ``max``: as clients follow.
-        options: The other options of ``kcm-lite serve``, such as ``nodes=5``.
+        paths: Manifest files, directories or a scenario to load at startup.
+        speed: Simulated seconds per real second. ``max`` runs as fast as clients can keep up.
+        options: Other options of ``kcm-lite serve``, such as ``nodes=5``.
 
     Raises:
         RuntimeError: The server did not start, or died. The message includes its output.
