@@ -31,7 +31,7 @@ def test_controllers_are_chosen_as_the_manager_does() -> None:
 
 
 @pytest.mark.parametrize(
-    ("given", "told"), [("deploymnt", 'did you mean "deployment"'), ("", 'no controller ""')]
+    ("given", "told"), [("deploymnt", 'did you mean "deployment"'), ("", 'unknown controller ""')]
 )
 def test_a_controller_that_does_not_exist_is_named(
     given: str, told: str, capsys: pytest.CaptureFixture[str]

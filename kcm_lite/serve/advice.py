@@ -1,4 +1,4 @@
-"""What an API server warns of, although it takes it: strange templates of pods, above all.
+"""Warnings that the API server returns for accepted objects, mostly about pod templates.
 
 See: kubernetes ``pkg/api/pod/warnings.go`` and the strategies below ``pkg/registry``.
 """
@@ -29,7 +29,7 @@ TEMPLATES: Mapping[str, str] = {
     "ReplicationController": "spec.template",
     "StatefulSet": "spec.template",
 }
-"""Where each kind has the spec of a pod."""
+"""The path to the pod template in each kind."""
 
 NAMES_PODS = frozenset({"CronJob", "Deployment", "Job", "ReplicaSet", "ReplicationController"})
 
@@ -47,7 +47,7 @@ LABELS: Mapping[str, str] = {
     ),
     "node-role.kubernetes.io/master": 'use "node-role.kubernetes.io/control-plane" instead',
 }
-"""Labels of nodes that nobody should select by any more."""
+"""Deprecated node labels, with the warning for each."""
 
 VOLUMES: Mapping[str, str] = {
     "photonPersistentDisk": "deprecated in v1.11, non-functional in v1.16+",
@@ -66,11 +66,11 @@ NO_POD = "a null labelSelector results in matching no pod"
 
 
 def advice(obj: Object, old: Object | None) -> list[str]:
-    """Return what a client is told that has written an object.
+    """Return the warnings for a create or update request.
 
     Args:
         obj: The object after the write.
-        old: The object before; None: it is new.
+        old: The object before the write, or None for a new object.
     """
     if resource_of(obj).schema:
         return list(_about_finalizers(obj, old))
@@ -85,7 +85,7 @@ def advice(obj: Object, old: Object | None) -> list[str]:
 
 
 def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
-    """Warn of new finalizers of a custom resource whose names could be anybody's."""
+    """Warn about new finalizers on a custom resource whose names are not domain-qualified."""
     known = {*STANDARD_FINALIZERS, *(old.metadata.finalizers if old is not None else ())}
     for name in sorted({*obj.metadata.finalizers} - known):
         if "/" not in name:

@@ -1,4 +1,4 @@
-"""What an API server answers when there is no object to show: a Status, and in which form.
+"""Status responses and content negotiation.
 
 See: k8s.io/apiserver ``pkg/endpoints/handlers/responsewriters`` and ``negotiation``.
 """
@@ -19,29 +19,29 @@ FORMATS = f"{JSON}, {YAML}, application/vnd.kubernetes.protobuf"
 
 
 class NoSuchPage(Exception):
-    """A path that no group serves: the answer is text, not a Status."""
+    """No API group serves the path. The response is plain text instead of a Status."""
 
 
 class UnsupportedMediaType(StatusError):
-    """A body in a format that the server does not read."""
+    """The request body has an unsupported media type."""
 
     code, reason = 415, "UnsupportedMediaType"
 
 
 class NotAcceptable(StatusError):
-    """The client wants a format that the server does not write."""
+    """The client accepts none of the supported response formats."""
 
     code, reason = 406, "NotAcceptable"
 
 
 class TooLarge(StatusError):
-    """A body past the limit."""
+    """The request body exceeds the size limit."""
 
     code, reason = 413, "RequestEntityTooLarge"
 
 
 class VersionTooLarge(StatusError):
-    """A list at a version that does not exist yet."""
+    """The requested ``resourceVersion`` does not exist yet."""
 
     code, reason = 504, "Timeout"
     cause: ClassVar[str] = "ResourceVersionTooLarge"
@@ -57,9 +57,9 @@ _ABOUT = re.compile(
 
 
 def status_of(error: StatusError) -> dict[str, Any]:
-    """Return the Status that tells of a refusal.
+    """Return the Status object for an error.
 
-    Its details are those that the message names: the resource, its group, and the object.
+    The resource, group and object name in ``details`` are parsed from the error message.
     """
     status: dict[str, Any] = {
         "kind": "Status",
@@ -79,7 +79,7 @@ def status_of(error: StatusError) -> dict[str, Any]:
 
 def _details(error: StatusError) -> dict[str, Any] | None:
     details: dict[str, Any] = {}
-    applied = error.message.startswith("Apply failed")  # which names only its causes
+    applied = error.message.startswith("Apply failed")  # its details list only causes
     about = None if applied else _ABOUT.search(error.message)
     if about is not None and error.code in (403, 404, 409, 422):
         kind, _, group = about[1].partition(".")
@@ -103,7 +103,7 @@ def _details(error: StatusError) -> dict[str, Any] | None:
 
 
 def success(code: int = 0, **details: str) -> dict[str, Any]:
-    """Return the Status that says that something is done."""
+    """Return a Status object that reports success."""
     status: dict[str, Any] = {
         "kind": "Status",
         "apiVersion": "v1",
@@ -116,12 +116,13 @@ def success(code: int = 0, **details: str) -> dict[str, Any]:
 
 
 class Form(NamedTuple):
-    """How a client wants an answer.
+    """The response format that a client requested.
 
     Attributes:
-        media: JSON or YAML.
-        shape: ``Table``, ``PartialObjectMetadata`` or its list; empty: the object itself.
-        params: What else the client said of the media type.
+        media: The JSON or YAML media type.
+        shape: ``Table``, ``PartialObjectMetadata`` or ``PartialObjectMetadataList``. Empty for the
+            full object.
+        params: The parameters of the media type.
     """
 
     media: str = JSON
@@ -133,10 +134,10 @@ SHAPES = ("Table", "PartialObjectMetadata", "PartialObjectMetadataList", "APIGro
 
 
 def form_of(accept: str) -> Form:
-    """Choose the first form of an Accept header that the server can write.
+    """Choose the first supported format in an Accept header.
 
     Raises:
-        NotAcceptable: There is none.
+        NotAcceptable: None of the formats is supported.
     """
     for item in accept.split(",") if accept else ["*/*"]:
         media, *rest = (part.strip() for part in item.split(";"))

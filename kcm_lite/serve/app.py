@@ -1,4 +1,4 @@
-"""The HTTP server: who may ask, which path leads where, in which form the answer goes out."""
+"""The HTTP server: authentication, routing and response encoding."""
 
 from __future__ import annotations
 
@@ -46,10 +46,10 @@ from kcm_lite.serve.watches import Broken, begin, stream
 from kcm_lite.serve.wireform import wire_form
 
 LARGEST = 3 << 20
-"""Bytes that a body may have."""
+"""The maximum size of a request body, in bytes."""
 
 MOST_LINES = 256
-"""So many events are kept as they are sent."""
+"""The maximum number of serialized watch events to cache."""
 
 HEALTH = ("/healthz", "/livez", "/readyz")
 
@@ -57,18 +57,18 @@ log = logging.getLogger(__name__)
 
 
 class Face:
-    """The HTTP face of a cluster.
+    """The HTTP API of a simulated cluster.
 
     Args:
         live: The cluster.
-        token: What a client must know.
-        address: Where it is served.
+        token: The bearer token that clients must send.
+        address: The server's host and port.
     """
 
     def __init__(self, live: Live, token: str, address: str = "") -> None:
         self.live, self.token, self.address = live, token, address
         self.served = ServedKinds(live.extensions)
-        self._lines: dict[tuple[Any, ...], tuple[Object, bytes]] = {}  # what many watches send
+        self._lines: dict[tuple[Any, ...], tuple[Object, bytes]] = {}  # shared by all watches
 
     def application(self) -> web.Application:
         """Return the application to be served."""
@@ -77,7 +77,7 @@ class Face:
         return app
 
     async def handle(self, request: web.Request) -> web.StreamResponse:
-        """Answer a request."""
+        """Handle an HTTP request."""
         try:
             return await self._handle(request)
         except NoSuchPage:
@@ -89,7 +89,7 @@ class Face:
             return self._refuse(error)
         except Broken:
             return _cut(request)
-        except OSError as error:  # a fault: the client hears nothing
+        except OSError as error:  # an injected fault: the client gets no response
             log.info("%s %s: %s", request.method, request.path, error)
             return _cut(request)
         except Exception as error:
@@ -138,7 +138,7 @@ class Face:
         return self._show(await answer(self.live, call), call, form)
 
     def _about(self, path: str, form: Form) -> web.Response | None:
-        """Return a page about the server itself."""
+        """Serve the version, discovery and OpenAPI endpoints. Return None for other paths."""
         trimmed = path.rstrip("/")
         if trimmed == "/version":
             return _json_response(discovery.VERSION)
@@ -184,10 +184,10 @@ class Face:
             raise NoSuchPage
         return web.Response(body=text.encode(), content_type=JSON)
 
-    # ---- answers
+    # ---- responses
 
     def _show(self, reply: Reply, call: Call, form: Form) -> web.Response:
-        """Put an answer into the form that the client wants."""
+        """Encode a response in the requested format."""
         found = reply.found
         if isinstance(found, str):
             return web.Response(text=found)
@@ -297,7 +297,7 @@ def _json_response(
 
 
 def _warnings(call: Call, texts: Iterable[str] = ()) -> list[tuple[str, str]]:
-    """Return the headers that warn a client, also of what every use of its kind deserves."""
+    """Return the Warning headers, including one if the kind is deprecated."""
     resource = call.place.resource
     old = DEPRECATED.get((resource.api_version, resource.kind))
     return [("Warning", field_warning(text)) for text in (*([old] if old else []), *texts)]
@@ -308,7 +308,7 @@ def _without_head(item: dict[str, Any]) -> dict[str, Any]:
 
 
 def _cut(request: web.Request) -> web.Response:
-    """Break the connection, as a network does."""
+    """Abort the connection to simulate a network failure."""
     if request.transport is not None:
         request.transport.abort()
     return web.Response(status=InternalError.code)

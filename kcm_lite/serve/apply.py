@@ -1,4 +1,4 @@
-"""Apply on the side of the server: what each manager owns, what it takes back, who is in the way.
+"""Server-side apply: field ownership, removal of omitted fields, and conflict detection.
 
 See: k8s.io/apimachinery ``pkg/util/managedfields``.
 """
@@ -27,7 +27,7 @@ JSON = Mapping[str, Any]
 
 
 class Manager(NamedTuple):
-    """Somebody who sets fields: by name, by how, and by which version of the API."""
+    """A field manager, identified by name, operation, API version and subresource."""
 
     name: str
     operation: str
@@ -58,7 +58,7 @@ def owners_of(entries: Iterable[JSON]) -> Owners:
 
 
 def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, ...]:
-    """Write ``metadata.managedFields``; whose fields are as before keeps its time."""
+    """Build ``metadata.managedFields``. Unchanged entries keep their timestamps."""
     was = {tuple(owners_of([entry]).items()): entry.get("time", now) for entry in before}
     out = []
     for who, paths in owners.items():
@@ -76,12 +76,12 @@ def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, 
 
 
 def owned(paths: Iterable[Path]) -> frozenset[Path]:
-    """Return the paths that somebody can own."""
+    """Return the paths that a field manager can own."""
     return frozenset(path for path in paths if path and path[:2] not in NOT_OWNED)
 
 
 def taken_over(owners: Owners, who: Manager, old: Any, new: JSON, root: Part) -> Owners:
-    """Return the owners after an ordinary write: whoever changes a field has it."""
+    """Return the owners after a non-apply write. The writer owns the fields that it changed."""
     mine = owned(changed(old, new, root))
     there = frozenset(paths_in(new, root))
     out = {other: (paths - mine) & there for other, paths in owners.items()}
@@ -92,18 +92,18 @@ def taken_over(owners: Owners, who: Manager, old: Any, new: JSON, root: Part) ->
 def apply(
     live: JSON | None, config: JSON, owners: Owners, who: Manager, root: Part, *, force: bool
 ) -> tuple[JSON, Owners]:
-    """Return an object as a manifest wants it, and who owns what then.
+    """Apply a manifest, and return the merged object and its new field owners.
 
     Args:
-        live: The object as it is; None: there is none.
+        live: The current object, or None if it does not exist.
         config: The manifest.
-        owners: Who owns what.
-        who: Whose manifest it is.
-        root: The type.
-        force: Take what others own, too.
+        owners: The fields that each manager owns.
+        who: The field manager that applies the manifest.
+        root: The object's type information.
+        force: Whether to take ownership of conflicting fields.
 
     Raises:
-        Conflict: Others own fields that would change.
+        Conflict: The manifest would change fields that other managers own.
     """
     wanted = owned(applied(config, root))
     before = owners.get(who, frozenset())
@@ -127,7 +127,7 @@ def apply(
 
 
 def merge(live: Any, config: Any, part: Part) -> Any:
-    """Return a value with what a manifest says of it."""
+    """Merge a value from a manifest into the live value."""
     inner = steps(config, part)
     if inner is None or (type(live) is not type(config) and not isinstance(live, Mapping)):
         return config
@@ -143,7 +143,7 @@ def merge(live: Any, config: Any, part: Part) -> Any:
 
 
 def without(value: Any, gone: frozenset[Path], part: Part) -> Any:
-    """Return a value without some of its parts."""
+    """Return a value with the paths in ``gone`` removed."""
     inner = steps(value, part)
     if not gone or inner is None:
         return value
@@ -153,7 +153,7 @@ def without(value: Any, gone: frozenset[Path], part: Part) -> Any:
         if () in below:
             continue
         left = without(one, below, of)
-        if below and not left and one:  # it was there only for what has gone
+        if below and not left and one:  # it contained only removed fields
             continue
         out[step] = left
     if isinstance(value, Mapping):

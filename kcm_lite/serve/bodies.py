@@ -1,4 +1,4 @@
-"""What clients send: objects, patches and options, read as an API server reads them."""
+"""Decode and validate the objects, patches and options in API requests."""
 
 from __future__ import annotations
 
@@ -31,21 +31,21 @@ UNREADABLE = "the body of the request was in an unknown format - accepted media 
 
 
 def media_of(content_type: str) -> str:
-    """Return the type of a body without its parameters."""
+    """Return the media type of a Content-Type header, without its parameters."""
     return content_type.partition(";")[0].strip()
 
 
 def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
-    """Read JSON or YAML.
+    """Parse a JSON, YAML or protobuf request body.
 
     Args:
-        body: As it was sent.
-        content_type: What the client says it is.
-        kind: What it should be.
+        body: The raw request body.
+        content_type: The Content-Type header.
+        kind: The expected object type.
 
     Raises:
-        UnsupportedMediaType: It is something else.
-        BadRequest: It cannot be read.
+        UnsupportedMediaType: The media type is not supported.
+        BadRequest: The body cannot be parsed.
     """
     media = media_of(content_type) or JSON
     if media == protobuf.MEDIA:
@@ -68,7 +68,7 @@ def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
 
 
 def in_go(error: json.JSONDecodeError) -> str:
-    """Say of text that is no JSON what Go says of it."""
+    """Return Go's message for a JSON syntax error."""
     places = {
         "Expecting property name": "looking for beginning of object key string",
         "Expecting value": "looking for beginning of value",
@@ -83,18 +83,18 @@ def in_go(error: json.JSONDecodeError) -> str:
 
 
 def read_object(raw: Any, kind: type[Object], validation: str) -> tuple[Object, list[str]]:
-    """Build an object from what a client sent.
+    """Decode a request body into an object.
 
     Args:
-        raw: The wire form.
-        kind: What it should be.
-        validation: ``Strict``, ``Warn`` or ``Ignore``: what becomes of unknown fields.
+        raw: The parsed body.
+        kind: The expected object type.
+        validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
 
     Returns:
-        The object, and what the client is warned of.
+        The object and any warnings for the client.
 
     Raises:
-        BadRequest: It is something else, or a value does not fit.
+        BadRequest: The object has the wrong kind or API version, or a field cannot be decoded.
     """
     if not isinstance(raw, Mapping):
         raise BadRequest(f"the object provided is unrecognized (must be of type {kind.KIND})")
@@ -128,11 +128,11 @@ def _internal(kind: type[Object]) -> str:
 def problems_of(
     raw: Mapping[str, Any], schema: Mapping[str, Any]
 ) -> tuple[list[DecodeError], list[str]]:
-    """Return the values that do not fit, and what is said of unknown fields.
+    """Return the type errors and the messages about unknown fields.
 
     Args:
-        raw: The wire form of an object, or of a part of it, with version and kind.
-        schema: Of a custom resource.
+        raw: A full or partial object in wire format, including ``apiVersion`` and ``kind``.
+        schema: The schema, if the object is a custom resource.
     """
     if schema:
         return [], [f"unknown field {quote(path)}" for path in unknown_fields(raw, schema)]
@@ -148,16 +148,16 @@ def problems_of(
 
 
 def refuse_options(kind: str, causes: Iterable[Cause]) -> None:
-    """Refuse the parameters of a request if something is wrong with them."""
+    """Reject a request's options if ``causes`` contains any validation errors."""
     if causes := tuple(causes):
         raise Invalid(f'{kind}.meta.k8s.io "" is invalid: {aggregate(causes)}', causes=causes)
 
 
 def check_write(kind: str, query: Mapping[str, str], *, applies: bool = False) -> None:
-    """Check what a write may say besides its body.
+    """Validate the query parameters of a write request.
 
     Raises:
-        Invalid: Some of it makes no sense.
+        Invalid: A parameter is invalid.
     """
     causes = []
     if (dry := query.get("dryRun", "All")) != "All":

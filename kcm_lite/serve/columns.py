@@ -1,4 +1,4 @@
-"""The columns of ``kubectl get``, by kind: what an API server puts into its tables.
+"""The table columns that ``kubectl get`` shows for each kind.
 
 See: kubernetes ``pkg/printers/internalversion/printers.go``.
 """
@@ -22,28 +22,28 @@ NONE, UNSET, UNKNOWN = "<none>", "<unset>", "<unknown>"
 
 
 class Row(NamedTuple):
-    """An object that is to be shown: as it is on the wire, and when."""
+    """An object in wire format, with the current time for computing ages."""
 
     obj: JSON
     now: datetime
 
     @property
     def spec(self) -> JSON:
-        """Its spec, or nothing."""
+        """The object's spec, or an empty mapping."""
         return self.obj.get("spec") or {}
 
     @property
     def status(self) -> JSON:
-        """Its status, or nothing."""
+        """The object's status, or an empty mapping."""
         return self.obj.get("status") or {}
 
     def since(self, time: Any) -> str:
-        """Say how long ago a timestamp was."""
+        """Format the time elapsed since a timestamp."""
         return age(parse_time(time), self.now) if time else UNKNOWN
 
     @property
     def age(self) -> str:
-        """How long ago it was created."""
+        """The time since the object was created."""
         return self.since(self.obj["metadata"].get("creationTimestamp"))
 
 
@@ -53,13 +53,13 @@ def plain_name(row: Row) -> str:
 
 
 class View(NamedTuple):
-    """How a kind is shown.
+    """The table layout for a kind.
 
     Attributes:
-        columns: The headings after the name: ``Ready, Desired:integer, Age | Images``; those after
-            the bar are for ``-o wide``.
-        cells: What stands in them.
-        name: What stands in the first column.
+        columns: The headings after the name, such as ``Ready, Desired:integer, Age | Images``.
+            Columns after the bar appear only with ``-o wide``.
+        cells: Returns the values for those columns.
+        name: Returns the value for the first column.
     """
 
     columns: str
@@ -68,7 +68,7 @@ class View(NamedTuple):
 
 
 def marked_name(row: Row) -> str:
-    """Return the name of a class, with a mark if it is the default one."""
+    """Return a StorageClass or IngressClass name, adding ``(default)`` if it is the default."""
     notes = row.obj["metadata"].get("annotations") or {}
     marks = [value for key, value in notes.items() if key.endswith("/is-default-class")]
     return plain_name(row) + " (default)" * ("true" in marks)
@@ -91,11 +91,11 @@ def containers(template: JSON) -> tuple[str, str]:
 
 
 def workload(spec: JSON) -> Cells:
-    """Return containers, images and selector of a workload."""
+    """Return a workload's containers, images and selector."""
     selector = spec.get("selector")
     text = selector_of(selector)
     if isinstance(selector, Mapping) and not {"matchLabels", "matchExpressions"} & selector.keys():
-        text = labels_of(selector)  # of a ReplicationController
+        text = labels_of(selector)  # a ReplicationController's selector is a plain map
     return (*containers(spec.get("template") or {}), text)
 
 
@@ -131,7 +131,7 @@ MODES = {
 
 
 def modes(found: Iterable[str] | None) -> str:
-    """Return access modes in short."""
+    """Return abbreviated access modes, such as ``RWO``."""
     return ",".join(MODES[mode] for mode in MODES if mode in (found or ()))
 
 
@@ -358,4 +358,4 @@ VIEWS: Mapping[str, View] = {
     ),
     "ValidatingWebhookConfiguration": _HOOKS,
 }
-"""Kinds whose cells follow from what is on the wire; more are in `kcm_lite.serve.storedcolumns`."""
+"""Layouts computed from the wire format. See also `kcm_lite.serve.storedcolumns`."""

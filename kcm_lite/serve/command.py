@@ -1,4 +1,4 @@
-"""What ``kcm-lite serve`` does: a cluster, its HTTP face, a kubeconfig, until a signal comes."""
+"""The ``kcm-lite serve`` command: start a cluster and its HTTP API, and write a kubeconfig."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ from kcm_lite.sim.scenario.steps import attempt
 HOST = "127.0.0.1"
 
 MOST_RECORDS = 100_000
-"""So much of the trace is kept; it grows as long as the cluster runs."""
+"""The number of trace records to keep. Without a limit, the trace would grow indefinitely."""
 
 MOST_FILES = 1 << 16
 
@@ -50,13 +50,14 @@ LEASE_SECONDS = 2**31 - 1
 
 @dataclass(frozen=True)
 class Settings:
-    """How to serve.
+    """The server's settings.
 
     Attributes:
-        port: 0: any that is free.
-        speed: How many seconds of the cluster pass in one; 0: as fast as clients allow.
-        kubeconfig: Where to write it; None: to a temporary file, which is removed at exit.
-        controllers: Which run, by name; None: all that there are.
+        port: The port to listen on, or 0 for any free port.
+        speed: Simulated seconds per real second, or 0 to run as fast as clients can keep up.
+        kubeconfig: Where to write the kubeconfig. If None, a temporary file is used and removed on
+            exit.
+        controllers: The names of the controllers to run, or None for all controllers.
     """
 
     port: int = 0
@@ -68,7 +69,7 @@ class Settings:
 def begin(
     scenario: Scenario, controllers: Sequence[str] | None = None, *, root_ca: bytes = b""
 ) -> Cluster:
-    """Return the cluster of a scenario, now; what is to be done to it later is on its agenda."""
+    """Create a scenario's cluster, starting at the current time, and schedule its actions."""
     now = datetime.now(UTC).replace(microsecond=0)
     cluster = cluster_of(
         scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
@@ -86,7 +87,7 @@ def begin(
 
 
 def own_service() -> Service:
-    """Return the service that every API server makes for itself."""
+    """Return the ``kubernetes`` Service that every API server creates for itself."""
     port = ServicePort(name="https", port=443, protocol="TCP", target_port=6443)
     labels = {"component": "apiserver", "provider": "kubernetes"}
     return Service(
@@ -96,9 +97,9 @@ def own_service() -> Service:
 
 
 def held_lease(now: datetime) -> Lease:
-    """Return the lease of the cluster's own manager, so that no other starts beside it.
+    """Return the built-in controller manager's Lease, which keeps a second one from starting.
 
-    Nobody competes for it, so it lasts for years instead of being renewed every two seconds.
+    There is no election, so the Lease lasts for years instead of being renewed every two seconds.
     """
     spec = LeaseSpec(
         holder_identity="kcm-lite-serve",
@@ -111,8 +112,8 @@ def held_lease(now: datetime) -> Lease:
 
 
 def make_room() -> None:
-    """Let ten thousand idle connections cost little: 16 kB each to read into, and a descriptor."""
-    sslproto.SSLProtocol.max_size = 1 << 14  # one record of TLS; asyncio takes 16 times as much
+    """Support 10,000 idle connections: use 16 kB read buffers and raise the open file limit."""
+    sslproto.SSLProtocol.max_size = 1 << 14  # one TLS record; asyncio's default is 16 times this
     if sys.platform != "win32":
         import resource
 
@@ -131,7 +132,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     make_room()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
-    with interruptible():  # a large scenario takes long to load
+    with interruptible():  # a large scenario is slow to load
         cluster = begin(scenario, settings.controllers, root_ca=root_ca)
     async with AsyncExitStack() as cleanup:
         # A parent process may send a signal as soon as it reads our first line of output.
@@ -177,7 +178,7 @@ async def _until_signal(live: Live, cluster: Cluster, stop: asyncio.Event) -> No
 
 
 async def _forget(cluster: Cluster) -> None:
-    """Keep the trace from growing for ever."""
+    """Periodically discard old trace records."""
     records = cluster.trace.records
     while True:
         await asyncio.sleep(60)
@@ -185,7 +186,7 @@ async def _forget(cluster: Cluster) -> None:
 
 
 def _context(chain: bytes, key: bytes) -> ssl.SSLContext:
-    """Return the server's side of TLS; the key is on disk only while it is read."""
+    """Return the server's TLS context. The key is on disk only while it is being loaded."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     with tempfile.TemporaryDirectory() as folder:
         pair = Path(folder, "pair.pem")

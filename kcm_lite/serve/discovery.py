@@ -1,4 +1,4 @@
-"""What a client reads first: versions, groups, resources, in the old form and in the new one.
+"""API discovery: versions, groups and resources, in both the legacy and aggregated formats.
 
 See: k8s.io/apiserver ``pkg/endpoints/discovery``.
 """
@@ -39,11 +39,11 @@ SUBRESOURCES: dict[str, tuple[str, str, tuple[str, ...]]] = {
     "log": ("", "", ("get",)),
     "token": ("authentication.k8s.io/v1", "TokenRequest", ("create",)),
 }
-"""Group and version, kind and verbs of subresources; the others are like ``status``."""
+"""The API version, kind and verbs of each subresource. Unlisted ones behave like ``status``."""
 
 
 def versions(address: str) -> dict[str, Any]:
-    """Return what ``/api`` says."""
+    """Return the response for ``/api``."""
     here = [{"clientCIDR": "0.0.0.0/0", "serverAddress": address}]
     return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": here}
 
@@ -55,7 +55,7 @@ def group_of(name: str, names: list[str]) -> dict[str, Any]:
 
 
 def group_list(served: ServedKinds) -> dict[str, Any]:
-    """Return what ``/apis`` says."""
+    """Return the response for ``/apis``."""
     listed = [group_of(name, names) for name, names in served.groups().items() if name]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": listed}
 
@@ -112,7 +112,7 @@ def _storage_hash(entry: Entry) -> str:
 
 
 def aggregated(served: ServedKinds, core: bool) -> dict[str, Any]:
-    """Return all groups with their resources in one document: the core group, or the others."""
+    """Return the aggregated discovery document for the core group or for all other groups."""
     items = []
     for group, names in served.groups().items():
         if (group == "") is core:

@@ -1,4 +1,4 @@
-"""A write that happens to a copy: ``dryRun=All``."""
+"""Dry runs (``dryRun=All``), which perform the write on a copy of the store."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kcm_lite.apiserver.store import Store, Table
 
 
 class _Copies(dict[type[Object], Table]):
-    """Tables that are copied when they are first asked for."""
+    """Tables that are copied on first access."""
 
     def __init__(self, tables: dict[type[Object], Table]) -> None:
         self.tables = tables
@@ -27,7 +27,7 @@ class _Copies(dict[type[Object], Table]):
 
 
 def dry_run(server: APIServer, request: Request) -> Any:
-    """Return what a write would return; it keeps the version that the object has, if any."""
+    """Return the result of a write without persisting it or changing the ``resourceVersion``."""
     return _with_stored_version(server, request, serve(_scratch_registry(server), request))
 
 

@@ -1,6 +1,6 @@
-"""Short passes of Python's garbage collector, however much a server holds.
+"""Keep Python's garbage collection pauses short, regardless of the server's heap size.
 
-A pass over ten thousand idle watches takes a second or two, and no request is served meanwhile.
+A full collection with 10,000 idle watches blocks all requests for one or two seconds.
 """
 
 from __future__ import annotations
@@ -10,17 +10,17 @@ import gc
 import sys
 
 PERIOD = 1.0
-"""Seconds between two passes."""
+"""Seconds between collections."""
 
 FACTOR = 4
-"""Everything is searched again when memory has grown or shrunk by this factor."""
+"""A full collection runs when memory use has grown or shrunk by this factor."""
 
 
 async def collect() -> None:
     """Collect garbage until the task is cancelled.
 
-    Objects that survive a pass are frozen, so later passes leave them out. They are still freed as
-    soon as nothing refers to them; only reference cycles wait until everything is searched again.
+    Objects that survive a collection are frozen, so later collections skip them. Reference counting
+    still frees them immediately; only reference cycles have to wait for a full collection.
     """
     searched = 0
     try:

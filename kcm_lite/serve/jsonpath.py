@@ -1,4 +1,4 @@
-"""The part of JSONPath that definitions use for their columns: fields, indexes, equality.
+"""The subset of JSONPath that CRD printer columns use: fields, indexes and equality filters.
 
 See: k8s.io/client-go ``util/jsonpath``.
 """
@@ -17,7 +17,7 @@ _STEP = re.compile(
 
 
 def look(value: Any, path: str) -> Iterator[Any]:
-    """Yield what a path such as ``.status.conditions[?(@.type=="Ready")].status`` leads to."""
+    """Yield the matches for a path such as ``.status.conditions[?(@.type=="Ready")].status``."""
     match = _STEP.match(path)
     if match is None:
         if not path:

@@ -1,4 +1,4 @@
-"""Which kinds a server has, by their place in a URL: Kubernetes' own, yours, custom resources."""
+"""Look up built-in kinds, kinds registered in Python, and custom resources by URL path."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ KEPT_IN = {
     ("events.k8s.io/v1", "events"): "v1",
     ("autoscaling/v1", "horizontalpodautoscalers"): "autoscaling/v2",
 }
-"""Where the objects are that these versions show."""
+"""The storage version of each resource that is also served in another API version."""
 
 CUSTOM_VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update", "watch")
 
@@ -28,10 +28,10 @@ class Custom(NamedTuple):
 
 
 class ServedKinds:
-    """What a server serves.
+    """The kinds that an API server serves.
 
     Args:
-        extensions: Its custom resources.
+        extensions: The server's custom resources.
     """
 
     def __init__(self, extensions: Extensions) -> None:
@@ -48,7 +48,7 @@ class ServedKinds:
         return out
 
     def entries(self) -> list[Entry]:
-        """Return everything that can be read or written, as discovery describes it."""
+        """Return the discovery entries of all resources."""
         known = catalog()
         out = list(known.values())
         out += [entry_of(r) for r in RESOURCES if (r.api_version, r.plural) not in known]
@@ -64,7 +64,7 @@ class ServedKinds:
         return out
 
     def at(self, api_version: str, plural: str) -> Resource | None:
-        """Return the kind that a URL names."""
+        """Return the resource for an API version and plural name, or None."""
         api_version = KEPT_IN.get((api_version, plural), api_version)
         entry = catalog().get((api_version, plural))
         if entry is not None:
@@ -77,13 +77,13 @@ class ServedKinds:
         return found_custom.resource if found_custom else None
 
     def custom_at(self, api_version: str, plural: str) -> Custom | None:
-        """Return the custom resource that a URL names."""
+        """Return the custom resource for an API version and plural name, or None."""
         place = api_version, plural
         return next((c for c in self.custom() if c.entry[:2] == place), None)
 
 
 def entry_of(resource: Resource) -> Entry:
-    """Return how discovery describes a kind that is not Kubernetes' own."""
+    """Return the discovery entry for a kind that is not built into Kubernetes."""
     parts = (("scale", resource.has_scale), ("status", resource.has_status))
     return Entry(
         resource.api_version,

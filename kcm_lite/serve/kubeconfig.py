@@ -1,4 +1,4 @@
-"""The kubeconfig that leads to a served cluster."""
+"""Generate the kubeconfig for a served cluster."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ def kubeconfig(url: str, authority: bytes, token: str, namespace: str = "default
     """Return the text of a kubeconfig.
 
     Args:
-        url: Where the cluster is served.
-        authority: The certificate that its own is signed with, in PEM form.
-        token: What the server wants to be told.
-        namespace: Where commands act that name none.
+        url: The server's URL.
+        authority: The PEM-encoded CA certificate.
+        token: The bearer token.
+        namespace: The default namespace for commands.
     """
     cluster = {"server": url, "certificate-authority-data": b64encode(authority).decode()}
     context = {"cluster": NAME, "user": NAME, "namespace": namespace}

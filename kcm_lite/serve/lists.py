@@ -1,4 +1,4 @@
-"""Lists: at a version, in pages, and what a client may ask of them.
+"""List requests: ``resourceVersion`` semantics, pagination and option validation.
 
 See: k8s.io/apiserver ``pkg/storage`` (continue) and apimachinery ``pkg/apis/meta/internalversion``.
 """
@@ -27,13 +27,13 @@ MATCHES = ("Exact", "NotOlderThan", "")
 
 
 class Page(NamedTuple):
-    """Some objects of a list.
+    """One page of a list response.
 
     Attributes:
-        items: In the order of their keys.
-        version: The version of the whole list.
-        token: Leads to the next page; empty: there is none.
-        remaining: How many come after these; None: not counted.
+        items: The objects, sorted by key.
+        version: The ``resourceVersion`` of the whole list.
+        token: The continue token, or an empty string on the last page.
+        remaining: The number of objects after this page, or None if they were not counted.
     """
 
     items: tuple[Object, ...]
@@ -46,7 +46,7 @@ def selectors(query: Mapping[str, str]) -> dict[str, Any]:
     """Return the selectors of a request.
 
     Raises:
-        BadRequest: One cannot be read.
+        BadRequest: A selector cannot be parsed.
     """
     out: dict[str, Any] = {}
     try:
@@ -60,10 +60,10 @@ def selectors(query: Mapping[str, str]) -> dict[str, Any]:
 
 
 def check_list(query: Mapping[str, str], *, watch: bool) -> None:
-    """Check what a list or a watch says of versions.
+    """Validate the options of a list or watch request.
 
     Raises:
-        Invalid: It makes no sense.
+        Invalid: The ``resourceVersion`` options are invalid or inconsistent.
         BadRequest: A numeric parameter is not a number.
     """
     for name in ("limit", "timeoutSeconds"):
@@ -108,11 +108,11 @@ def _version_error(text: str) -> str:
 
 
 def check_version(server: APIServer, text: str) -> int:
-    """Return a version that a client names.
+    """Parse and validate a ``resourceVersion`` parameter.
 
     Raises:
-        BadRequest: It is none.
-        VersionTooLarge: There is no such version yet.
+        BadRequest: The value is malformed.
+        VersionTooLarge: The server has not reached that ``resourceVersion`` yet.
     """
     if not text:
         return 0
@@ -127,11 +127,11 @@ def check_version(server: APIServer, text: str) -> int:
 
 
 def page(server: APIServer, request: Request, query: Mapping[str, str]) -> Page:
-    """Return what a list request asks for.
+    """Return the requested page of a list.
 
     Raises:
-        BadRequest: The token is none.
-        Expired: The version is too old.
+        BadRequest: The continue token is invalid.
+        Expired: The ``resourceVersion`` is too old.
     """
     store, table = server.store, server.store.tables[request.type]
     if request.field_selector is not None:
@@ -163,10 +163,10 @@ def page(server: APIServer, request: Request, query: Mapping[str, str]) -> Page:
 
 
 def objects_at(table: Table, version: int) -> dict[str, Object]:
-    """Return the objects of a kind as they were at a version.
+    """Return the objects of a kind as of a ``resourceVersion``.
 
     Raises:
-        Expired: The history does not reach back so far.
+        Expired: That ``resourceVersion`` is no longer in the history.
     """
     if version < table.forgotten:
         text = "The provided continue parameter is too old to display a consistent list result."
@@ -185,16 +185,16 @@ def objects_at(table: Table, version: int) -> dict[str, Object]:
 
 
 def write_token(version: int, key: str) -> str:
-    """Return what leads to the page after an object."""
+    """Return the continue token for the page that starts after ``key``."""
     text = json.dumps({"v": "meta.k8s.io/v1", "rv": version, "start": f"{key}\0"})
     return urlsafe_b64encode(text.encode()).decode().rstrip("=")
 
 
 def read_token(token: str) -> tuple[int, str]:
-    """Return version and key that a token holds.
+    """Return the ``resourceVersion`` and key encoded in a continue token.
 
     Raises:
-        BadRequest: It is none.
+        BadRequest: The token is invalid.
     """
     problem = "invalid continue token: continue key is not valid: "
     try:

@@ -1,8 +1,8 @@
-"""A cluster whose time follows the clock on the wall, or runs ahead as far as its clients see.
+"""Run a simulated cluster in step with the wall clock, or as fast as its clients can keep up.
 
-The cluster lives on its own event loop, whose time is virtual; that of the HTTP server is real.
-Both run in one thread, so the cluster runs in short slices. If it has more work than it can do at
-the requested speed, it falls behind, and requests and signals are still handled.
+The cluster's event loop uses virtual time, while the HTTP server's loop uses real time. Both share
+one thread, so the cluster runs in short time slices. If it has more work than it can do at the
+requested speed, it falls behind, but requests and signals are still handled.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from kcm_lite.serve.managers import Managers
 from kcm_lite.sim.faults.wire import FaultyWire
 
 TICK = 0.02
-"""Seconds that the cluster may be behind."""
+"""Real seconds between updates of the simulated clock."""
 
 STRIDE = 0.25
-"""Seconds of the cluster between two looks at the clients, when it runs ahead."""
+"""Simulated seconds between checks that clients are keeping up, at maximum speed."""
 
 Answer = Callable[[Request], Any]
 
@@ -53,15 +53,15 @@ class Live:
     """A cluster in real time.
 
     Args:
-        clock: Its time.
-        extensions: Its custom resources.
-        wire: The way of its clients.
-        speed: How many of its seconds pass in one; 0: as many as its clients can follow.
+        clock: The cluster's clock.
+        extensions: The cluster's custom resources.
+        wire: The transport for client requests.
+        speed: Simulated seconds per real second, or 0 to run as fast as clients can keep up.
 
     Attributes:
-        unsent: How many watches have events that their clients have not got yet.
+        unsent: The number of watches with undelivered events.
         crashed: The interrupt that stopped the cluster, if any. Other exceptions are only logged.
-        managers: Who has set which field.
+        managers: Tracks field ownership.
     """
 
     def __init__(
@@ -78,7 +78,7 @@ class Live:
         self.unsent = 0
         self.crashed: BaseException | None = None
         self.managers = Managers(wire.server)
-        wire.bookmarks = False  # thousands at once would keep everybody waiting: see `bookmark`
+        wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
         self._errors = ErrorLog()
         # The simulated nodes observe each write while it is committed. An exception there must
@@ -98,7 +98,7 @@ class Live:
         self._behind = not self._run_slice(max(self.clock.time(), self._start + passed))
 
     def run_ahead(self) -> None:
-        """Let some time pass that nobody waits for, if something is to happen in it."""
+        """Advance simulated time ahead of the wall clock, if the cluster has pending work."""
         before = self.clock.time()
         self._run_slice(before + STRIDE, settle=True)
         self._start += self.clock.time() - before
@@ -135,7 +135,7 @@ class Live:
             self.catch_up()
 
     async def run(self) -> None:
-        """Keep the cluster moving until the task is cancelled."""
+        """Run the cluster until the task is cancelled."""
         while self.crashed is None:
             self.catch_up()
             if not self.speed and not self.unsent and not self._behind:
@@ -169,17 +169,17 @@ class Live:
             self._errors.report(error, f"a handler of {event.object.KIND} events")
 
     def watch(self, kind: type[Object], agent: str, **more: Any) -> Watch:
-        """Begin a watch."""
+        """Start a watch."""
         watch = self.wire.watch(kind, client=agent, **more)
         self._deliver()
         return watch
 
     def bookmark(self, watch: Watch, kind: type[Object]) -> None:
-        """Tell a watch that it has heard everything up to now; on the way it passes no event."""
+        """Send a bookmark to a watch. The bookmark never overtakes earlier events."""
         store = self.server.store
         send(watch, new_bookmark(store, store.tables[kind], {}))
         self._deliver()
 
 
 NO_LATENCY = Latency(0.0, 0.0)
-"""Real clients bring their own."""
+"""No latency is simulated, because real clients already have network latency."""

@@ -1,6 +1,6 @@
-"""Keeps ``metadata.managedFields`` of what clients write over HTTP.
+"""Maintain ``metadata.managedFields`` for objects that clients write over HTTP.
 
-The controllers in the cluster write without: nobody owns what only they have set.
+Writes by the built-in controllers are not tracked, so fields that only they set have no owner.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ LONGEST_NAME = 128
 
 
 def root_of(kind: type[Object]) -> Part:
-    """Return what is known of the fields of a kind."""
+    """Return the type information for a kind's fields."""
     name = type_of(kind.API_VERSION, kind.KIND)
     return Part(name or resource_of(kind).schema or {}, always=True)
 
 
 class Managers:
-    """The owners of fields on one API server.
+    """Tracks field ownership on one API server.
 
     Attributes:
-        writing: Whose write the server does now; None: one that is not recorded.
+        writing: The field manager of the current write, or None if the write is not tracked.
     """
 
     def __init__(self, server: APIServer) -> None:
@@ -44,7 +44,7 @@ class Managers:
 
     @contextmanager
     def write(self, who: Manager | None) -> Iterator[None]:
-        """Let what is written meanwhile be somebody's."""
+        """Attribute all writes inside the ``with`` block to a field manager."""
         before, self.writing = self.writing, who
         try:
             yield
@@ -52,7 +52,7 @@ class Managers:
             self.writing = before
 
     def admit(self, reg: Registry, request: Request, new: Object, old: Object | None) -> Object:
-        """Record who has set what."""
+        """Update ``metadata.managedFields`` during admission."""
         who = self.writing
         if who is None:
             return new
@@ -67,14 +67,14 @@ class Managers:
     def apply(
         self, server: APIServer, request: Request, who: Manager, *, force: bool, write: Any
     ) -> Object:
-        """Do what an apply patch asks.
+        """Handle a server-side apply request.
 
         Args:
-            server: Where.
-            request: The patch; its body is the manifest.
-            who: Whose it is.
-            force: Take what others own.
-            write: Does a create or an update.
+            server: The API server.
+            request: The patch request, whose body is the manifest.
+            who: The field manager.
+            force: Whether to take ownership of conflicting fields.
+            write: The function that performs the create or update.
         """
         kind, place = request.type, (request.namespace, request.name)
         key = "/".join(filter(None, place))
@@ -107,7 +107,7 @@ class Managers:
 
 
 def said(wire: Any, manifest: Any) -> Any:
-    """Return of an object's wire form what its manifest says."""
+    """Return only those fields of a serialized object that its manifest specifies."""
     if isinstance(wire, Mapping) and isinstance(manifest, Mapping):
         return {key: said(one, manifest[key]) for key, one in wire.items() if key in manifest}
     if isinstance(wire, list) and isinstance(manifest, list) and len(wire) == len(manifest):

@@ -1,4 +1,4 @@
-"""What Go says of a value that does not fit its field."""
+"""Go's error messages for field values of the wrong type."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ FOUND = {str: "string", bool: "bool", int: "number", float: "number", list: "arr
 
 
 def misfit(error: DecodeError, kind: type[Object]) -> str:
-    """Return the error of a value as ``encoding/json`` words it."""
+    """Format a decoding error in the same way as ``encoding/json``."""
     value = error.value
     found = "object" if isinstance(value, Mapping) else FOUND.get(type(value), "value")
     path = re.sub(r"\[[^]]*\]", "", error.path)
@@ -28,7 +28,7 @@ def misfit(error: DecodeError, kind: type[Object]) -> str:
 
 
 def go_type(whole: str, path: list[str]) -> str:
-    """Return the type of a field as Go writes it; nothing if the table has none."""
+    """Return the Go type name of a field, or an empty string if the field is unknown."""
     item = fields_of(whole.lstrip("[]{}")).get(path[0])
     if item is None:
         return ""

@@ -1,4 +1,4 @@
-"""Nodes with an address each: what ``kubectl get nodes -o wide`` shows, and pods name as theirs."""
+"""Assign node IP addresses, which appear in ``kubectl get nodes -o wide`` and as pod host IPs."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 
 ROOM = 62_500
-"""Addresses from 10.0.0.1 on; those of pods begin with 10.1.0.1."""
+"""The number of node addresses. They start at 10.0.0.1, and pod addresses start at 10.1.0.1."""
 
 
 class NodeAddresses:
     """Gives an address to every node that has none.
 
     Args:
-        server: Where the nodes are.
-        clock: Its time.
-        by_node: Where to keep the internal addresses, by the node's name.
+        server: The API server.
+        clock: The cluster's clock.
+        by_node: The mapping in which to store internal addresses, by node name.
     """
 
     def __init__(
@@ -33,11 +33,11 @@ class NodeAddresses:
         self._numbers = itertools.count()
 
     def begin(self) -> None:
-        """See to the nodes that there are, and to all that join."""
+        """Start assigning addresses to existing and future nodes."""
         self.server.subscribe(Node, self.on_node)
 
     def on_node(self, event: WatchEvent) -> None:
-        """Take in a watch event of a Node."""
+        """Handle a Node watch event."""
         node = event.object
         assert isinstance(node, Node)
         name = node.metadata.name

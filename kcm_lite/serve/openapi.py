@@ -1,6 +1,6 @@
-"""OpenAPI documents: as much as kubectl, helm and ``kubectl explain`` read of them.
+"""The parts of the OpenAPI documents that kubectl, Helm and ``kubectl explain`` need.
 
-Types and their fields come from the table of `kcm_lite.api.structs`; there are no descriptions.
+Types and fields come from `kcm_lite.api.structs`. The schemas have no descriptions.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ NAMED = {
     "port": "util.intstr.IntOrString",
     "raw": "runtime.RawExtension",
 }
-"""The plain types that have a name in a document; ``kubectl explain`` prints it."""
+"""Scalar types that have a named schema. ``kubectl explain`` prints these names."""
 
 COMMON = ("dryRun", "fieldManager", "fieldValidation", "pretty")
 PARAMETERS: Mapping[str, tuple[str, ...]] = {
@@ -61,7 +61,7 @@ PATCH_TYPES = ("json-patch+json", "merge-patch+json", "strategic-merge-patch+jso
 
 
 def schema_name(kind: str) -> str:
-    """Return what a type of the table is called in a document."""
+    """Return the OpenAPI schema name of a built-in type."""
     home = kind.partition(".")[0]
     prefix = {
         "meta": "io.k8s.apimachinery.pkg.apis.",
@@ -72,7 +72,7 @@ def schema_name(kind: str) -> str:
 
 
 def schema_of(kind: str, found: dict[str, Schema]) -> Schema:
-    """Return the schema of a value; what it refers to is added to ``found``."""
+    """Return the schema of a type, and add the schemas that it references to ``found``."""
     if kind[:2] == "[]":
         return {"type": "array", "items": schema_of(kind[2:], found)}
     if kind[:2] == "{}":
@@ -124,11 +124,11 @@ def _field(item: Item, found: dict[str, Schema]) -> Schema:
 
 
 def document(entries: Iterable[Entry], schemas: Mapping[str, Schema]) -> dict[str, Any]:
-    """Return the document of a version.
+    """Return the OpenAPI document for an API version.
 
     Args:
-        entries: Its resources.
-        schemas: Of custom resources, by kind.
+        entries: The resources in that API version.
+        schemas: The schemas of custom resources, by kind.
     """
     found: dict[str, Schema] = {}
     paths: dict[str, Any] = {}
@@ -192,7 +192,7 @@ def _paths(entry: Entry, gvk: Mapping[str, str], ref: Schema) -> dict[str, Any]:
 
 
 def _strategic(entry: Entry, way: str) -> bool:
-    """Whether a kind takes a type of patch: custom resources take no strategic ones."""
+    """Whether a kind supports a patch type. Custom resources lack strategic merge patch."""
     return "strategic" not in way or bool(type_of(entry.api_version, entry.kind))
 
 
@@ -202,14 +202,14 @@ def _built_in(entries: tuple[Entry, ...]) -> str:
 
 
 def text_of(entries: tuple[Entry, ...], schemas: Mapping[str, Schema]) -> str:
-    """Return the document of a version as JSON."""
+    """Return the OpenAPI document for an API version as JSON."""
     if schemas:
         return json.dumps(document(entries, schemas), separators=(",", ":"))
     return _built_in(entries)
 
 
 def index(versions: Mapping[str, str]) -> dict[str, Any]:
-    """Return where the documents are.
+    """Return the ``/openapi/v3`` index, which lists the URL of each document.
 
     Args:
         versions: The document of each API version.
@@ -226,9 +226,10 @@ PROTOBUF = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 
 
 def protobuf_two() -> bytes:
-    """Return the older document in the form that kubectl wants: it names no types.
+    """Return an OpenAPI v2 document without any types, encoded as protobuf for kubectl.
 
-    kubectl looks there for kinds that it has not found elsewhere, so there is nothing to tell.
+    kubectl falls back to this document only for kinds that it did not find elsewhere, so the
+    document can be empty.
     """
 
     def field(number: int, value: bytes) -> bytes:
@@ -239,7 +240,7 @@ def protobuf_two() -> bytes:
 
 
 def version_two(texts: Iterable[str]) -> str:
-    """Return all documents as one in the older format."""
+    """Merge all documents into one OpenAPI v2 document."""
     paths: dict[str, Any] = {}
     definitions: dict[str, Any] = {}
     for text in texts:

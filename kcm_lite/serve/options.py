@@ -15,7 +15,7 @@ import msgspec
 from kcm_lite._extras import install_hint
 from kcm_lite.sim.command._escape import escape
 
-if TYPE_CHECKING:  # the command line is read often, and a cluster takes time to import
+if TYPE_CHECKING:  # every command imports this module, and the simulator is slow to import
     from kcm_lite.sim.scenario.parse import Scenario
 
 EXTRA = "kcm-lite serve needs the serve extra"
@@ -24,7 +24,7 @@ FASTEST = 1000.0
 
 
 def add_options(command: argparse.ArgumentParser) -> None:
-    """Describe the options."""
+    """Add the ``serve`` options to an argument parser."""
     command.add_argument(
         "paths",
         nargs="*",
@@ -100,12 +100,12 @@ def _speed(text: str) -> float:
 
 
 def scenario_of(args: argparse.Namespace) -> Scenario:
-    """Return the cluster that the command line describes.
+    """Return the scenario that the command line describes.
 
-    Pods of Jobs succeed after ten seconds, unless a scenario says what pods do.
+    Job pods succeed after ten seconds, unless a scenario configures pod behavior.
 
     Raises:
-        BadInput: Something is wrong with a file.
+        BadInput: A file is invalid.
         OSError: A file cannot be read.
     """
     from kcm_lite.sim.command.reading import Options, read_input
@@ -126,10 +126,10 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
 
 
 def controllers_of(text: str) -> list[str]:
-    """Return the controllers that run, from what ``--controllers`` says.
+    """Return the controllers that a ``--controllers`` value enables.
 
     Raises:
-        BadInput: It names one that does not exist.
+        BadInput: The value contains an unknown controller name.
     """
     from kcm_lite.controllers.context import CONTROLLERS
     from kcm_lite.manager.registry import is_controller_enabled, known_names
@@ -140,17 +140,17 @@ def controllers_of(text: str) -> list[str]:
     unknown = [name for e in entries if (name := e.removeprefix("-")) not in {"*", *names.known}]
     if unknown:
         every = [*names.known, *names.aliases]
-        problem = 'there is no controller "{}"{}'
+        problem = 'unknown controller "{}"{}'
         texts = [problem.format(name, nearest(name, every)) for name in unknown]
         raise BadInput([Problem("--controllers", text) for text in texts])
     return [name for name in CONTROLLERS if is_controller_enabled(name, (), entries)]
 
 
 def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
-    """Serve until a signal comes.
+    """Serve a cluster until SIGINT or SIGTERM.
 
     Raises:
-        BadInput: The command line, or a file that it names, is wrong.
+        BadInput: An option or input file is invalid.
     """
     from kcm_lite.serve._kubeconfigfile import check_path
     from kcm_lite.sim.input.check import BadInput, Problem

@@ -1,8 +1,8 @@
-"""Who has set which field: sets of paths, as ``metadata.managedFields`` writes them.
+"""Field ownership, represented as sets of paths in the ``metadata.managedFields`` notation.
 
-A path is a tuple of steps: ``f:spec``, ``k:{"name":"app"}`` for an item of a list, ``v:"x"`` for
-one of a set. Types say how a list is told apart; see `kcm_lite.api.structs`, and for custom
-resources their schema. Upstream: ``sigs.k8s.io/structured-merge-diff``.
+A path is a tuple of steps: ``f:spec`` for a field, ``k:{"name":"app"}`` for a list item, and
+``v:"x"`` for a set member. The keys that identify list items come from `kcm_lite.api.structs`, or
+from the schema of a custom resource. Upstream: ``sigs.k8s.io/structured-merge-diff``.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from kcm_lite.api.structs import fields_of, is_atomic
 
 Path = tuple[str, ...]
 Type = str | Mapping[str, Any]
-"""A type of the table, or the schema of a custom resource."""
+"""The name of a built-in type, or the schema of a custom resource."""
 
 ABSENT: Any = object()
 ATOMIC = ("atomic",)
@@ -31,11 +31,11 @@ NOT_OWNED = frozenset(
         )
     }
 )
-"""What nobody owns."""
+"""Fields that no manager can own."""
 
 
 class Part(NamedTuple):
-    """A field or an item: its type, and what tells its items apart if it is a list."""
+    """The type of a field or list item. For a list, ``keys`` identify its items."""
 
     type: Type
     keys: tuple[str, ...] = ()
@@ -43,7 +43,7 @@ class Part(NamedTuple):
 
 
 def part_of(whole: Type, name: str) -> Part:
-    """Return what a type says of a field."""
+    """Return the type information for a field."""
     if isinstance(whole, str):
         if whole[:2] == "{}":
             return Part(whole[2:])
@@ -64,14 +64,14 @@ def part_of(whole: Type, name: str) -> Part:
 
 
 def item_of(part: Part) -> Part:
-    """Return what a type says of the items of a list."""
+    """Return the type information for the items of a list."""
     if isinstance(part.type, str):
         return Part(part.type[2:])
     return Part(part.type.get("items") or {})
 
 
 def steps(value: Any, part: Part) -> dict[str, tuple[Any, Part]] | None:
-    """Return the parts of a value by their steps; None if it changes only as a whole."""
+    """Return a value's children, keyed by path step, or None if the value is atomic."""
     if part.keys == ATOMIC:
         return None
     if isinstance(value, Mapping):
@@ -87,7 +87,7 @@ def steps(value: Any, part: Part) -> dict[str, tuple[Any, Part]] | None:
 
 
 def key_of(item: Any, keys: tuple[str, ...]) -> dict[str, Any]:
-    """Return what tells an item from the others."""
+    """Return the key fields that identify a list item."""
     return {key: item.get(key, KEY_DEFAULTS.get(key)) for key in sorted(keys)}
 
 
@@ -96,7 +96,7 @@ def _dumped(value: Any) -> str:
 
 
 def applied(value: Any, part: Part, at: Path = ()) -> Iterator[Path]:
-    """Yield the fields that a manifest says something of."""
+    """Yield the paths of the fields that a manifest specifies."""
     inner = steps(value, part)
     if at and (not inner or at[-1][0] in "kv"):
         yield at
@@ -105,7 +105,7 @@ def applied(value: Any, part: Part, at: Path = ()) -> Iterator[Path]:
 
 
 def changed(old: Any, new: Any, part: Part, at: Path = ()) -> Iterator[Path]:
-    """Yield the fields of ``new`` that ``old`` has not, or otherwise."""
+    """Yield the paths of the fields in ``new`` that are missing or different in ``old``."""
     inner = steps(new, part)
     if inner is None:
         if old is ABSENT or old != new:
@@ -119,17 +119,17 @@ def changed(old: Any, new: Any, part: Part, at: Path = ()) -> Iterator[Path]:
 
 
 def paths_in(value: Any, part: Part, at: Path = ()) -> Iterator[Path]:
-    """Yield everything that an object has."""
+    """Yield every path in an object."""
     yield at
     for step, (one, of) in (steps(value, part) or {}).items():
         yield from paths_in(one, of, (*at, step))
 
 
-# ---- as they are written
+# ---- serialization
 
 
 def to_fields(paths: frozenset[Path]) -> dict[str, Any]:
-    """Return a set of paths as ``fieldsV1`` has it."""
+    """Encode a set of paths in the ``fieldsV1`` format."""
     root: dict[str, Any] = {}
     for path in sorted(paths):
         node = root
@@ -140,7 +140,7 @@ def to_fields(paths: frozenset[Path]) -> dict[str, Any]:
 
 
 def _without_dots(node: dict[str, Any]) -> dict[str, Any]:
-    """Leave out the mark of what has nothing below it."""
+    """Remove the ``.`` marker from leaf nodes."""
     if set(node) == {"."}:
         return {}
     return {key: _without_dots(one) if key != "." else {} for key, one in node.items()}

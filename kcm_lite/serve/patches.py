@@ -1,4 +1,4 @@
-"""What a patch may bring: the fields that a kind has, with values that fit them.
+"""Validate patches: check their structure, field names and value types.
 
 See: k8s.io/apiserver ``pkg/endpoints/handlers/patch.go`` and apimachinery ``runtime/converter.go``.
 """
@@ -23,17 +23,17 @@ from kcm_lite.serve.wireform import wire_form
 
 FOUND = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
-"""Which values Go could convert, and JSON may not."""
+"""Type conversions that Go allows but JSON does not."""
 
 _MAX_OPERATIONS = 10_000
 
 
 def check_form(how: str, body: Any) -> None:
-    """Check that a patch is a list of operations (json) or a map (the others).
+    """Check that a JSON patch is a list of operations, or that any other patch is an object.
 
     Raises:
-        BadRequest: It is something else.
-        TooLarge: It has too many operations.
+        BadRequest: The patch has the wrong structure.
+        TooLarge: The patch has too many operations.
     """
     if how == "json" and isinstance(body, list):
         if len(body) > _MAX_OPERATIONS:
@@ -51,23 +51,23 @@ def check_form(how: str, body: Any) -> None:
 
 
 def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
-    """Return what a client is warned of: the fields that a patch adds and the kind does not have.
+    """Return a warning for each unknown field that a patch adds.
 
     Args:
-        old: What is patched.
-        how: The type of the patch.
+        old: The object to patch.
+        how: The patch type.
         body: The patch.
-        validation: ``Strict``, ``Warn`` or ``Ignore``: what becomes of such fields.
+        validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
 
     Raises:
-        Invalid: There are some, and the client is strict.
+        Invalid: The patch adds unknown fields and validation is ``Strict``.
     """
     if validation == "Ignore":
         return []
     head = {"apiVersion": old.API_VERSION, "kind": old.KIND}
     schema = resource_of(old).schema
     if how != "json" and not problems_of({**plain(body), **head}, schema)[1]:
-        return []  # the usual case, without the whole object
+        return []  # the common case, which avoids encoding the whole object
     if (result := _preview(old, how, body)) is None:
         return []
     unknown = problems_of({**result, **head}, schema)[1]
@@ -86,7 +86,7 @@ def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
 
 
 def refused_patch(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
-    """Return the refusal of a patch whose result is no object of its kind, in Go's words."""
+    """Return upstream's error for a patch whose result cannot be decoded."""
     if [cause.field for cause in refusal.causes] != ["patch"]:
         return refusal
     if (result := _preview(old, how, body)) is None:
@@ -100,7 +100,7 @@ def refused_patch(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid
 
 
 def _refused(how: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
-    """Return the refusal, which shows a strategic patch itself, and of the others the result."""
+    """Build the error. It quotes a strategic merge patch, or the result of any other patch."""
     strategic = how == "strategic"
     shown = go_text(body) if strategic else to_json({key: result[key] for key in sorted(result)})
     cause = invalid("patch", shown, problem)
@@ -108,7 +108,7 @@ def _refused(how: str, body: Any, result: Mapping[str, Any], problem: str) -> In
 
 
 def unfit(error: DecodeError) -> str:
-    """Say of a value that it does not fit its field, as a conversion without JSON does."""
+    """Format a type mismatch in the same way as upstream's unstructured converter."""
     expected = error.expected
     found = "map" if isinstance(error.value, Mapping) else FOUND.get(type(error.value), "value")
     if expected in ("map", "[]", "list"):

@@ -1,4 +1,4 @@
-"""What a request is about: the parts of its path, and the kind that they lead to."""
+"""Parse a request's path and method into a resource, namespace, name and verb."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ class Place:
     namespace: str = ""
     name: str = ""
     subresource: str = ""
-    api_version: str = ""  # in which the client wants it
+    api_version: str = ""  # the API version that the client requested
 
 
 def split(served: ServedKinds, path: str) -> tuple[str, list[str]]:
-    """Return the API version that a path names, and what follows it.
+    """Split a path into its API version and the remaining segments.
 
     Raises:
         NoSuchPage: No group has this path.
@@ -45,10 +45,10 @@ def split(served: ServedKinds, path: str) -> tuple[str, list[str]]:
 
 
 def place_of(served: ServedKinds, api_version: str, parts: list[str]) -> Place:
-    """Return what the rest of a path leads to.
+    """Resolve the path segments that follow the API version.
 
     Raises:
-        NotFound: Nothing.
+        NotFound: The path does not match any resource.
     """
     namespace = ""
     if parts[0] == "namespaces" and len(parts) > 2 and parts[2] not in ("status", "finalize"):
@@ -61,10 +61,10 @@ def place_of(served: ServedKinds, api_version: str, parts: list[str]) -> Place:
 
 
 def verb_of(method: str, place: Place) -> str:
-    """Return what a request does.
+    """Return the API verb of a request.
 
     Raises:
-        MethodNotSupported: This cannot be done there.
+        MethodNotSupported: The resource does not support this HTTP method.
     """
     if place.resource.kind == "Pod" and place.subresource in ("exec", "attach", "portforward"):
         raise MethodNotSupported(

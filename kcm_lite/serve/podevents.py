@@ -1,7 +1,8 @@
 """Events from the scheduler and the kubelets, as ``kubectl describe pod`` shows them.
 
-They follow from how pods change, so a simulation that is not served has none and pays nothing.
-Upstream: ``pkg/scheduler/schedule_one.go``, ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
+The events are derived from pod changes, and only in a served cluster, so they do not slow down
+other simulations. Upstream: ``pkg/scheduler/schedule_one.go``, ``pkg/kubelet/kuberuntime`` and
+``pkg/kubelet/images``.
 """
 
 from __future__ import annotations
@@ -25,16 +26,16 @@ from kcm_lite.sim.nodes.machines import Machines
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"
 
 AT_ONCE = 20
-"""So many events are written together ..."""
+"""The number of events written per batch."""
 
 PAUSE = 0.1
-"""... and the next ones after so many seconds: thousands of pods may start in the same instant."""
+"""Seconds between batches. Events are batched because thousands of pods may start together."""
 
 MOST = 10_000
-"""So many events wait to be written, and more are dropped; of those written, so many are kept."""
+"""The limit on both queued and stored events. New events are dropped while the queue is full."""
 
 BACK_OFF_ENDS = 600.0
-"""A container that fails again within so many seconds has to wait before it is restarted."""
+"""A container that fails again within this many seconds is restarted with a backoff."""
 
 DEADLINE = "DeadlineExceeded"
 
@@ -65,12 +66,12 @@ class Happening(NamedTuple):
 
 
 class PodEvents:
-    """Writes the events about all pods.
+    """Records scheduler and kubelet events for all pods.
 
     Args:
-        server: Where the pods and the events are.
-        clock: Its time.
-        machines: The nodes; a silent kubelet stops no containers.
+        server: The API server.
+        clock: The cluster's clock.
+        machines: The simulated nodes. An unresponsive kubelet does not stop containers.
     """
 
     def __init__(self, server: APIServer, clock: Clock, machines: Machines) -> None:
@@ -79,14 +80,14 @@ class PodEvents:
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
         self._waiting: deque[Happening] = deque()
         self._writing = False
-        self._kept: dict[tuple[str, str], None] = {}  # by namespace and name, the latest last
+        self._kept: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
     def begin(self) -> None:
-        """Follow the pods from now on; there are no events about what happened before."""
+        """Start watching pods. Earlier changes do not produce events."""
         self.server.subscribe(Pod, self.on_pod)
 
     def on_pod(self, event: WatchEvent) -> None:
-        """Take in a watch event of a Pod."""
+        """Handle a Pod watch event."""
         pod = event.object
         assert isinstance(pod, Pod)
         uid, gone = pod.metadata.uid, event.type == "DELETED"
@@ -106,7 +107,7 @@ class PodEvents:
             self._stop(known, before.status)
 
     def _scheduled(self, pod: Pod) -> None:
-        """Report the node of a pod; schedulers other than the default one do that themselves."""
+        """Record a Scheduled event. Non-default schedulers record their own."""
         if pod.spec.scheduler_name == SCHEDULER:
             meta, node = pod.metadata, pod.spec.node_name
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
@@ -134,7 +135,7 @@ class PodEvents:
             self._tell(pod, "Started", "Container started", container)
 
     def _restart(self, known: Known, containers: Iterable[Container]) -> None:
-        """Report containers that failed and run again; the first failure causes no back-off."""
+        """Report container restarts. The first failure does not cause a backoff."""
         pod, meta, now = known.pod, known.pod.metadata, self.clock.time()
         for container in containers:
             name = container.name
@@ -146,7 +147,7 @@ class PodEvents:
             self._start(pod, (container,))
 
     def _stop(self, known: Known, before: PodStatus) -> None:
-        """Report that the running containers are being stopped, unless the kubelet is silent."""
+        """Report that running containers are being stopped, unless the kubelet is unresponsive."""
         pod = known.pod
         machine = self.machines.by_name.get(pod.spec.node_name)
         if machine is None or machine.frozen:
@@ -168,7 +169,7 @@ class PodEvents:
         type: str = "Normal",
         source: str = KUBELET,
     ) -> None:
-        """Have an event written soon."""
+        """Queue an event for writing."""
         if len(self._waiting) < MOST:
             now = self.clock.timestamp()
             self._waiting.append(Happening(pod, reason, message, container, type, source, now))
@@ -177,7 +178,7 @@ class PodEvents:
                 self.clock.call_at(self.clock.time(), self._write_some)
 
     def _write_some(self) -> None:
-        """Write the events that are next, if there are any, and look again a little later."""
+        """Write a batch of events, if any are queued, and schedule the next batch."""
         self._writing = bool(self._waiting)
         if self._writing:
             for _ in range(min(AT_ONCE, len(self._waiting))):
@@ -185,7 +186,7 @@ class PodEvents:
             self.clock.call_later(PAUSE, self._write_some)
 
     def _write(self, what: Happening) -> None:
-        """Write an event, or count it if it is there already, by upstream's rules for both."""
+        """Create an event or increment its count, following upstream's correlation rules."""
         pod, meta, source = what.pod, what.pod.metadata, what.source
         host = pod.spec.node_name if source == KUBELET else ""
         path = path_of(pod, what.container)
@@ -205,7 +206,7 @@ class PodEvents:
         )
         place = event.metadata.namespace, event.metadata.name
         try:
-            self.server.update(event, agent=source)  # which creates it, if need be
+            self.server.update(event, agent=source)  # creates the event if necessary
         except StatusError:
             return  # the namespace is being deleted, for example
         self._kept.pop(place, None)
@@ -218,11 +219,11 @@ class PodEvents:
         try:
             self.server.delete(Event, namespace, name, agent="kube-apiserver")
         except StatusError:
-            return  # somebody else has deleted it
+            return  # already deleted
 
 
 def path_of(pod: Pod, container: Container | None) -> str:
-    """Return where a container stands in its pod, as events name it."""
+    """Return the field path that identifies a container in an event."""
     if container is None:
         return ""
     field = "containers" if container in pod.spec.containers else "initContainers"

@@ -1,4 +1,4 @@
-"""Objects in protobuf, as the typed clients of Go send them; answers are JSON, which they take.
+"""Decode protobuf requests from typed Go clients. Responses use JSON, which they also accept.
 
 See: k8s.io/apimachinery ``pkg/runtime/serializer/protobuf``.
 """
@@ -33,14 +33,14 @@ _MALFORMED = (
 
 
 def read(body: bytes, expected: tuple[str, str]) -> dict[str, Any]:
-    """Return the wire form in JSON of an object.
+    """Decode a protobuf object into its JSON representation.
 
     Args:
-        body: As it was sent.
-        expected: API version and kind, if the body does not say.
+        body: The raw request body.
+        expected: The API version and kind to assume if the body omits them.
 
     Raises:
-        BadRequest: It cannot be read.
+        BadRequest: The body cannot be decoded.
     """
     if not body.startswith(MAGIC):
         raise BadRequest("provided data does not appear to be a protobuf message")
@@ -53,12 +53,12 @@ def read(body: bytes, expected: tuple[str, str]) -> dict[str, Any]:
             raise BadRequest(f'no kind "{kind}" is registered for version "{version}"')
         found = canonical(message(about.get(2, b""), name), name)
     except _MALFORMED as error:
-        raise BadRequest(f"the body is no protobuf message of Kubernetes: {error}") from None
+        raise BadRequest(f"the body is not a valid Kubernetes protobuf message: {error}") from None
     return {"apiVersion": version, "kind": kind, **found}
 
 
 def fields(data: bytes) -> Iterator[tuple[int, Any]]:
-    """Yield number and value of each field of a message."""
+    """Yield the number and value of each field in a message."""
     at = 0
     while at < len(data):
         tag, at = varint(data, at)
@@ -74,13 +74,13 @@ def fields(data: bytes) -> Iterator[tuple[int, Any]]:
         else:
             raise ValueError(f"wire type {wire}")
         if at + size > len(data):
-            raise ValueError("it ends too early")
+            raise ValueError("unexpected end of data")
         yield number, data[at : at + size]
         at += size
 
 
 def varint(data: bytes, at: int) -> tuple[int, int]:
-    """Return the number at a place, and where it ends."""
+    """Decode the varint at an offset, and return its value and the next offset."""
     value = shift = 0
     while shift < 70:
         byte = data[at]
@@ -113,7 +113,7 @@ def message(data: bytes, kind: str) -> dict[str, Any]:
 
 
 def scalar(value: Any, kind: str) -> Any:
-    """Return a value of a field as JSON has it."""
+    """Convert a field value to its JSON representation."""
     if "." in kind:
         return message(value, kind)
     match kind:
@@ -135,12 +135,12 @@ def scalar(value: Any, kind: str) -> Any:
         case "raw":
             raw = dict(fields(value)).get(1, b"")
             return loads(raw) if raw else None
-        case _:  # a quantity is a message with one text
+        case _:  # a quantity is a message with one string field
             return dict(fields(value)).get(1, b"").decode()
 
 
 def time(parts: dict[int, Any], *, micro: bool) -> str | None:
-    """Return a timestamp, or nothing for Go's zero time."""
+    """Return a timestamp, or None for Go's zero time."""
     seconds, nanos = scalar(parts.get(1, 0), "int64"), parts.get(2, 0)
     if not seconds and not nanos:
         return None

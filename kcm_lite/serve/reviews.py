@@ -1,6 +1,6 @@
-"""Questions to the API server that leave no object behind: who am I, may I, give me a token.
+"""Authentication reviews, access reviews and token requests, none of which are stored.
 
-Whoever knows the server's token may do everything.
+Any client that has the server's token has full access.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ EVERYTHING = {
 
 
 def answered(live: Live, kind: str, raw: Mapping[str, Any], token: str) -> dict[str, Any]:
-    """Return a question with its answer.
+    """Return a review or token request with its status filled in.
 
     Args:
-        live: Whose time a token's life is measured with.
-        kind: What is asked.
-        raw: The question.
-        token: The server's own.
+        live: The cluster, whose clock determines when a token expires.
+        kind: The kind of the request, such as ``TokenReview``.
+        raw: The request body.
+        token: The server's bearer token.
     """
     spec = raw.get("spec") or {}
     status: dict[str, Any]
@@ -57,7 +57,7 @@ def answered(live: Live, kind: str, raw: Mapping[str, Any], token: str) -> dict[
 
 
 def signed(raw: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a request for a certificate as its user may send it: signed by name, not approved."""
+    """Add the requester's identity to a CertificateSigningRequest, and drop its status."""
     given = raw.get("spec")
     spec = {**(given if isinstance(given, Mapping) else {}), **USER}
     return {**{key: value for key, value in raw.items() if key != "status"}, "spec": spec}

@@ -1,4 +1,4 @@
-"""The columns of kinds that are only stored here: no controller looks after them.
+"""Table columns for kinds that kcm-lite stores but has no controller for.
 
 See: kubernetes ``pkg/printers/internalversion/printers.go``.
 """
@@ -12,13 +12,13 @@ from kcm_lite.serve.columns import JSON, NONE, UNSET, Cells, Row, View, containe
 from kcm_lite.sim.input.durations import age
 
 CREATED = View("Created At:date", lambda r: (r.obj["metadata"]["creationTimestamp"],))
-"""Of kinds for which nothing else is said."""
+"""The default layout, for kinds without specific columns."""
 
 SCALE = View(
     "Desired:integer, Available:integer, Age",
     lambda r: (r.spec.get("replicas", 0), r.status.get("replicas", 0), r.age),
 )
-"""Of the subresource that has only the number of replicas."""
+"""The layout for the ``scale`` subresource."""
 
 
 def _component(row: Row) -> Cells:
@@ -67,7 +67,7 @@ def _driver(row: Row) -> Cells:
 
 
 def _policy(part: str) -> View:
-    """Return the view of an admission policy; ``part`` names its rules."""
+    """Return the layout for an admission policy. ``part`` is the field that lists its rules."""
 
     def cells(row: Row) -> Cells:
         kind = row.spec.get("paramKind")
@@ -87,7 +87,7 @@ def _policy_binding(row: Row) -> Cells:
 
 
 def _go_selector(selector: JSON) -> str:
-    """Return a selector as the text of its Go struct, which is what is printed there."""
+    """Format a selector as a Go struct, as upstream does in this column."""
     labels = "".join(f"{k}: {v}," for k, v in sorted((selector.get("matchLabels") or {}).items()))
     rules = "".join(
         f"LabelSelectorRequirement{{Key:{rule['key']},Operator:{rule['operator']},"

@@ -1,4 +1,4 @@
-"""Objects as rows of a table, or as their metadata alone: what ``kubectl get`` asks for."""
+"""Convert objects to the Table and PartialObjectMetadata formats that ``kubectl get`` uses."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from kcm_lite.sim.report.tables import table
 
 
 def partial(obj: dict[str, Any]) -> dict[str, Any]:
-    """Return an object's metadata as an object."""
+    """Convert an object to PartialObjectMetadata."""
     return {
         "kind": "PartialObjectMetadata",
         "apiVersion": "meta.k8s.io/v1",
@@ -34,14 +34,14 @@ def table_of(
     include: str = "Metadata",
     printed: Sequence[Mapping[str, Any]] | None = None,
 ) -> dict[str, Any]:
-    """Return the table of some objects.
+    """Return a Table with one row per object.
 
     Args:
-        resource: Their kind.
-        objects: In this order.
-        now: For ages.
-        include: What each row brings of its object: ``None``, ``Metadata``, ``Object``.
-        printed: The columns that a custom resource's definition wants.
+        resource: The resource type of the objects.
+        objects: The objects, in row order.
+        now: The current time, for computing ages.
+        include: How much of the object each row includes: ``None``, ``Metadata`` or ``Object``.
+        printed: The ``additionalPrinterColumns`` of a CRD.
     """
     rows: list[dict[str, Any]] = []
     view = _view(resource) if printed is None else _custom(printed)
@@ -78,7 +78,7 @@ def _definitions(kind: str, view: View) -> list[dict[str, Any]]:
                     "priority": priority,
                 }
             )
-    if kind == "Event":  # whose columns for -o wide stand among the others
+    if kind == "Event":  # its -o wide columns are interleaved with the others
         for column in out:
             column["priority"] = int(column["name"] in EVENT_WIDE)
     return out
@@ -88,7 +88,7 @@ AGE = {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"}
 
 
 def _custom(printed: Sequence[Mapping[str, Any]]) -> View:
-    """Return the view that a definition describes."""
+    """Return the layout for a CRD's printer columns."""
     columns = sorted(printed or (AGE,), key=lambda c: c.get("priority", 0) > 0)
     shown = [f"{c['name']}:{c['type']}" for c in columns if not c.get("priority")]
     wide = [f"{c['name']}:{c['type']}" for c in columns if c.get("priority")]
@@ -100,7 +100,7 @@ def _custom(printed: Sequence[Mapping[str, Any]]) -> View:
 
 
 def _cell(row: Row, column: Mapping[str, Any]) -> Any:
-    """Return what a definition's column shows of an object."""
+    """Return an object's value for a CRD printer column."""
     found = list(look(row.obj, column["jsonPath"]))
     if not found:
         return None
@@ -118,7 +118,7 @@ def _cell(row: Row, column: Mapping[str, Any]) -> Any:
 
 
 HEADINGS = {"ADDRESSTYPE": "AddressType", "MAXPODS": "MaxPods", "MINPODS": "MinPods"}
-"""The columns that are written otherwise than their headings say."""
+"""Column names that are not simply the heading in title case."""
 
 EVENT_WIDE = ("Subobject", "Source", "First Seen", "Count", "Name")
 
@@ -141,7 +141,7 @@ def _cells(resource: Resource, view: View, obj: Object, row: Row) -> list[Any]:
     cells = view.cells(row)
     if resource.kind == "Event":
         return list(cells)
-    if resource.kind in ("Pod", "Job"):  # these depend on a good part of the object
+    if resource.kind in ("Pod", "Job"):  # these cells are computed from many fields
         return [*table(resource, (obj,), row.now).rows[0], *cells]
     if not cells:
         return list(table(resource, (obj,), row.now).rows[0])

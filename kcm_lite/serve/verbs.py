@@ -1,4 +1,4 @@
-"""From a request to its answer: everything but watches, tables and discovery."""
+"""Handlers for the API verbs. Watches, tables and discovery have their own modules."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ RETURNED = frozenset(
         *("VolumeAttachment", "VolumeAttributesClass", "CustomResourceDefinition"),
     }
 )
-"""Kinds of which a delete returns the object, not a Status that says that it is gone."""
+"""Kinds for which a delete request returns the object instead of a Status."""
 
 PRESERVED = (
     "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background"
@@ -63,17 +63,17 @@ SIGNING = "CertificateSigningRequest"
 
 
 class DeletionRequest(Object, frozen=True):
-    """The kind of what a client sends with a delete."""
+    """A placeholder type for the body of a delete request."""
 
 
 @dataclass(frozen=True)
 class Call:
-    """A request about objects.
+    """An API request for a resource.
 
     Attributes:
-        query: Its parameters; of one that is given twice the first.
-        agent: Who asks, by the user agent.
-        token: The server's.
+        query: The query parameters. If a parameter is repeated, its first value is used.
+        agent: The client's name, from the User-Agent header.
+        token: The server's bearer token.
     """
 
     place: Place
@@ -87,12 +87,12 @@ class Call:
 
 @dataclass
 class Reply:
-    """An answer: objects to show, or a document that is shown as it is.
+    """A response that has not been encoded yet.
 
     Attributes:
-        found: An object, a page of a list, or a document.
-        code: The HTTP status.
-        warnings: What the client is told besides.
+        found: An object, a page of a list, or a document to send unchanged.
+        code: The HTTP status code.
+        warnings: Warnings for the client.
     """
 
     found: Object | Page | Mapping[str, Any] | str
@@ -101,10 +101,10 @@ class Reply:
 
 
 async def answer(live: Live, call: Call) -> Reply:
-    """Do what a request asks.
+    """Handle an API request.
 
     Raises:
-        StatusError: The server refuses.
+        StatusError: The server rejected the request.
     """
     place = call.place
     if place.subresource == "log" and place.resource.kind == "Pod":
@@ -115,7 +115,7 @@ async def answer(live: Live, call: Call) -> Reply:
         find(live.server.store.tables[place.resource.type], place.namespace, place.name)
         return await _create(live, call)
     if place.subresource == "approval" and place.resource.kind == SIGNING:
-        place = changed(place, subresource="status")  # of which it is a part
+        place = changed(place, subresource="status")  # approval is stored in the status
         call = changed(call, place=place)
     if place.subresource and not serves(place.resource, place.subresource):
         raise NotFound(NOT_FOUND)
@@ -153,13 +153,13 @@ async def _list(live: Live, call: Call) -> Reply:
 
 
 def _begin(live: Live, call: Call) -> None:
-    """Let the controllers know a kind that is used for the first time."""
+    """Make a kind discoverable by the controllers when it is first used."""
     if not call.query.get("dryRun"):
         live.server.kinds.add(call.place.resource)
 
 
 def _doer(live: Live, call: Call, *, applies: bool = False) -> Callable[[Request], Any]:
-    """Return who does a write: the server, or a copy of it."""
+    """Return a function that performs the write, on a copy of the store for a dry run."""
     server, managers = live.server, live.managers
     deletes_crd = call.verb == "delete" and call.place.resource is DEFINITIONS
     perform = live.extensions._delete if deletes_crd else serve
@@ -182,7 +182,7 @@ def _doer(live: Live, call: Call, *, applies: bool = False) -> Callable[[Request
 
 
 def _manager(call: Call, operation: str) -> Manager:
-    """Return whose a write is: as the client says, or else by its user agent."""
+    """Return the field manager of a write: ``fieldManager`` if set, otherwise the user agent."""
     name = call.query.get("fieldManager") or call.agent
     place = call.place
     return Manager(name, operation, place.resource.api_version, place.subresource)
@@ -248,7 +248,7 @@ async def _update(live: Live, call: Call) -> Reply:
 
 
 def find_or_none(server: APIServer, place: Place) -> Object | None:
-    """Return the object at a place, if there is one."""
+    """Return the object that a request path refers to, or None."""
     key = f"{place.namespace}/{place.name}" if place.namespace else place.name
     return server.store.tables[place.resource.type].objects.get(key)
 

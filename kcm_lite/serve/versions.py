@@ -1,6 +1,7 @@
-"""Objects in another version than the one in which they are kept.
+"""Convert objects between the storage version and the requested API version.
 
-Custom resources only change their ``apiVersion``; events and autoscalers rename fields, too.
+For custom resources, only ``apiVersion`` changes. For Events and HorizontalPodAutoscalers, fields
+are converted too.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ EVENT = {
     "lastTimestamp": "deprecatedLastTimestamp",
     "reportingComponent": "reportingController",
 }
-"""The fields of core events, and what events.k8s.io calls them."""
+"""Maps the field names of core Events to their names in events.k8s.io."""
 
 DEPRECATED = {
     ("v1", "ComponentStatus"): "v1 ComponentStatus is deprecated in v1.19+",
@@ -28,13 +29,13 @@ DEPRECATED = {
         "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice"
     ),
 }
-"""What a client is warned of, whatever it does with such a kind."""
+"""Deprecation warnings that accompany every request for these kinds."""
 
 TARGET, CURRENT = "targetCPUUtilizationPercentage", "currentCPUUtilizationPercentage"
 
 
 def to_kept(place: Place, raw: Any) -> Any:
-    """Return what a client sent in the version that is kept."""
+    """Convert a request body to the storage version."""
     kept, asked = place.resource.api_version, place.api_version
     if asked == kept or not isinstance(raw, Mapping) or raw.get("apiVersion", asked) != asked:
         return raw
@@ -53,7 +54,7 @@ def to_kept(place: Place, raw: Any) -> Any:
 
 
 def as_asked(place: Place, found: dict[str, Any]) -> dict[str, Any]:
-    """Return an object's wire form in the version that a client asks for."""
+    """Convert a serialized object to the requested API version."""
     kept, asked = place.resource.api_version, place.api_version
     if not asked or asked == kept or found.get("kind") != place.resource.kind:
         return found
@@ -72,7 +73,7 @@ def as_asked(place: Place, found: dict[str, Any]) -> dict[str, Any]:
 
 
 def _utilization(metrics: Any, part: str) -> Any:
-    """Return the share of CPU that metrics want or tell."""
+    """Return the target or current CPU utilization from a list of metrics."""
     for metric in metrics or ():
         resource = metric.get("resource") or {}
         if resource.get("name") == "cpu":

@@ -1,4 +1,4 @@
-"""Watches: a line of JSON for each change, as long as the client listens."""
+"""Watch requests, which stream one line of JSON per change."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ from kcm_lite.serve.live import Live
 from kcm_lite.serve.verbs import Call
 
 SHORTEST = 1800.0
-"""Seconds that a watch lasts if its client does not say; up to twice as long."""
+"""The default watch timeout in seconds. Random jitter extends it by up to 100%."""
 
 BOOKMARKS = 60.0
-"""Seconds between two bookmarks of a watch, each counting from its own beginning."""
+"""Seconds between bookmarks, measured from the start of each watch."""
 
 Show = Callable[[WatchEvent], bytes]
 
 
 class Broken(Exception):
-    """The connection is to be cut: a fault says so."""
+    """An injected fault requires the connection to be aborted."""
 
 
 def begin(live: Live, call: Call) -> Watch:
-    """Begin a watch.
+    """Start a watch.
 
     Raises:
-        StatusError: It cannot begin.
+        StatusError: The server rejected the request.
     """
     query = call.query
     check_list(query, watch=True)
@@ -57,14 +57,14 @@ def begin(live: Live, call: Call) -> Watch:
 
 
 def seconds_of(query: Mapping[str, str]) -> float:
-    """Return how long a watch lasts."""
+    """Return the timeout of a watch, in seconds."""
     return float(integer(query, "timeoutSeconds") or SHORTEST * (1 + random.random()))
 
 
 async def stream(
     live: Live, watch: Watch, call: Call, show: Show, send: Callable[[bytes], Awaitable[None]]
 ) -> None:
-    """Send the events of a watch until its time is over.
+    """Stream watch events until the watch times out.
 
     Raises:
         Broken: The connection breaks.

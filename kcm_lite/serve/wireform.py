@@ -1,4 +1,4 @@
-"""Objects as an API server writes them: with the empty parts that Go does not leave out."""
+"""Serialize objects like a real API server, including the empty fields that Go does not omit."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from kcm_lite.api.structs import canonical, type_of
 
 
 def wire_form(obj: Object) -> dict[str, Any]:
-    """Return an object's wire form."""
+    """Return an object in wire format."""
     found, name = encode(obj), type_of(obj.API_VERSION, obj.KIND)
     if not name:
         return found
-    if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # which the API has twice
+    if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # also reported in podIPs
         found["status"].setdefault("podIPs", [{"ip": address}])
     return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **canonical(found, name)}
