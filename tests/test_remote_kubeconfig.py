@@ -82,8 +82,8 @@ def test_everything_else_a_kubeconfig_may_say(tmp_path: Path) -> None:
     ("user", "cluster", "more", "message"),
     [
         ({}, {}, {"current-context": ""}, "current-context: is missing"),
-        ({}, {}, {"current-context": "x"}, 'no entry is called "x"; there are: here, there'),
-        ({}, {}, {"users": []}, 'users: no entry is called "me"; there are: none'),
+        ({}, {}, {"current-context": "x"}, 'no entry named "x"; available: here, there'),
+        ({}, {}, {"users": []}, 'users: no entry named "me"; available: none'),
         ({}, {"server": "one"}, {}, "server: got 'one', want an address"),
         ({}, {"certificate-authority": "none.pem"}, {}, "none.pem: No such file"),
         ({}, {"certificate-authority-data": "?"}, {}, "is not base64"),
@@ -94,7 +94,7 @@ def test_everything_else_a_kubeconfig_may_say(tmp_path: Path) -> None:
             {"exec": {"command": "x", "apiVersion": V1, "interactiveMode": "Always"}},
             {},
             {},
-            "nobody is there",
+            "Always is not supported",
         ),
     ],
 )
@@ -175,8 +175,8 @@ print(json.dumps({{"kind": "ExecCredential", "apiVersion": about["apiVersion"], 
 @pytest.mark.parametrize(
     ("program", "message"),
     [
-        ("import sys; sys.exit('log in first')", "exit code 1: log in first"),
-        ("print('hello')", "no ExecCredential"),
+        ("import sys; sys.exit('log in first')", "exited with status 1: log in first"),
+        ("print('hello')", "invalid ExecCredential"),
         (f"print({json.dumps({'kind': 'Pod', 'apiVersion': V1})!r})", "got Pod"),
         (
             f"print({json.dumps({'kind': 'ExecCredential', 'apiVersion': V1, 'status': {}})!r})",

@@ -1,4 +1,4 @@
-"""A real API server: the way there over HTTP, and the manager that runs against it in real time.
+"""An HTTP client and a real-time controller manager for use with a real API server.
 
-Nothing here is contacted unless a kubeconfig or an address is given.
+No server is contacted unless you provide a kubeconfig or an address.
 """

@@ -1,4 +1,4 @@
-"""Service accounts: each controller with a token of its own, if the flags ask for it.
+"""A separate service account token per controller, for ``--use-service-account-credentials``.
 
 See: upstream ``pkg/controller/client_builder_dynamic.go``.
 """
@@ -19,25 +19,25 @@ from kcm_lite.remote.requests import Call
 
 NAMESPACE = "kube-system"
 SECONDS = 3600
-RENEWED_AFTER = 0.8  # of the time that a token is good
+RENEWED_AFTER = 0.8  # fraction of the token's lifetime
 
 Ask = Callable[[Call], Awaitable[Any]]
-"""Sends a request under the manager's own name."""
+"""Sends a request with the controller manager's own credentials."""
 
 
 class ServiceAccounts:
-    """The credentials of agents that have an account.
+    """Service account credentials, by user agent.
 
     Args:
-        ask: Sends a request under the manager's own name.
-        names: The account of each agent.
+        ask: Sends a request with the controller manager's own credentials.
+        names: The service account name for each user agent.
     """
 
     def __init__(self, ask: Ask, names: Mapping[str, str]) -> None:
         self._by_agent = {agent: AccountCredentials(ask, name) for agent, name in names.items()}
 
     def credentials(self, agent: str) -> Credentials | None:
-        """Return the credentials of an agent; None: it has no account."""
+        """Return the credentials for a user agent, or None if it has no service account."""
         return self._by_agent.get(agent)
 
 
@@ -49,7 +49,7 @@ class AccountCredentials(Credentials):
         self._ask, self.name = ask, name
 
     async def identify(self) -> Identity:
-        """Ask for a token; the account is made if there is none."""
+        """Request a token, creating the service account if it does not exist."""
         path = f"/api/v1/namespaces/{NAMESPACE}/serviceaccounts"
         wanted = {
             "apiVersion": "authentication.k8s.io/v1",
@@ -70,5 +70,5 @@ class AccountCredentials(Credentials):
 
     @property
     def renewable(self) -> bool:
-        """Whether a refused identity is worth another try."""
+        """Whether rejected credentials can be refreshed."""
         return True

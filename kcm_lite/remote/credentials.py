@@ -1,4 +1,4 @@
-"""Who we are, now: tokens are read again, plugins asked again, when what they gave grows old.
+"""Client credentials, refreshed from token files and exec plugins when they expire.
 
 See: client-go ``plugin/pkg/client/auth/exec`` and ``transport/token_source.go``.
 """
@@ -22,25 +22,25 @@ from typing import Any
 from kcm_lite.remote.kubeconfig import Access, ExecPlugin
 
 TOKEN_FILE_SECONDS = 60.0
-"""How long a token from a file is good before the file is read again."""
+"""Seconds for which a token file's contents are cached."""
 
 PLUGIN_SECONDS = 30.0
-"""How long a plugin may take."""
+"""The timeout for a credential plugin, in seconds."""
 
 
 class NoCredentials(ConnectionError):
-    """A plugin or a file gave no credentials; asked again, it may."""
+    """A plugin or token file did not provide credentials. A retry may succeed."""
 
 
 @dataclass(frozen=True)
 class Identity:
-    """What proves who we are.
+    """The credentials that authenticate a request.
 
     Attributes:
-        authorization: The header of that name; empty: none.
-        certificate: In PEM form; empty: none.
-        key: Its key.
-        until: By the monotonic clock: when to ask again.
+        authorization: The value of the Authorization header, if any.
+        certificate: The PEM-encoded client certificate, if any.
+        key: The certificate's private key.
+        until: When to refresh the credentials, on the monotonic clock.
     """
 
     authorization: str = field(default="", repr=False)
@@ -50,10 +50,10 @@ class Identity:
 
 
 class Credentials:
-    """The identity that an access gives, renewed in time.
+    """Caches credentials and refreshes them when they expire.
 
     Args:
-        access: Where it comes from.
+        access: The connection settings that specify the source of the credentials.
     """
 
     def __init__(self, access: Access) -> None:
@@ -62,10 +62,10 @@ class Credentials:
         self._lock = asyncio.Lock()
 
     async def get(self) -> Identity:
-        """Return who we are.
+        """Return the current credentials.
 
         Raises:
-            NoCredentials: A file or a plugin does not say.
+            NoCredentials: The token file or plugin did not provide credentials.
         """
         if self._now is None or time.monotonic() >= self._now.until:
             async with self._lock:
@@ -74,26 +74,26 @@ class Credentials:
         return self._now
 
     async def identify(self) -> Identity:
-        """Find out who we are, whatever was known."""
+        """Load new credentials, bypassing the cache."""
         return await identify(self.access)
 
     @property
     def renewable(self) -> bool:
-        """Whether another identity may be had if the server refuses this one."""
+        """Whether the credentials can be refreshed if the server rejects them."""
         return bool(self.access.token_file or self.access.plugin)
 
     def refused(self, identity: Identity) -> bool:
-        """Forget an identity that the server does not know; report whether to try another one."""
+        """Discard credentials that the server rejected, and return whether to retry."""
         if self.renewable and self._now is identity:
             self._now = None
         return self.renewable
 
 
 async def identify(access: Access) -> Identity:
-    """Return the identity that an access gives now.
+    """Load the credentials that the connection settings specify.
 
     Raises:
-        NoCredentials: A file or a plugin does not say.
+        NoCredentials: The token file or plugin did not provide credentials.
     """
     if access.plugin is not None:
         return await ask(access.plugin)
@@ -112,10 +112,10 @@ async def identify(access: Access) -> Identity:
 
 
 async def ask(plugin: ExecPlugin) -> Identity:
-    """Run a plugin and return what it says.
+    """Run an exec plugin and return its credentials.
 
     Raises:
-        NoCredentials: It cannot be run, fails, takes too long, or says something else.
+        NoCredentials: The plugin could not start, failed, timed out or printed invalid output.
     """
     spec: dict[str, Any] = {"interactive": False}
     if plugin.cluster is not None:
@@ -135,16 +135,16 @@ async def ask(plugin: ExecPlugin) -> Identity:
     except TimeoutError:
         process.kill()
         await process.wait()
-        text = f"no answer within {PLUGIN_SECONDS:g} s"
+        text = f"timed out after {PLUGIN_SECONDS:g} s"
         raise NoCredentials(f"credential plugin {name}: {text}") from None
     if process.returncode:
-        said = err.decode(errors="replace").strip() or "it says nothing"
-        text = f"ended with exit code {process.returncode}: {said}"
+        said = err.decode(errors="replace").strip() or "no error output"
+        text = f"exited with status {process.returncode}: {said}"
         raise NoCredentials(f"credential plugin {name}: {text}")
     try:
         return _identity(json.loads(out), plugin.api_version)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise NoCredentials(f"credential plugin {name}: no ExecCredential: {error}") from None
+        raise NoCredentials(f"credential plugin {name}: invalid ExecCredential: {error}") from None
 
 
 def _identity(raw: Any, api_version: str) -> Identity:
@@ -162,7 +162,7 @@ def _identity(raw: Any, api_version: str) -> Identity:
 
 
 def ssl_context(access: Access, identity: Identity) -> ssl.SSLContext | bool:
-    """Return how to speak TLS with a server; True if it does not.
+    """Return the TLS context for a server, or True if the server uses plain HTTP.
 
     Raises:
         ssl.SSLError: A certificate or a key cannot be used.

@@ -1,11 +1,11 @@
-"""Kubeconfig files: which server, how it proves who it is, and how we do.
+"""Read the server address, TLS settings and client credentials from a kubeconfig file.
 
 >>> access = read_access("kubeconfig")                                      # doctest: +SKIP
 >>> access.server
 'https://127.0.0.1:6443'
 
-The official Python client reads them, too, but its import takes seconds. See: client-go
-``tools/clientcmd``.
+The official Python client also reads kubeconfig files, but it takes seconds to import. See:
+client-go ``tools/clientcmd``.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from kcm_lite.api.yaml import ManifestError, load_documents
 
 
 class BadKubeconfig(ValueError):
-    """A kubeconfig cannot be used; the message names the file and the place in it."""
+    """A kubeconfig is invalid. The message identifies the file and the field."""
 
 
 @dataclass(frozen=True)
@@ -28,11 +28,11 @@ class ExecPlugin:
     """A command that prints credentials.
 
     Attributes:
-        command: With its arguments.
-        env: What is added to the environment.
-        api_version: In which its input and output are written.
-        hint: Where to get the command.
-        cluster: What it is told of the cluster, if it asks for that.
+        command: The executable and its arguments.
+        env: Additional environment variables.
+        api_version: The API version of the ExecCredential input and output.
+        hint: Instructions for installing the command.
+        cluster: The cluster information to pass to the command, if ``provideClusterInfo`` is set.
     """
 
     command: tuple[str, ...]
@@ -44,21 +44,21 @@ class ExecPlugin:
 
 @dataclass(frozen=True)
 class Access:
-    """How to reach an API server.
+    """The connection settings for an API server.
 
     Attributes:
-        server: Its address: scheme, host, port, perhaps a path.
-        authority: The certificates that it may be signed with, in PEM form; empty: the system's.
-        verify: False: it may be anybody.
-        server_name: Whom its certificate must name, if not the host.
-        proxy: Through which proxy.
-        certificate: Ours, in PEM form.
-        key: Its key.
+        server: The server's URL: scheme, host, port and optional path.
+        authority: The PEM-encoded CA bundle. If empty, the system's trust store is used.
+        verify: Whether to verify the server's certificate.
+        server_name: The name to expect in the server's certificate, if it differs from the host.
+        proxy: The proxy URL.
+        certificate: The PEM-encoded client certificate.
+        key: The client's private key.
         token: A bearer token.
-        token_file: Where the token is, which may be renewed at any time.
-        basic: User and password.
-        plugin: What prints a token or a certificate.
-        headers: Sent with every request: whom to impersonate.
+        token_file: The path to a token file, which may be rotated at any time.
+        basic: The username and password for basic authentication.
+        plugin: An exec plugin that provides a token or certificate.
+        headers: Impersonation headers to send with every request.
     """
 
     server: str
@@ -76,20 +76,20 @@ class Access:
 
 
 def read_access(path: str | Path, context: str = "") -> Access:
-    """Return how a kubeconfig reaches its server.
+    """Read the connection settings from a kubeconfig.
 
     Args:
-        path: The file; paths in it are relative to its folder.
-        context: By default the current one.
+        path: The kubeconfig file. Relative paths in it are resolved against its directory.
+        context: The context to use. Defaults to the current context.
 
     Raises:
-        BadKubeconfig: It cannot be read, or does not say what is needed.
+        BadKubeconfig: The file is unreadable, invalid or incomplete.
     """
     reader = _Reader(Path(path))
     raw = reader.document()
     name = context or raw.get("current-context") or ""
     if not name:
-        reader.fail("current-context", "is missing; it says which cluster is meant")
+        reader.fail("current-context", "is missing; set it to select a cluster")
     chosen = reader.entry(raw, "contexts", name, "context")
     cluster = reader.entry(raw, "clusters", chosen.get("cluster"), "cluster")
     user: Mapping[str, Any] = {}
@@ -127,7 +127,7 @@ def _impersonation(user: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 @dataclass(frozen=True)
 class _Reader:
-    """Reads one file, and names it when something is wrong."""
+    """Reads one kubeconfig and includes its path in error messages."""
 
     file: Path
 
@@ -148,20 +148,20 @@ class _Reader:
         return documents[0].raw
 
     def entry(self, raw: Mapping[str, Any], group: str, name: Any, key: str) -> Mapping[str, Any]:
-        """Return the entry of this name from one of the lists."""
+        """Look up a context, cluster or user by name."""
         entries = [e for e in raw.get(group) or () if isinstance(e, Mapping)]
         for entry in entries:
             if entry.get("name") == name and isinstance(found := entry.get(key), Mapping):
                 return found
         names = ", ".join(str(entry.get("name")) for entry in entries) or "none"
-        self.fail(group, f'no entry is called "{name}"; there are: {names}')
+        self.fail(group, f'no entry named "{name}"; available: {names}')
 
     def path(self, text: str) -> str:
-        """Return a path that the file names."""
+        """Resolve a path relative to the kubeconfig's directory."""
         return str(self.file.parent / text)
 
     def data(self, raw: Mapping[str, Any], key: str) -> bytes:
-        """Return what a pair of keys holds: the data itself, or the file that has it."""
+        """Return the inline data in ``<key>-data``, or the contents of the file at ``<key>``."""
         if text := raw.get(f"{key}-data"):
             try:
                 return b64decode(text, validate=True)
@@ -185,7 +185,7 @@ class _Reader:
             want = "client.authentication.k8s.io/v1"
             self.fail("exec.apiVersion", f'got "{version}", want {want}')
         if raw.get("interactiveMode") == "Always":
-            self.fail("exec.interactiveMode", "got Always, but nobody is there to be asked")
+            self.fail("exec.interactiveMode", "Always is not supported; use Never or IfAvailable")
         if "/" in command:
             command = self.path(command)
         about = None

@@ -1,4 +1,4 @@
-"""The manager in real time, against a real API server: elected by the real Lease.
+"""Run the controller manager in real time against a real API server, with leader election.
 
 >>> run_manager(completed, say=print)                                       # doctest: +SKIP
 kcm-lite's controllers run on https://127.0.0.1:6443 (v1.36.2): for test clusters only.
@@ -41,14 +41,14 @@ from kcm_lite.sim.manager.realtime import listen, running
 
 @dataclass
 class Pause:
-    """Holds a loop while another thread reads what lives on it; a context manager."""
+    """A context manager that pauses an event loop while another thread reads its state."""
 
     loop: asyncio.AbstractEventLoop
     _one: threading.Lock = field(default_factory=threading.Lock)
     _go: threading.Event = field(default_factory=threading.Event)
 
     def __enter__(self) -> None:
-        """Wait until the loop stands still."""
+        """Block until the loop is paused."""
         self._one.acquire()
         held = threading.Event()
         self._go.clear()
@@ -61,13 +61,13 @@ class Pause:
         held.wait()
 
     def __exit__(self, *_: object) -> None:
-        """Let it go on."""
+        """Resume the loop."""
         self._go.set()
         self._one.release()
 
 
 def access_of(completed: CompletedConfig) -> Access:
-    """Return the way to the server that the flags name; ``--master`` outranks the kubeconfig.
+    """Return the connection settings from the flags. ``--master`` overrides the kubeconfig.
 
     Raises:
         InvalidOptions: The kubeconfig cannot be used.
@@ -81,9 +81,10 @@ def access_of(completed: CompletedConfig) -> Access:
 
 
 def accounts_of(completed: CompletedConfig) -> dict[str, str]:
-    """Return the service account of every controller's agent, which has its name, if asked to.
+    """Map each controller's user agent to the service account of the same name.
 
-    The controller that makes tokens has none: it keeps the manager's own rights.
+    The result is empty unless ``--use-service-account-credentials`` is set. The token controller is
+    excluded because it uses the controller manager's own credentials.
     """
     if not flags_of(completed.config.component)["use-service-account-credentials"].value:
         return {}
@@ -93,13 +94,13 @@ def accounts_of(completed: CompletedConfig) -> dict[str, str]:
 
 
 def with_authority(completed: CompletedConfig, authority: bytes) -> CompletedConfig:
-    """Return a config whose clients know which certificates the server may be signed with."""
+    """Return a copy of the config with the given CA bundle for its clients."""
     client = replace(completed.config.client, authority=authority)
     return replace(completed, config=replace(completed.config, client=client))
 
 
 async def other_leader(client: Client, namespace: str, name: str) -> str:
-    """Return who holds a lease, and since when nobody heard of it; empty: nobody does."""
+    """Describe a Lease's holder and last renewal. Return an empty string if it is not held."""
     try:
         lease = await client.get(Lease, namespace, name)
     except NotFound:
@@ -120,21 +121,21 @@ def run_manager(
     token: str = "",
     seconds: float | None = None,
 ) -> tuple[int, str]:
-    """Run a manager until a signal comes, or it loses its lease.
+    """Run the controller manager until it receives a signal or loses its Lease.
 
     Args:
-        completed: The manager's config; it names the server.
+        completed: The controller manager's config, including the server address.
         say: Prints a line.
-        token: Of the HTTPS server for health and metrics; by default a new one.
-        seconds: End after so long.
+        token: The bearer token for the health and metrics endpoints. Random by default.
+        seconds: If set, stop after this many seconds.
 
     Returns:
-        The exit code, and why it ended.
+        The exit status and the reason for exiting.
 
     Raises:
-        InvalidOptions: The server cannot be reached, another manager leads, or a file that a
-            controller needs cannot be used: nothing was started.
-        SystemExit: A controller has a bug; it was logged.
+        InvalidOptions: The server is unreachable, another controller manager is the leader, or a
+            file that a controller needs is unusable. No controller was started.
+        SystemExit: A controller raised an unexpected exception, which was logged.
     """
     return asyncio.run(_run(completed, say, token or secrets.token_urlsafe(), seconds))
 
@@ -146,7 +147,7 @@ async def _run(
     completed = with_authority(completed, access.authority)
     config, transport = completed.config, HttpTransport(access, accounts_of(completed))
     try:
-        # What cannot be built, because of a file for example, is refused before it holds a lease.
+        # Detect setup errors, such as an unreadable file, before acquiring the Lease.
         build_controllers(new_context(completed, transport, clock, rng=random.Random()))
         version = await _greet(transport, completed)
         metrics, loop = Registry(), asyncio.get_running_loop()
@@ -194,7 +195,7 @@ async def _run(
 
 
 async def _greet(transport: HttpTransport, completed: CompletedConfig) -> str:
-    """Return the server's version, if it answers and no other manager works for it."""
+    """Check that the server is reachable and no other leader exists; return its version."""
     config = completed.config
     path = config.component.generic.client_connection.kubeconfig
     flag, value = ("kubeconfig", path) if path else ("master", config.client.host)
@@ -207,7 +208,7 @@ async def _greet(transport: HttpTransport, completed: CompletedConfig) -> str:
         text = f"{transport.access.server}: {error}"
         raise InvalidOptions([Problem(text, flag, value=value)]) from None
     if leader:
-        remedy = "stop that manager first; if it has crashed, its lease runs out by itself"
+        remedy = "stop that manager first; if it has crashed, its lease will expire"
         raise InvalidOptions([Problem(f"{leader}: {remedy}", flag, value=value)])
     return str(version.get("gitVersion", "unknown version"))
 
@@ -241,7 +242,7 @@ async def _until_the_end(
     stop: asyncio.Event,
     seconds: float | None,
 ) -> tuple[int, str]:
-    """Wait for the manager's end, a signal, or the time; then let it end in good order."""
+    """Wait for an exit, a signal or the timeout, then shut down gracefully."""
     stopped = asyncio.ensure_future(stop.wait())
     either: list[asyncio.Future[Any]] = [stopped, ended]
     await asyncio.wait(either, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
@@ -256,4 +257,4 @@ async def _until_the_end(
 
 async def _close(server: Server | None) -> None:
     if server is not None:
-        await asyncio.to_thread(server.close)  # it may wait for an answer that needs this loop
+        await asyncio.to_thread(server.close)  # a pending response may still need this loop

@@ -1,4 +1,4 @@
-"""Requests as HTTP has them: method, path, query and body."""
+"""Convert API requests to HTTP requests: method, path, query and body."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Call(NamedTuple):
 
 
 def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource: str = "") -> str:
-    """Return the path of objects, of one, or of a part of it."""
+    """Return the URL path of a collection, object or subresource."""
     resource = resource_of(kind)
     root = f"/apis/{resource.api_version}" if resource.group else f"/api/{resource.api_version}"
     if namespace and resource.namespaced:
@@ -42,11 +42,11 @@ def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource
 
 
 NO_LABELS = "kcm-lite/none,!kcm-lite/none"
-"""The selector that matches nothing has no text of its own, and an empty one would match all."""
+"""A contradiction that matches nothing, needed because an empty selector matches everything."""
 
 
 def selection(label_selector: Any = None, field_selector: Any = None) -> dict[str, str]:
-    """Return what a query says about selectors."""
+    """Return the query parameters for label and field selectors."""
     nothing = label_selector == NOTHING
     given = {
         "labelSelector": NO_LABELS if nothing else label_selector,
@@ -56,7 +56,7 @@ def selection(label_selector: Any = None, field_selector: Any = None) -> dict[st
 
 
 def call_of(request: Request) -> Call:
-    """Return the HTTP request that a request is."""
+    """Convert an API request to an HTTP request."""
     verb, body = request.verb, None
     collection = verb in ("list", "deletecollection") or (
         verb == "create" and not request.subresource

@@ -1,4 +1,4 @@
-"""What an API server refuses with, as the errors that controllers know."""
+"""Convert API server error responses to the exceptions that controllers handle."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from kcm_lite.api.errors import (
 
 
 class ServiceUnavailable(StatusError):
-    """The server, or what stands in front of it, cannot answer now."""
+    """The server, or a proxy in front of it, is temporarily unavailable."""
 
     code, reason = 503, "ServiceUnavailable"
 
@@ -54,12 +54,12 @@ def _kinds(kind: type[StatusError] = StatusError) -> Iterator[type[StatusError]]
 
 
 def error_of(code: int, raw: Any, retry_after: str = "") -> StatusError:
-    """Return the error of a refusal.
+    """Return the exception for an error response.
 
     Args:
-        code: HTTP's.
-        raw: The ``Status`` that came with it, or whatever did.
-        retry_after: The header of that name.
+        code: The HTTP status code.
+        raw: The response body, which is usually a ``Status``.
+        retry_after: The value of the Retry-After header.
     """
     status: Mapping[str, Any] = raw if isinstance(raw, Mapping) else {}
     details = status.get("details") or {}

@@ -1,11 +1,11 @@
-"""The client's ``Transport`` over HTTP: one pool of connections that stay open.
+"""An HTTP implementation of the client's ``Transport``, with a pool of persistent connections.
 
 >>> async with HttpTransport(read_access("kubeconfig")) as transport:       # doctest: +SKIP
 ...     client = Client(transport, RealClock(), agent="my-controller")
 ...     pods = (await client.list(Pod, "default")).items
 
-Objects keep the fields that their classes do not know (``unknown_fields``), so that an update sends
-back all that was read.
+Objects preserve fields that their classes do not define (``unknown_fields``), so an update never
+drops data.
 """
 
 from __future__ import annotations
@@ -36,42 +36,42 @@ from kcm_lite.remote.statuses import error_of
 from kcm_lite.remote.watch import HttpWatch
 
 CONNECTIONS = 32
-"""Connections for calls; more would cost more than they bring. A watch has one of its own."""
+"""The connection pool size; a larger pool does not pay off. Each watch has its own connection."""
 
 PAGE = 500
-"""Objects in one answer to a list."""
+"""The page size for list requests."""
 
 WATCH_SECONDS = 300.0
-"""A watch lasts as long, or up to twice; then it begins again from where it was."""
+"""The watch timeout, plus up to 100% jitter. The client then resumes where the watch left off."""
 
 ONE_CALL = aiohttp.ClientTimeout(total=75.0, sock_connect=10.0)
-"""An API server gives up after 60 seconds by itself."""
+"""The request timeout. It exceeds the API server's own timeout of 60 seconds."""
 
 KEEP_ALIVE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3}
-"""When to doubt a connection that is silent, in seconds, and how often to ask."""
+"""The TCP keepalive idle time and probe interval in seconds, and the probe count."""
 
 
 def new_socket(address: tuple[Any, ...]) -> socket.socket:
-    """Return a socket that notices when the other side has vanished."""
+    """Return a socket that uses TCP keepalive to detect a dead peer."""
     family, kind, protocol = address[:3]
     made = socket.socket(family, kind, protocol)
     made.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in KEEP_ALIVE.items():
-        if (option := getattr(socket, name, None)) is not None:  # not everywhere
+        if (option := getattr(socket, name, None)) is not None:  # platform-dependent
             made.setsockopt(socket.IPPROTO_TCP, option, value)
     return made
 
 
 @contextmanager
 def broken() -> Iterator[None]:
-    """Turn what the HTTP client raises into the errors that a ``Transport`` may raise."""
+    """Translate HTTP client exceptions into the errors that a ``Transport`` may raise."""
     try:
         yield
     except aiohttp.ClientSSLError as error:
         why = getattr(error, "certificate_error", error)
         raise ConnectionAbortedError(f"TLS: {why}") from error
     except aiohttp.ClientConnectorError as error:
-        number = error.errno or 0  # a name that is not known has none of the system's
+        number = error.errno or 0  # DNS failures have no system errno
         text = os.strerror(number) if number > 0 else error.strerror
         raise ConnectionRefusedError(text) from error
     except (aiohttp.ClientConnectionError, aiohttp.ClientPayloadError) as error:
@@ -81,17 +81,17 @@ def broken() -> Iterator[None]:
 
 
 class HttpTransport:
-    """The way to a real API server.
+    """An HTTP transport to a real API server.
 
     Args:
-        access: Where it is, and who we are.
-        accounts: Whose tokens agents use instead, by agent; see `ServiceAccounts`.
+        access: The server address and credentials.
+        accounts: The service account to use for each user agent; see `ServiceAccounts`.
     """
 
     def __init__(self, access: Access, accounts: dict[str, str] | None = None) -> None:
         self.access, self.credentials = access, Credentials(access)
         self.accounts = ServiceAccounts(self.ask, accounts or {})
-        self._sessions: dict[int, aiohttp.ClientSession] = {}  # by how many connections they have
+        self._sessions: dict[int, aiohttp.ClientSession] = {}  # by connection limit
         self._tls: tuple[Identity, ssl.SSLContext | bool] | None = None
 
     async def close(self) -> None:
@@ -100,7 +100,7 @@ class HttpTransport:
             await session.close()
 
     async def __aenter__(self) -> HttpTransport:
-        """Return itself; the connections are closed when the block ends."""
+        """Return the transport. Its connections are closed when the block exits."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -110,7 +110,7 @@ class HttpTransport:
     # ---- the transport
 
     async def call(self, request: Request) -> Any:
-        """Send a request and return the answer; see ``Transport``."""
+        """Send a request and return the response; see ``Transport``."""
         if request.verb == "list":
             return await self._list(request)
         raw = await self.ask(call_of(request), request.agent)
@@ -129,7 +129,7 @@ class HttpTransport:
         send_initial_events: bool = False,
         client: str = "",
     ) -> HttpWatch:
-        """Begin a watch; see ``Transport``."""
+        """Start a watch; see ``Transport``."""
         seconds = round(WATCH_SECONDS * (1 + random.random()))
         query = {
             "watch": "true",
@@ -147,10 +147,10 @@ class HttpTransport:
     # ---- HTTP
 
     async def ask(self, call: Call, agent: str = "") -> Any:
-        """Send an HTTP request and return the document that comes back.
+        """Send an HTTP request and return the parsed JSON response.
 
         Raises:
-            StatusError: The server refused.
+            StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
         response = await self.open(call, agent, ONE_CALL)
@@ -161,10 +161,10 @@ class HttpTransport:
     async def open(
         self, call: Call, agent: str, patience: aiohttp.ClientTimeout
     ) -> aiohttp.ClientResponse:
-        """Send an HTTP request; the body of the answer is still to be read.
+        """Send an HTTP request and return the response without reading its body.
 
         Raises:
-            StatusError: The server refused.
+            StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
         owner = self.accounts.credentials(agent) or self.credentials
@@ -203,7 +203,7 @@ class HttpTransport:
             )
 
     def _session(self, connections: int) -> aiohttp.ClientSession:
-        """Return the session with so many connections at most; 0: as many as it takes."""
+        """Return the session with the given connection limit, where 0 means unlimited."""
         if connections not in self._sessions:
             connector = aiohttp.TCPConnector(
                 limit=connections, keepalive_timeout=90.0, socket_factory=new_socket
@@ -213,7 +213,7 @@ class HttpTransport:
         return self._sessions[connections]
 
     def _context(self, identity: Identity) -> ssl.SSLContext | bool:
-        """Return how to speak TLS; connections with another certificate are other ones."""
+        """Return the TLS context. A new certificate gets a new context and new connections."""
         certificate = identity.certificate or self.access.certificate
         key = identity.key or self.access.key
         wanted = Identity(certificate=certificate, key=key)
@@ -224,7 +224,7 @@ class HttpTransport:
     # ---- lists
 
     async def _list(self, request: Request) -> ObjectList[Any]:
-        """Return all pages of a list, or the whole at once if the server forgets between two."""
+        """Fetch all pages of a list. If the continue token expires, relist without pagination."""
         call, kind, size = call_of(request), request.type, PAGE
         resource = resource_of(kind)
         head = {"apiVersion": resource.api_version, "kind": resource.kind}
@@ -247,7 +247,7 @@ class HttpTransport:
 
 
 async def _refusal(response: aiohttp.ClientResponse) -> Exception:
-    """Read why a server refused."""
+    """Read an error response and convert it to an exception."""
     with broken():
         async with response:
             body = await response.read()

@@ -1,4 +1,4 @@
-"""A watch over HTTP: a line of JSON for each event, several of which may come together."""
+"""A watch over HTTP. Each event is one line of JSON, and several may arrive in one chunk."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ class HttpWatch:
     """An open watch; implements the client's ``Watch``.
 
     Args:
-        kind: Of the objects.
-        begin: Sends the request and returns the answer, whose body goes on.
-        broken: Turns errors of the HTTP client into those that a ``Watch`` may raise.
+        kind: The type of the watched objects.
+        begin: Sends the request and returns the streaming response.
+        broken: Translates HTTP client exceptions into the errors that a ``Watch`` may raise.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class HttpWatch:
         self._stopped = False
 
     async def next(self) -> list[WatchEvent]:
-        """Wait for events and return all that have come; see ``Watch``."""
+        """Wait for events and return all that have arrived; see ``Watch``."""
         events: list[WatchEvent] = []
         while not events:
             if self._error is not None:
@@ -57,16 +57,16 @@ class HttpWatch:
         return events
 
     def stop(self) -> None:
-        """Let go of it."""
+        """Stop the watch and close its connection."""
         self._stopped = True
         if self._response is not None:
             self._response.close()
 
     async def _lines(self) -> list[bytes]:
-        """Return the lines that have come whole, at least a part of one.
+        """Read one chunk and return the complete lines, buffering any partial line.
 
         Raises:
-            WatchClosed: There are no more.
+            WatchClosed: The stream has ended.
         """
         if self._response is None:
             self._response = await self._begin()
