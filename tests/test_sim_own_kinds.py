@@ -204,9 +204,13 @@ def build(context: Any) -> Any:
 @pytest.mark.parametrize(
     ("name", "kind", "message"),
     [
-        ("job-controller", None, r"job-controller is registered already; unregister_controller\("),
-        ("job", None, '"job": job-controller is registered already'),
-        ("Task Controller", None, '"Task Controller": want small letters, such as'),
+        (
+            "job-controller",
+            None,
+            r"job-controller is already registered; call unregister_controller",
+        ),
+        ("job", None, '"job": job-controller is already registered'),
+        ("Task Controller", None, '"Task Controller": use a lowercase name, such as'),
         ("folder-controller", Folder, "Folder is not registered; call kcm_lite.api.scheme.regis"),
     ],
 )

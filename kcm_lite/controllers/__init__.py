@@ -1,5 +1,6 @@
-"""The controllers, a package each; `kcm_lite.controllers.context` builds them.
+"""The controllers, one per package. `kcm_lite.controllers.context` registers them.
 
-In each: ``types`` (what it is), ``handlers`` (what wakes it), ``sync`` (what it does then) and
-``status`` (what it reports). What two of them need is in `kcm_lite.reconcile`.
+Most packages have the same layout: ``types`` (state and feature gates), ``handlers`` (informer
+event handlers), ``sync`` (the reconcile logic) and ``status`` (status updates). Shared code is in
+`kcm_lite.reconcile`.
 """

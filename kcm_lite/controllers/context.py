@@ -1,7 +1,7 @@
-"""Which controllers there are from the beginning, and which release they follow.
+"""The built-in controllers, and the feature gates that select a Kubernetes version's behavior.
 
-A controller joins in its own package, where the module ``wiring`` calls `register_controller`. The
-import of that module here makes it one of those that always run.
+Each controller's ``wiring`` module calls `register_controller`. Importing that module here makes
+the controller part of the default set.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ from kcm_lite.controllers.tainteviction.wiring import build as build_taint_evict
 from kcm_lite.controllers.ttlafterfinished.wiring import build as build_ttl_after_finished
 
 # isort: split
-# the last ones, as they watch every kind: the others have made the informers that they share
+# These come last because they watch every kind, and share the informers that the others create.
 from kcm_lite.controllers.resourcequota.wiring import build as build_resource_quota
 
 # isort: split
@@ -100,7 +100,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Gates:
-    """Which release the controllers follow: the switches of each; by default today's."""
+    """The feature gates of all controllers. The defaults match Kubernetes v1.36."""
 
     replica_set: replicaset_types.ReplicaSetGates = replicaset_types.TODAY
     deployment: deployment_types.DeploymentGates = deployment_types.TODAY
@@ -112,14 +112,14 @@ class Gates:
     daemon_set: daemonset_types.DaemonSetGates = daemonset_types.TODAY
 
     def of(self, switches: type[T], /) -> T:
-        """Return the switches of one controller, by their type; today's if they are not here."""
+        """Return the feature gates of the given type, or their defaults if none are set."""
         for part in fields(self):
             if isinstance(value := getattr(self, part.name), switches):
                 return value
         return switches()
 
 
-TODAY = Gates()  # as v1.36 has it
+TODAY = Gates()  # the v1.36 defaults
 RELEASE_1_22 = Gates(
     replicaset_types.RELEASE_1_22,
     deployment_types.RELEASE_1_22,

@@ -1,8 +1,9 @@
-"""What a controller is built from, and how one joins.
+"""Controller registration, and the context from which controllers are built.
 
-A controller is built first, so that it can ask for its informers, and run later, when they have
-been started. `register_controller` makes it known to ``--controllers``, clusters and scenarios.
-See: upstream ``cmd/kube-controller-manager/app`` (ControllerContext, ControllerDescriptor).
+Startup has two phases. A controller is built first, so that it can request its informers, and it
+runs after the informers have started. `register_controller` makes a controller available to
+``--controllers``, clusters and scenarios. See: upstream ``cmd/kube-controller-manager/app``
+(ControllerContext, ControllerDescriptor).
 """
 
 from __future__ import annotations
@@ -26,44 +27,44 @@ from kcm_lite.trace import Trace
 T = TypeVar("T")
 
 Run = Callable[[], Coroutine[Any, Any, None]]
-"""Starts a controller's workers when its caches are filled."""
+"""Starts a controller's workers once its caches have synced."""
 
 
 @dataclass(frozen=True, slots=True)
 class Idle:
-    """What a builder returns for a controller that has nothing to do here: it starts nothing.
+    """Returned by a build function when its controller has nothing to do and should not start.
 
     Attributes:
-        reason: Why; the manager lists the controller with it, among those that it skipped.
+        reason: The reason shown in the controller manager's list of skipped controllers.
     """
 
     reason: str
 
     async def __call__(self) -> None:
-        """Start nothing."""
+        """Do nothing."""
 
 
 Sign = Callable[[Mapping[str, str]], str]
-"""Makes a signed token, a JSON Web Token, from its claims."""
+"""Creates a signed JSON Web Token from a set of claims."""
 
 DebugHandler = Callable[[str, Mapping[str, Sequence[str]]], tuple[str, str] | None]
-"""Answers a path and a query with content type and body; None: there is no such path."""
+"""Maps a path and query to a content type and body, or to None for an unknown path."""
 
 
 class Switches(Protocol):
-    """Which release the controllers follow."""
+    """The feature gates that select a Kubernetes version's behavior."""
 
     def of(self, switches: type[T], /) -> T:
-        """Return the switches of one controller, by their type; by default today's."""
+        """Return the feature gates of the given type. The defaults match v1.36."""
 
 
 @dataclass(frozen=True, slots=True)
 class MetricsGates:
-    """What changed in the numbers of all controllers; by default as in v1.36.
+    """Version differences in the metrics of all controllers. The defaults match v1.36.
 
     Attributes:
-        limiter: How the gauge ends that a controller has for its client's limiter; empty: there is
-            none. It went in v1.26, because nobody had ever set it.
+        limiter: The name suffix of each controller's rate limiter gauge, or empty for no gauge. The
+            gauge was removed in v1.26 because it was never set.
     """
 
     limiter: str = ""
@@ -74,24 +75,23 @@ METRICS_TODAY = MetricsGates()
 
 @dataclass(frozen=True, slots=True)
 class ControllerContext:
-    """What a controller gets.
+    """The dependencies passed to a controller's build function.
 
     Attributes:
-        clock: Its time.
-        trace: Where it records what it does.
-        client_for: Makes a client under a user agent, with a token bucket of its own.
-        informers: The caches that all controllers share.
-        gates: Which release they follow.
-        rng: For jitter.
-        settings: What the command line says, by flag; empty: there was none.
-        metrics: Where it counts; None: nowhere.
-        debug_handlers: Where a controller leaves its own, by its name.
-        resource_metrics: Where it learns what pods use.
-        kinds: Which the cluster has.
-        root_ca: Reads the certificates that prove who the API server is, in PEM form; empty: there
-            are none.
-        token_signer: Reads the key for the tokens of service accounts, and returns what signs with
-            it; None: there is no key.
+        clock: The real or virtual clock.
+        trace: The trace in which the controller records its actions.
+        client_for: Creates a client with the given user agent and its own rate limiter.
+        informers: The shared informer factory.
+        gates: The feature gates.
+        rng: The random number generator for jitter.
+        settings: Flag values by name. Empty if there was no command line.
+        metrics: The metrics registry, or None to disable metrics.
+        debug_handlers: Debug handlers by controller name. A controller can add its own.
+        resource_metrics: The client for pod usage metrics.
+        kinds: The kinds that the cluster serves.
+        root_ca: Returns the API server's PEM-encoded CA bundle, which may be empty.
+        token_signer: Loads the service account private key and returns a signing function, or None
+            if there is no key.
     """
 
     clock: Clock
@@ -109,13 +109,13 @@ class ControllerContext:
     token_signer: Callable[[], Sign | None] = lambda: None
 
     def setting(self, flag: str, default: T) -> T:
-        """Return a flag's value; the controller's own default if there is no command line."""
+        """Return a flag's value, or ``default`` if the flag is not in ``settings``."""
         value: T = self.settings.get(flag, default)
         return value
 
 
 def new_client(context: ControllerContext, agent: str) -> Client:
-    """Return a controller's client; with v1.22's numbers, a gauge for its limiter that stays 0."""
+    """Return a controller's client. For v1.22, also add a rate limiter gauge that stays at 0."""
     client, ending = context.client_for(agent), context.gates.of(MetricsGates).limiter
     if context.metrics is not None and ending and client.qps > 0:
         owner = agent.replace("-", "_")
@@ -125,25 +125,25 @@ def new_client(context: ControllerContext, agent: str) -> Client:
 
 
 class Told(TypedDict):
-    """Where a controller reports what it does."""
+    """The ``trace`` and ``metrics`` keyword arguments of a controller's constructor."""
 
     trace: Trace | None
     metrics: Registry | None
 
 
 def told(context: ControllerContext) -> Told:
-    """Return where a controller reports what it does."""
+    """Return the context's trace and metrics registry as keyword arguments."""
     return {"trace": context.trace, "metrics": context.metrics}
 
 
-# --- joining ------------------------------------------------------------------------------------
+# ---- registration
 
 Build = Callable[[ControllerContext], Run]
 
 
 @dataclass(frozen=True, slots=True)
 class Controller:
-    """What is known of a controller without building it; `register_controller` explains it."""
+    """A controller's registration data. See `register_controller` for the fields."""
 
     name: str
     agent: str
@@ -153,10 +153,10 @@ class Controller:
 
 
 REGISTERED: dict[str, Controller] = {}
-"""The controllers by name, in the order in which they joined."""
+"""The controllers by name, in registration order."""
 
 CONTROLLERS: dict[str, Build] = {}
-"""What builds each of them, by the names that ``--controllers`` knows."""
+"""The build function of each controller, by the name used in ``--controllers``."""
 
 _NAME = re.compile(r"[a-z][-a-z0-9]*")
 
@@ -170,26 +170,27 @@ def register_controller(
     queue: str = "",
     flags: Iterable[str] = (),
 ) -> None:
-    """Let a controller join: whatever is started from now on runs it.
+    """Register a controller, so that every cluster or manager started afterwards runs it.
 
     Args:
-        name: What ``--controllers`` calls it; an ending ``-controller`` may be left out there.
-        build: Builds it and returns what starts it. It asks for its informers and starts nothing.
-            If there is nothing to do for it, it asks for none and returns `Idle`.
-        agent: The user agent that it writes under, and its name in traces; by default its name.
-        kind: The kind that it works for.
-        queue: Its work queue, where ``explain`` looks for the reasons of delays.
-        flags: What of the command line changes a run with it; scenarios may then set that, too.
+        name: The name for ``--controllers``, where the ``-controller`` suffix is optional.
+        build: Builds the controller and returns a function that starts it. It must request its
+            informers but not start anything. If the controller has nothing to do, it should request
+            no informers and return `Idle`.
+        agent: The controller's user agent and its name in traces. Defaults to ``name``.
+        kind: The kind that the controller reconciles.
+        queue: The name of its work queue, which ``explain`` uses to account for delays.
+        flags: The command-line flags that affect the controller. Scenarios can also set them.
 
     Raises:
-        ValueError: The name is taken or none, or the kind has not joined.
+        ValueError: The name is invalid or already in use, or the kind is not registered.
     """
     if not _NAME.fullmatch(name):
-        raise ValueError(f'controller "{name}": want small letters, such as "backup-controller"')
+        raise ValueError(f'controller "{name}": use a lowercase name, such as "backup-controller"')
     for taken in CONTROLLERS:
         if short_name(taken) == short_name(name):
-            remedy = f'unregister_controller("{taken}") takes it out'
-            raise ValueError(f'controller "{name}": {taken} is registered already; {remedy}')
+            remedy = f'call unregister_controller("{taken}") first'
+            raise ValueError(f'controller "{name}": {taken} is already registered; {remedy}')
     if kind is not None and kind not in BY_TYPE:
         remedy = "call kcm_lite.api.scheme.register first"
         raise ValueError(f'controller "{name}": {kind.__name__} is not registered; {remedy}')
@@ -198,10 +199,10 @@ def register_controller(
 
 
 def unregister_controller(name: str) -> None:
-    """Let a controller leave; those that run go on.
+    """Unregister a controller. Running instances are not affected.
 
     Raises:
-        ValueError: There is none of that name.
+        ValueError: No controller has that name.
     """
     if name not in REGISTERED:
         raise ValueError(f'controller "{name}" is not registered')
@@ -209,11 +210,11 @@ def unregister_controller(name: str) -> None:
 
 
 def short_name(name: str) -> str:
-    """Return a controller's name as people write it: ``replicaset``."""
+    """Return a controller's name without the ``-controller`` suffix, such as ``replicaset``."""
     return name.removesuffix("-controller")
 
 
 def agent_of(name: str) -> str:
-    """Return the user agent that a controller writes under."""
+    """Return a controller's user agent."""
     found = REGISTERED.get(name)
     return name if found is None else found.agent

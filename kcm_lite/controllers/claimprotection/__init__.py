@@ -1,7 +1,7 @@
-"""Keeps a deleted claim for as long as a pod uses it. Start in `sync`.
+"""The PVC protection controller delays a PersistentVolumeClaim's deletion while a pod uses it.
 
-- `sync`: whether a claim may go, and what wakes the question.
-- `wiring`: how it joins the controllers.
+- `sync`: the reconcile logic and event handlers. Start here.
+- `wiring`: controller registration.
 
 See: upstream ``pkg/controller/volume/pvcprotection``.
 """

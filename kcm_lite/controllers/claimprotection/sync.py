@@ -1,4 +1,4 @@
-"""A claim that is deleted stays until no pod uses it: a finalizer keeps it.
+"""Use a finalizer to keep a deleted PersistentVolumeClaim (PVC) until no pod uses it.
 
 See: upstream ``pkg/controller/volume/pvcprotection``.
 """
@@ -26,7 +26,7 @@ POD_CLAIM_INDEX = "podClaim"
 
 @dataclass(slots=True, eq=False)
 class ClaimProtection:
-    """The fields of the controller; its functions take it first."""
+    """The controller's state, passed as the first argument to its functions."""
 
     client: Client
     claims: Cache[PersistentVolumeClaim]
@@ -37,7 +37,7 @@ class ClaimProtection:
 
 
 def claims_of(pod: Object) -> tuple[str, ...]:
-    """Return the keys of the claims that a pod names."""
+    """Return the keys of the PVCs that a pod references."""
     assert isinstance(pod, Pod)
     if not pod.spec.volumes:
         return ()
@@ -46,7 +46,7 @@ def claims_of(pod: Object) -> tuple[str, ...]:
 
 
 async def process_claim(cp: ClaimProtection, key: str) -> None:
-    """Let a deleted claim go if no pod on a node uses it; give others the finalizer."""
+    """Add the finalizer to a live PVC, or remove it from a deleted PVC that is not in use."""
     claim = cp.claims.indexer.get(key)
     if claim is None:
         return
@@ -65,7 +65,7 @@ async def process_claim(cp: ClaimProtection, key: str) -> None:
 
 
 async def is_used(cp: ClaimProtection, key: str) -> bool:
-    """Whether a pod on a node names a claim; the server is asked if the cache knows of none."""
+    """Whether a scheduled pod uses a PVC. If the cache shows none, check the API server."""
     known = cp.pods.indexer.by_index(POD_CLAIM_INDEX, key)
     users = [pod for pod in known if pod.spec.node_name]
     if not users:
@@ -77,21 +77,21 @@ async def is_used(cp: ClaimProtection, key: str) -> bool:
 
 
 def decide(cp: ClaimProtection, key: str, what: str, reason: str) -> None:
-    """Put into the trace why a claim stays or goes."""
+    """Record in the trace why a PVC is kept or released."""
     if cp.trace is not None and cp.trace.detail:
         subject = f"{PersistentVolumeClaim.KIND}/{key}"
         cp.trace.write(Decision(cp.clock.time(), AGENT, key, what, subject, reason))
 
 
 def see_claim(cp: ClaimProtection, claim: PersistentVolumeClaim, initial: bool = False) -> None:
-    """A claim is new or has changed: look at it if its finalizer should change."""
+    """Enqueue a new or updated PVC if its finalizer must be added or removed."""
     meta = claim.metadata
     if (PROTECTION in meta.finalizers) is (meta.deletion_timestamp is not None):
         cp.queue.add(object_key(claim))
 
 
 def see_pod(cp: ClaimProtection, old: Pod, cur: Pod) -> None:
-    """A pod has changed: if it has ended, or was never placed, its claims may be free."""
+    """Enqueue an updated pod's PVCs if the pod has finished or is unscheduled."""
     if old.metadata.uid != cur.metadata.uid:
         pod_gone(cp, old)
     if cur.status.phase in ("Failed", "Succeeded") or not cur.spec.node_name:
@@ -99,7 +99,7 @@ def see_pod(cp: ClaimProtection, old: Pod, cur: Pod) -> None:
 
 
 def pod_gone(cp: ClaimProtection, obj: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone: its claims may be free."""
+    """Enqueue the PVCs of a pod that no longer uses them."""
     for key in claims_of(last_state(obj)):
         cp.queue.add(key)
 
@@ -112,7 +112,7 @@ def new_claim_protection(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> ClaimProtection:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     claims, pods = informers.informer(PersistentVolumeClaim), informers.informer(Pod)
     name = "pvcprotection"
     told = queue_metrics(metrics, name, clock)
@@ -125,7 +125,7 @@ def new_claim_protection(
 
 
 async def run(cp: ClaimProtection) -> None:
-    """Start a worker once the caches hold their first lists."""
+    """Start a worker once the caches have synced."""
     await cp.claims.processor.synced.wait()
     await cp.pods.processor.synced.wait()
     start_workers(

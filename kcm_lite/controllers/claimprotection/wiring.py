@@ -1,4 +1,4 @@
-"""How the controller that protects claims joins."""
+"""Register the PVC protection controller."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from kcm_lite.controllers.registry import (
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the controller that protects claims."""
+    """Build the PVC protection controller."""
     controller = sync.new_claim_protection(
         new_client(context, sync.AGENT), context.informers, context.clock, **told(context)
     )

@@ -1,5 +1,5 @@
-"""CronJob: a Job at every time that a schedule names.
+"""The CronJob controller creates Jobs on a repeating schedule.
 
-Start with ``sync``; ``schedule`` finds the runs that are due, ``jobs`` makes and removes Jobs. How
-a schedule is read is in `kcm_lite.api.cron`.
+Start with ``sync``. ``schedule`` finds the runs that are due, and ``jobs`` builds and deletes Jobs.
+`kcm_lite.api.cron` parses schedules.
 """

@@ -1,4 +1,4 @@
-"""What happens in the cluster, and which CronJob must be looked at because of it, and when.
+"""Event handlers that enqueue CronJobs.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
@@ -14,14 +14,14 @@ from kcm_lite.controllers.cronjob.types import CronJobController
 
 
 def add_cron_job(cc: CronJobController, cron_job: CronJob, initial: bool = False) -> None:
-    """A CronJob is new: sync it at once."""
+    """Enqueue a new CronJob."""
     cc.queue.add(object_key(cron_job))
 
 
 def update_cron_job(cc: CronJobController, old: CronJob, cur: CronJob) -> None:
-    """A CronJob has changed: sync it at once, or with a new schedule, when that has its next run.
+    """Enqueue an updated CronJob now, or at its next run if the schedule changed.
 
-    The queue still holds the time of the old schedule; that sync will find nothing due.
+    The delayed requeue for the old schedule still fires, but that sync finds nothing to do.
     """
     before, after = old.spec, cur.spec
     if (before.schedule, before.time_zone) == (after.schedule, after.time_zone):
@@ -38,31 +38,31 @@ def update_cron_job(cc: CronJobController, old: CronJob, cur: CronJob) -> None:
 
 
 def delete_cron_job(cc: CronJobController, obj: CronJob | Tombstone[CronJob]) -> None:
-    """A CronJob is gone: its sync finds nothing, and ends the waiting."""
+    """Enqueue a deleted CronJob. The sync finds no object, so it does not requeue the key."""
     cc.queue.add(key_of(obj))
 
 
 def add_job(cc: CronJobController, job: Job, initial: bool = False) -> None:
-    """A Job is new: wake its CronJob."""
+    """Enqueue the CronJob that owns a new Job."""
     _wake_owner(cc, job)
 
 
 def update_job(cc: CronJobController, old: Job, cur: Job) -> None:
-    """A Job has changed: wake its CronJob, and the one it had before if that is another."""
+    """Enqueue an updated Job's CronJob, and its previous owner if the owner changed."""
     if old.metadata.resource_version == cur.metadata.resource_version:
-        return  # only a reminder
+        return  # a resync, not a change
     if controller_of(old) != controller_of(cur):
         _wake_owner(cc, old)
     _wake_owner(cc, cur)
 
 
 def delete_job(cc: CronJobController, obj: Job | Tombstone[Job]) -> None:
-    """A Job is gone: wake its CronJob."""
+    """Enqueue the CronJob that owned a deleted Job."""
     _wake_owner(cc, last_state(obj))
 
 
 def _wake_owner(cc: CronJobController, job: Job) -> None:
-    """Sync the CronJob that controls a Job, if it is still the same one."""
+    """Enqueue the CronJob that controls a Job, if its UID still matches."""
     ref = controller_of(job)
     if ref is None or ref.kind != CronJob.KIND:
         return

@@ -1,4 +1,4 @@
-"""The Jobs of a CronJob: made, watched while they run, removed when there are too many.
+"""Build a CronJob's Jobs, track the active ones and enforce the history limits.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
@@ -17,12 +17,12 @@ from kcm_lite.reconcile.podcontrol import new_controller_ref
 
 
 def job_name(cron_job: CronJob, at: datetime) -> str:
-    """Return the name of the Job of a run: two controllers cannot both make it."""
+    """Return the Job name for a scheduled time. It is deterministic, to prevent duplicates."""
     return f"{cron_job.metadata.name}-{int(at.timestamp()) // 60}"
 
 
 def new_job(cron_job: CronJob, at: datetime) -> Job:
-    """Return the Job of a run."""
+    """Build the Job for a scheduled time."""
     template = cron_job.spec.job_template
     local = at.astimezone(load_location(cron_job.spec.time_zone or ""))
     annotations = {
@@ -46,7 +46,7 @@ def is_active(cron_job: CronJob, uid: str) -> bool:
 
 
 def add_active(view: View, job: Job, at: datetime) -> None:
-    """Note a Job that was just made, and for which run."""
+    """Add a new Job to ``status.active``, and set ``status.lastScheduleTime``."""
     meta = job.metadata
     ref = ObjectReference(
         api_version=job.API_VERSION,
@@ -60,12 +60,12 @@ def add_active(view: View, job: Job, at: datetime) -> None:
 
 
 def drop_active(view: View, uid: str) -> None:
-    """Take a Job off the list of those that are running."""
+    """Remove a Job from ``status.active``."""
     set_status(view, active=tuple(r for r in view.cron_job.status.active if r.uid != uid))
 
 
 async def observe_jobs(cc: CronJobController, view: View, jobs: list[Job]) -> None:
-    """Bring the list of running Jobs, and the time of the last success, up to date."""
+    """Update ``status.active`` and ``status.lastSuccessfulTime`` from the observed Jobs."""
     for job in jobs:
         if is_job_finished(job):
             _observe_finished(cc, view, job)
@@ -103,13 +103,13 @@ def _observe_finished(cc: CronJobController, view: View, job: Job) -> None:
 
 
 def finished_condition(job: Job) -> str:
-    """Return the condition that ended a Job: Complete or Failed; empty: it goes on."""
+    """Return ``Complete`` or ``Failed`` for a finished Job, or an empty string otherwise."""
     ends = (c.type for c in job.status.conditions if c.status == "True")
     return next((end for end in ends if end in ("Complete", "Failed")), "")
 
 
 async def clean_up_finished_jobs(cc: CronJobController, view: View, jobs: list[Job]) -> None:
-    """Delete the oldest Jobs that have ended beyond those that are to be kept."""
+    """Delete the oldest finished Jobs that exceed the history limits."""
     spec = view.cron_job.spec
     for condition, limit in (
         ("Complete", spec.successful_jobs_history_limit),
@@ -128,7 +128,7 @@ def _by_start(job: Job) -> tuple[bool, float, str]:
 
 
 async def delete_job(cc: CronJobController, view: View, job: Job) -> bool:
-    """Delete a Job with its pods; False: the server refused."""
+    """Delete a Job and its pods. Return False if the request failed."""
     meta = job.metadata
     try:
         await cc.client.delete(

@@ -1,4 +1,4 @@
-"""Which run of a CronJob is due, and when to look again.
+"""Compute which CronJob run is due and when to requeue.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob/utils.go``.
 """
@@ -12,25 +12,26 @@ from kcm_lite.api.batch import CronJob
 from kcm_lite.api.cron import Schedule, load_location
 
 MANY_MISSED = 100
-"""More missed runs than these are reported; a wrong clock looks like that."""
+"""More missed runs than this trigger a warning, because they suggest clock skew."""
 
 LONGEST_DEADLINE = 10**9
-"""Seconds, 31 years: a longer deadline is as good as none."""
+"""The cap on starting deadlines, in seconds. At 31 years, it is effectively unlimited."""
 
 PADDING = timedelta(milliseconds=100)
-"""The controller looks so much after a run is due, because clocks differ a little."""
+"""Added to the requeue delay to allow for small amounts of clock skew."""
 
 # Any client can write lastScheduleTime, and the search for the next run needs room on both sides.
 _EARLIEST, _LATEST = datetime(1000, 1, 1, tzinfo=UTC), datetime(9000, 1, 1, tzinfo=UTC)
 
 
 class Due(NamedTuple):
-    """The runs between the last one and now.
+    """The scheduled runs that have become due since the last run.
 
     Attributes:
-        since: The last run, or the creation of the CronJob, or the deadline if that is later.
-        latest: The most recent run that has not been made; None: there is none.
-        missed: How many there are, roughly.
+        since: The time of the last run, or the CronJob's creation time if it has never run. The
+            starting deadline can move this time forward.
+        latest: The most recent scheduled time that has not run yet, or None.
+        missed: The approximate number of missed runs.
     """
 
     since: datetime
@@ -39,7 +40,7 @@ class Due(NamedTuple):
 
 
 def format_schedule(cron_job: CronJob) -> str:
-    """Return the schedule with its time zone, if that is known and the schedule has none itself."""
+    """Return the schedule, prefixed with ``spec.timeZone`` if that is valid and TZ is unset."""
     spec = cron_job.spec
     if spec.time_zone is None or "TZ" in spec.schedule:
         return spec.schedule
@@ -51,7 +52,7 @@ def format_schedule(cron_job: CronJob) -> str:
 
 
 def allowed_lateness(cron_job: CronJob) -> timedelta | None:
-    """Return how late a run may start; None: however late."""
+    """Return how late a run may start, or None if there is no deadline."""
     seconds = cron_job.spec.starting_deadline_seconds
     return None if seconds is None else timedelta(seconds=min(seconds, LONGEST_DEADLINE))
 
@@ -59,13 +60,13 @@ def allowed_lateness(cron_job: CronJob) -> timedelta | None:
 def most_recent_schedule_time(
     cron_job: CronJob, now: datetime, schedule: Schedule, *, with_deadline: bool
 ) -> Due:
-    """Find the runs that are due, without counting through all of them.
+    """Find the runs that are due, without iterating over all of them.
 
     Args:
-        with_deadline: Whether runs that are too late by ``startingDeadlineSeconds`` are left out.
+        with_deadline: Whether to exclude runs that are past ``startingDeadlineSeconds``.
 
     Raises:
-        ValueError: The schedule names a day that no year has.
+        ValueError: The schedule specifies a date that never occurs.
     """
     since = cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp or now
     since = min(max(since, _EARLIEST), _LATEST)
@@ -89,7 +90,7 @@ def most_recent_schedule_time(
 
 
 def next_schedule_time_duration(cron_job: CronJob, now: datetime, schedule: Schedule) -> float:
-    """Return the seconds until the next run is due, and a tenth more."""
+    """Return the seconds until the next run, plus 100 ms of padding."""
     try:
         due = most_recent_schedule_time(cron_job, now, schedule, with_deadline=False)
     except ValueError:

@@ -1,4 +1,4 @@
-"""The CronJob controller: find the run that is due, make its Job, sleep until the next one.
+"""The CronJob sync: create the Job that is due, then requeue for the next scheduled time.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
@@ -44,12 +44,12 @@ from kcm_lite.trace import Trace
 
 
 async def sync_cron_job(cc: CronJobController, view: View, jobs: list[Job]) -> float | None:
-    """Make the Job of the latest run that is due; return the seconds until the next one.
+    """Create the Job for the latest due run, and return the seconds until the next run.
 
-    None means that only a change of the CronJob or its Jobs can lead to another run.
+    None means that no requeue is needed until the CronJob or one of its Jobs changes.
 
     Raises:
-        StatusError: A read or a write was refused; the next sync goes on.
+        StatusError: The API server rejected a request. The next sync retries.
     """
     now = cc.clock.now()
     await observe_jobs(cc, view, jobs)
@@ -73,9 +73,10 @@ async def sync_cron_job(cc: CronJobController, view: View, jobs: list[Job]) -> f
 
 
 def usable_schedule(cc: CronJobController, view: View) -> Schedule | None:
-    """Return the schedule; None if the CronJob is suspended or says something that makes no sense.
+    """Return the parsed schedule, or None if the CronJob is suspended or invalid.
 
-    Validation lets few of them in, but a zone can leave the database of time zones.
+    Validation rejects most invalid CronJobs, but a time zone can later be removed from the time
+    zone database.
     """
     spec = view.cron_job.spec
     try:
@@ -102,7 +103,7 @@ def usable_schedule(cc: CronJobController, view: View) -> Schedule | None:
 def next_schedule_time(
     cc: CronJobController, view: View, now: datetime, schedule: Schedule
 ) -> datetime | None:
-    """Return the latest run that is due; earlier ones are lost."""
+    """Return the latest run that is due. Earlier missed runs are skipped."""
     due = most_recent_schedule_time(view.cron_job, now, schedule, with_deadline=True)
     if due.latest is not None and due.missed > MANY_MISSED:
         remedy = "Set or decrease .spec.startingDeadlineSeconds or check clock skew"
@@ -111,7 +112,7 @@ def next_schedule_time(
 
 
 def may_start(cc: CronJobController, view: View, at: datetime, now: datetime) -> bool:
-    """Whether a run that is due is still in time, is new, and may start beside the others."""
+    """Whether a due run is new, within its deadline and allowed by the concurrency policy."""
     cron_job, run = view.cron_job, format_datetime(at)
     spec, status, lateness = cron_job.spec, cron_job.status, allowed_lateness(cron_job)
     if lateness is not None and at + lateness < now:
@@ -129,7 +130,7 @@ def may_start(cc: CronJobController, view: View, at: datetime, now: datetime) ->
 
 
 async def delete_active_jobs(cc: CronJobController, view: View) -> None:
-    """Make room for a run that replaces the ones before it."""
+    """Delete the active Jobs, for the ``Replace`` concurrency policy."""
     for ref in view.cron_job.status.active:
         try:
             job = await cc.client.get(Job, ref.namespace, ref.name)
@@ -141,7 +142,10 @@ async def delete_active_jobs(cc: CronJobController, view: View) -> None:
 
 
 async def start_job(cc: CronJobController, view: View, at: datetime) -> bool:
-    """Create the Job of a run and note it in the status; False: somebody else has made one."""
+    """Create a run's Job and add it to the status.
+
+    Return False if the Job already exists and either has another owner or is already listed.
+    """
     wanted = new_job(view.cron_job, at)
     try:
         job = await cc.client.create(wanted)
@@ -167,7 +171,7 @@ async def start_job(cc: CronJobController, view: View, at: datetime) -> bool:
 
 
 async def sync(cc: CronJobController, key: str) -> None:
-    """Sync one CronJob, write its status once, and come back when the next run is due."""
+    """Sync one CronJob, write its status once and requeue it for the next run."""
     cron_job = cc.cron_jobs.indexer.get(key)
     if cron_job is None:
         return
@@ -187,7 +191,7 @@ async def sync(cc: CronJobController, key: str) -> None:
 
 
 CONTROLLER_NAME_INDEX = "controller-name"
-"""Name of the index that finds Jobs by the name of what controls them."""
+"""The name of the index that looks up Jobs by their controller's name."""
 
 
 def index_by_controller_name(job: Job) -> tuple[str, ...]:
@@ -210,7 +214,7 @@ def new_cron_job_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> CronJobController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     jobs, cron_jobs = informers.informer(Job), informers.informer(CronJob)
     told = queue_metrics(metrics, "cronjob", clock)
     cc = CronJobController(
@@ -239,7 +243,7 @@ def new_cron_job_controller(
 
 
 async def run(cc: CronJobController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the two caches hold their first list."""
+    """Start ``workers`` workers once the two caches have synced."""
     for filled in (cc.jobs, cc.cron_jobs):
         await filled.processor.synced.wait()
     start_workers(

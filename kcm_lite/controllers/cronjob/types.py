@@ -1,4 +1,4 @@
-"""What a CronJob controller is, and what one of its syncs works on.
+"""The state of the CronJob controller and of a single sync.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob`` (``ControllerV2``).
 """
@@ -23,15 +23,15 @@ AGENT = "cronjob-controller"
 
 @dataclass(slots=True, eq=False)
 class CronJobController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        client: For all that it reads live and writes.
-        recorder: For events.
-        cron_jobs: The cache of the CronJobs.
-        jobs: The cache of all Jobs.
+        client: The API client for uncached reads and all writes.
+        recorder: The event recorder.
+        cron_jobs: The CronJob cache.
+        jobs: The Job cache.
         queue: The keys of CronJobs that need a sync, now or when their next run is due.
-        skew: Seconds between the time of a run and the creation of its Job.
+        skew: A histogram of the seconds between a scheduled time and the creation of its Job.
     """
 
     client: Client
@@ -46,10 +46,10 @@ class CronJobController:
 
 @dataclass(slots=True)
 class View:
-    """What one sync works on.
+    """The working state of a single sync.
 
     Attributes:
-        cron_job: The CronJob, with what this sync has changed in its status.
+        cron_job: The CronJob, including this sync's status changes.
         changed: Whether the status must be written.
     """
 
@@ -64,12 +64,12 @@ def set_status(view: View, **values: Any) -> None:
 
 
 def warn(cc: CronJobController, view: View, reason: str, message: str) -> None:
-    """Tell the CronJob's users what keeps it from running."""
+    """Record a warning event for the CronJob."""
     cc.recorder.event(view.cron_job, "Warning", reason, message)
 
 
 def decide(cc: CronJobController, cron_job: CronJob, what: str, reason: str) -> None:
-    """Put a choice and its reason into the trace."""
+    """Record a decision and its reason in the trace."""
     if cc.trace is not None and cc.trace.detail:
         key = object_key(cron_job)
         cc.trace.write(Decision(cc.clock.time(), AGENT, key, what, f"CronJob/{key}", reason))

@@ -1,4 +1,4 @@
-"""How the CronJob controller joins."""
+"""Register the CronJob controller."""
 
 from __future__ import annotations
 

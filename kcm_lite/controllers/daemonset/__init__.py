@@ -1,14 +1,14 @@
-"""DaemonSets: one pod on every node that it fits. Start in `sync`.
+"""The DaemonSet controller runs one pod on every eligible node. Start with `sync`.
 
-- `types`: what the controller is made of.
-- `handlers`: which DaemonSet must be looked at because of what happens, to nodes as well.
-- `placement`: whether a node should run a pod, by the scheduler's own rules.
-- `sync`: one look at one DaemonSet.
-- `manage`: which nodes need a pod, which pods are too many, which have failed.
-- `rolling`: which old pods give way next.
-- `history`: the revisions of the template.
-- `status`: what is counted.
-- `backoff`: how long a failed pod stays.
+- `types`: the controller's state and feature gates.
+- `handlers`: event handlers for DaemonSets, revisions, pods and nodes.
+- `placement`: node eligibility, using the scheduler's rules.
+- `sync`: reconciles one DaemonSet.
+- `manage`: creates missing pods and deletes excess or failed ones.
+- `rolling`: rolling updates.
+- `history`: the ControllerRevisions of the pod template.
+- `status`: status updates.
+- `backoff`: the delay before a failed pod is replaced.
 
 See: upstream ``pkg/controller/daemon``.
 """

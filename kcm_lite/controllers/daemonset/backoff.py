@@ -1,4 +1,4 @@
-"""How long a failed pod stays before another one is tried on its node: longer each time.
+"""Exponential backoff for replacing failed DaemonSet pods, tracked per node.
 
 See: k8s.io/client-go ``util/flowcontrol`` (Backoff).
 """
@@ -8,16 +8,16 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 FIRST, LONGEST = 1.0, 900.0
-"""Seconds."""
+"""The initial and maximum delay, in seconds."""
 
 
 class Backoff:
-    """The delay of each node, and when it began."""
+    """Tracks the current backoff delay and its start time for each node."""
 
     __slots__ = ("_entries",)
 
     def __init__(self) -> None:
-        self._entries: dict[str, tuple[float, datetime]] = {}  # the latest one is the last
+        self._entries: dict[str, tuple[float, datetime]] = {}  # oldest first
 
     def waiting(self, key: str, now: datetime) -> float:
         """Return the delay if it is not over yet, else 0."""
@@ -25,9 +25,9 @@ class Backoff:
         return delay if now - since < timedelta(seconds=delay) else 0.0
 
     def next(self, key: str, now: datetime) -> float:
-        """Begin the next delay, twice as long as the last, and return it.
+        """Start and return the next delay, which is twice the previous one, up to the maximum.
 
-        What has been quiet for twice the longest delay is forgotten.
+        Entries expire after twice the maximum delay without a failure.
         """
         quiet = now - timedelta(seconds=2 * LONGEST)
         while self._entries:

@@ -1,4 +1,4 @@
-"""What happens in the cluster, and which DaemonSet must be looked at because of it.
+"""Event handlers that enqueue DaemonSets.
 
 See: upstream ``daemon_controller.go``.
 """
@@ -28,19 +28,19 @@ def index_by_node(pod: Pod) -> tuple[str, ...]:
 
 
 def add_daemon_set(dsc: DaemonSetController, ds: DaemonSet, initial: bool = False) -> None:
-    """A DaemonSet is new: sync it."""
+    """Enqueue a new DaemonSet."""
     dsc.queue.add(object_key(ds))
 
 
 def update_daemon_set(dsc: DaemonSetController, old: DaemonSet, cur: DaemonSet) -> None:
-    """A DaemonSet has changed: sync it. A new UID means that the old one is gone."""
+    """Enqueue an updated DaemonSet. A changed UID means that it was deleted and recreated."""
     if cur.metadata.uid != old.metadata.uid:
         delete_daemon_set(dsc, old)
     dsc.queue.add(object_key(cur))
 
 
 def delete_daemon_set(dsc: DaemonSetController, obj: DaemonSet | Tombstone[DaemonSet]) -> None:
-    """A DaemonSet is gone: a new one of its name must not inherit what this one expects."""
+    """Clear a deleted DaemonSet's expectations, so that a recreated one cannot inherit them."""
     ds = last_state(obj)
     key = object_key(ds)
     dsc.consistency.clear(key, ds.metadata.uid)
@@ -49,13 +49,13 @@ def delete_daemon_set(dsc: DaemonSetController, obj: DaemonSet | Tombstone[Daemo
 
 
 def wake_for_orphan(dsc: DaemonSetController, obj: Object) -> None:
-    """Sync the DaemonSets that would take an orphan."""
+    """Enqueue the DaemonSets that could adopt an orphan."""
     for ds in takers_of(obj, dsc.sets):
         dsc.queue.add(object_key(ds))
 
 
 def wake_owners(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
-    """Sync every set that has, had or could adopt a changed object; return its owner."""
+    """Enqueue an object's current, previous and potential owners; return the current owner."""
     old_ref, ref = controller_of(old), controller_of(cur)
     if old_ref != ref and (last := owner_of(old, DaemonSet, dsc.sets)):
         dsc.queue.add(object_key(last))
@@ -73,7 +73,7 @@ def wake_owners(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
 
 
 def add_revision(dsc: DaemonSetController, obj: ControllerRevision, initial: bool = False) -> None:
-    """A revision is new: if nobody has it, wake those who could adopt it."""
+    """If a new revision is an orphan, enqueue the DaemonSets that could adopt it."""
     if controller_of(obj) is None:
         wake_for_orphan(dsc, obj)
 
@@ -81,7 +81,7 @@ def add_revision(dsc: DaemonSetController, obj: ControllerRevision, initial: boo
 def update_revision(
     dsc: DaemonSetController, old: ControllerRevision, cur: ControllerRevision
 ) -> None:
-    """A revision has changed: wake all concerned."""
+    """Enqueue the DaemonSets that an updated revision affects."""
     if old.metadata.resource_version != cur.metadata.resource_version:
         wake_owners(dsc, old, cur)
 
@@ -89,7 +89,7 @@ def update_revision(
 def delete_revision(
     dsc: DaemonSetController, obj: ControllerRevision | Tombstone[ControllerRevision]
 ) -> None:
-    """A revision is gone: its DaemonSet may need it."""
+    """Enqueue the owner of a deleted revision, which may need to recreate it."""
     if (ds := owner_of(last_state(obj), DaemonSet, dsc.sets)) is not None:
         dsc.queue.add(object_key(ds))
 
@@ -98,7 +98,7 @@ def delete_revision(
 
 
 def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
-    """A pod is new: one creation less to expect. After a restart it may be on its way out."""
+    """Observe a pod creation. After a controller restart, the pod may already be terminating."""
     if pod.metadata.deletion_timestamp is not None:
         delete_pod(dsc, pod)
         return
@@ -111,9 +111,9 @@ def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
 
 
 def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
-    """A pod has changed: wake all concerned, and once more when a ready pod will be available."""
+    """Enqueue a pod's DaemonSets, and requeue for when a newly ready pod becomes available."""
     if old.metadata.resource_version == cur.metadata.resource_version:
-        return  # only a reminder
+        return  # a resync, not a change
     if cur.metadata.deletion_timestamp is not None:
         delete_pod(dsc, cur)  # do not wait for the kubelet
         return
@@ -125,7 +125,7 @@ def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
 
 
 def delete_pod(dsc: DaemonSetController, obj: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone or going: one deletion less to expect. Orphans are ignored here."""
+    """Observe a deleted or terminating pod and enqueue its DaemonSet. Orphans are ignored."""
     pod = last_state(obj)
     ds = owner_of(pod, DaemonSet, dsc.sets)
     if ds is not None:
@@ -138,20 +138,20 @@ def delete_pod(dsc: DaemonSetController, obj: Pod | Tombstone[Pod]) -> None:
 
 
 def add_node(dsc: DaemonSetController, node: Node, initial: bool = False) -> None:
-    """A node is new: see who wants to be there. Those who come later look at all nodes."""
+    """Enqueue a new node if any DaemonSet exists. A later DaemonSet checks all nodes anyway."""
     if len(dsc.sets.indexer):
         dsc.node_queue.add(node.metadata.name)
 
 
 def update_node(dsc: DaemonSetController, old: Node, cur: Node) -> None:
-    """A node has changed: only its labels and taints matter."""
+    """Enqueue an updated node if its labels or taints changed."""
     labels, taints = cur.metadata.labels, cur.spec.taints
     if old.metadata.labels != labels or old.spec.taints != taints:
         add_node(dsc, cur)
 
 
 async def sync_node(dsc: DaemonSetController, name: str) -> None:
-    """Wake the DaemonSets for which a node's change makes a difference."""
+    """Enqueue the DaemonSets that a node change affects."""
     node = dsc.nodes.indexer.get(name)
     if node is None:
         return

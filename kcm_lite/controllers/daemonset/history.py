@@ -1,4 +1,4 @@
-"""The revisions of a DaemonSet: the one of its template, and how many old ones are kept.
+"""Create a DaemonSet's ControllerRevisions and enforce its revision history limit.
 
 See: upstream ``constructHistory`` and ``cleanupHistory``.
 """
@@ -35,7 +35,7 @@ from kcm_lite.reconcile.revisions import (
 async def claim_revisions(
     dsc: DaemonSetController, ds: DaemonSet, selector: Selector
 ) -> list[ControllerRevision]:
-    """Adopt orphans, release strangers, return the revisions that are the DaemonSet's, in order."""
+    """Adopt and release revisions by selector, and return the owned revisions in order."""
 
     async def patch(revision: ControllerRevision, body: dict[str, Any]) -> None:
         meta, kind = revision.metadata, ControllerRevision
@@ -57,7 +57,7 @@ async def claim_revisions(
 async def construct_history(
     dsc: DaemonSetController, ds: DaemonSet, revisions: Revisions
 ) -> tuple[ControllerRevision, list[ControllerRevision]]:
-    """Return the revision of the template, made if need be and the highest, and the old ones."""
+    """Return the current revision, created or renumbered if necessary, and the old revisions."""
     data = template_data(ds.spec.template)
     revisions = [await _labelled(dsc, revision) for revision in revisions]
     current = [revision for revision in revisions if revision.data == data]
@@ -76,7 +76,7 @@ async def construct_history(
 
 
 async def _labelled(dsc: DaemonSetController, revision: ControllerRevision) -> ControllerRevision:
-    """Label a revision that has no hash with its name, so that pods can refer to it."""
+    """If a revision has no hash label, use its name as one so that pods can refer to it."""
     meta = revision.metadata
     if REVISION_LABEL in meta.labels:
         return revision
@@ -85,10 +85,10 @@ async def _labelled(dsc: DaemonSetController, revision: ControllerRevision) -> C
 
 
 async def snapshot(dsc: DaemonSetController, ds: DaemonSet, number: int) -> ControllerRevision:
-    """Create the revision of the template.
+    """Create a ControllerRevision for the current pod template.
 
     Raises:
-        AlreadyExists: Another one has the name; the next sync tries another.
+        AlreadyExists: The name collides with another revision. The next sync uses a new hash.
     """
     digest = revision_hash(template_data(ds.spec.template), ds.status.collision_count or 0)
     new = new_revision(ds, number, digest, REVISION_LABEL)
@@ -106,7 +106,7 @@ async def snapshot(dsc: DaemonSetController, ds: DaemonSet, number: int) -> Cont
 async def cleanup_history(
     dsc: DaemonSetController, ds: DaemonSet, old: Revisions, pods: Iterable[Pod]
 ) -> None:
-    """Delete the oldest revisions that no pod is of, down to the limit."""
+    """Delete the oldest unused revisions until ``revisionHistoryLimit`` is met."""
     limit = 10 if ds.spec.revision_history_limit is None else ds.spec.revision_history_limit
     live = {pod.metadata.labels.get(REVISION_LABEL) for pod in pods}
     surplus = len(old) - limit

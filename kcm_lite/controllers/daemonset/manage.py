@@ -1,4 +1,4 @@
-"""Which nodes need a pod, and which pods must go: too many, failed, or on the wrong node.
+"""Create missing DaemonSet pods, and delete excess, failed and misscheduled ones.
 
 See: upstream ``podsShouldBeOnNode``, ``manage`` and ``syncNodes``.
 """
@@ -34,10 +34,10 @@ from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_sta
 
 
 async def manage(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
-    """Have a pod on every node that should run one, and no others.
+    """Ensure that every eligible node has a pod, and delete pods that should not be running.
 
     Raises:
-        Exception: What a creation or deletion failed with.
+        Exception: A pod could not be created or deleted.
     """
     needing: list[str] = []
     leaving: list[str] = []
@@ -50,7 +50,7 @@ async def manage(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None
         needing += [name] if needs else []
         leaving += goes
     known = {node.metadata.name for node in view.nodes}
-    leaving += [  # nobody else deletes a pod that waits for a node that is gone
+    leaving += [  # nothing else deletes an unscheduled pod whose target node is gone
         pod.metadata.name
         for name, there in pods.items()
         if name not in known
@@ -67,11 +67,11 @@ async def manage(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None
 def pods_should_be_on_node(
     dsc: DaemonSetController, view: View, node: Node, pods: Sequence[Pod] | None, verdict: Verdict
 ) -> tuple[bool, list[str]]:
-    """Return whether a node needs a pod, and the names of its pods that must go.
+    """Return whether a node needs a pod, and the names of the pods to delete from it.
 
     Args:
-        pods: The DaemonSet's pods there; None if there have been none.
-        verdict: Whether the node should run one.
+        pods: The DaemonSet's pods on the node, or None if it has none.
+        verdict: Whether the node should run a pod.
     """
     ds, (run, stay, why) = view.ds, verdict
     if run and pods is None:
@@ -98,7 +98,7 @@ def pods_should_be_on_node(
 
 
 def seniority(pod: Pod) -> tuple[bool, float, str]:
-    """Sort pods that are on the node before those that wait, and older ones first."""
+    """Return a sort key that puts scheduled pods first, then older pods."""
     born = pod.metadata.creation_timestamp
     return not pod.spec.node_name, born.timestamp() if born else 0.0, pod.metadata.name
 
@@ -106,7 +106,7 @@ def seniority(pod: Pod) -> tuple[bool, float, str]:
 def may_replace(
     dsc: DaemonSetController, ds: DaemonSet, node: Node, pod: Pod, now: datetime
 ) -> bool:
-    """Say whether a pod that has ended may go now; one that failed has to wait, ever longer."""
+    """Whether a finished pod can be deleted now. Failed pods are subject to backoff."""
     name, subject = node.metadata.name, f"Pod/{object_key(pod)}"
     if pod.status.phase == "Succeeded":
         text = f"Found succeeded daemon pod {object_key(pod)} on node {name}, will try to delete it"
@@ -126,9 +126,9 @@ def may_replace(
 
 
 def _surplus(ds: DaemonSet, living: Sequence[Pod], digest: str, now: datetime) -> list[str]:
-    """Return which pods must go where an old and a new one may stand side by side.
+    """Return the pods to delete from a node when surge allows one old and one new pod.
 
-    The old one goes when it is not ready, or when the new one is available.
+    The old pod is deleted if it is not ready, or once the new pod is available.
     """
     new = [pod for pod in living if pod.metadata.labels.get(REVISION_LABEL) == digest]
     old = [pod for pod in living if pod not in new]
@@ -142,7 +142,7 @@ def _surplus(ds: DaemonSet, living: Sequence[Pod], digest: str, now: datetime) -
 
 
 def surge_count(ds: DaemonSet, nodes: int) -> int:
-    """Return on how many of so many nodes an old and a new pod may stand side by side."""
+    """Resolve ``maxSurge`` to the number of nodes that may run both an old and a new pod."""
     strategy = ds.spec.update_strategy
     rolling = strategy.rolling_update if strategy.type == "RollingUpdate" else None
     if rolling is None or rolling.max_surge is None:
@@ -153,10 +153,10 @@ def surge_count(ds: DaemonSet, nodes: int) -> int:
 async def sync_nodes(
     dsc: DaemonSetController, view: View, leaving: Sequence[str], needing: Sequence[str]
 ) -> None:
-    """Create pods for nodes and delete others, carefully at first, and expect to see all of it.
+    """Set expectations, create pods in slow-start batches, and then delete pods.
 
     Raises:
-        Exception: What failed first.
+        Exception: The first error from a create or delete request.
     """
     ds, key = view.ds, object_key(view.ds)
     needing, leaving = needing[:BURST_REPLICAS], leaving[:BURST_REPLICAS]
@@ -187,7 +187,7 @@ async def sync_nodes(
 async def delete_pods(
     dsc: DaemonSetController, ds: DaemonSet, names: Iterable[str]
 ) -> list[Exception]:
-    """Delete pods all at once; return what went wrong."""
+    """Delete pods concurrently and return the errors."""
     key, errors = object_key(ds), list[Exception]()
 
     async def delete(name: str) -> None:

@@ -1,7 +1,7 @@
-"""Whether a node should run a pod of a DaemonSet: under the rules that the scheduler follows, too.
+"""Decide whether a node should run a DaemonSet pod, using the same rules as the scheduler.
 
-Resources do not count: a pod for a full node is created, and waits.
-See: upstream ``NodeShouldRunDaemonPod`` and ``pkg/controller/daemon/util``.
+Resource requests are ignored, so a pod is created even for a full node and stays Pending. See:
+upstream ``NodeShouldRunDaemonPod`` and ``pkg/controller/daemon/util``.
 """
 
 from __future__ import annotations
@@ -32,18 +32,18 @@ TOLERATIONS = (
     _toleration("pid-pressure", "NoSchedule"),
     _toleration("unschedulable", "NoSchedule"),
 )
-"""What every pod of a DaemonSet puts up with: it belongs to its node, in good days and bad."""
+"""Tolerations added to every DaemonSet pod, so that it also runs on unhealthy nodes."""
 
 ON_THE_HOST_NETWORK = _toleration("network-unavailable", "NoSchedule")
 
 
 class Verdict(NamedTuple):
-    """What becomes of a DaemonSet's pod on a node.
+    """The placement decision for a DaemonSet on one node.
 
     Attributes:
-        run: Whether there should be one.
-        stay: Whether one that is there may stay.
-        why: What speaks against it.
+        run: Whether the node should run a pod.
+        stay: Whether an existing pod may keep running.
+        why: The reason that the node is not eligible.
     """
 
     run: bool
@@ -56,7 +56,7 @@ FITS = Verdict(True, True)
 
 @by_identity
 def with_tolerations(spec: PodSpec) -> PodSpec:
-    """Return a spec with the tolerations of a DaemonSet's pod; equal ones are replaced."""
+    """Return a spec with the default DaemonSet tolerations, replacing any that match."""
     found = list(spec.tolerations)
     for wanted in (*TOLERATIONS, *([ON_THE_HOST_NETWORK] if spec.host_network else ())):
         found = [wanted if _matches(given, wanted) else given for given in found]
@@ -66,12 +66,12 @@ def with_tolerations(spec: PodSpec) -> PodSpec:
 
 
 def _matches(a: Toleration, b: Toleration) -> bool:
-    """Whether two tolerations differ at most in their seconds."""
+    """Whether two tolerations are equal apart from ``tolerationSeconds``."""
     return replace(a, toleration_seconds=None) == replace(b, toleration_seconds=None)
 
 
 def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
-    """Say whether a node should run a pod of a DaemonSet."""
+    """Decide whether a node should run a DaemonSet's pod."""
     spec, meta = ds.spec.template.spec, node.metadata
     if spec.node_name not in ("", meta.name):
         return Verdict(False, False, f"the pods are for {spec.node_name}")
@@ -89,7 +89,7 @@ def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
 
 
 def target_node(pod: Pod) -> str:
-    """Return the node that a pod is on or is meant for; nothing if that is not clear."""
+    """Return the node that a pod is bound to or targets, or an empty string if ambiguous."""
     if pod.spec.node_name:
         return pod.spec.node_name
     names = named_nodes(pod.spec) or ()
@@ -97,7 +97,7 @@ def target_node(pod: Pod) -> str:
 
 
 def pod_template(ds: DaemonSet, digest: str) -> PodTemplateSpec:
-    """Return the template of new pods: tolerant, and labelled with what it is a copy of."""
+    """Return the pod template with the default tolerations and revision labels added."""
     template, labels = ds.spec.template, dict(ds.spec.template.metadata.labels)
     if generation := template_generation(ds):
         labels[GENERATION_LABEL] = str(generation)
@@ -107,7 +107,7 @@ def pod_template(ds: DaemonSet, digest: str) -> PodTemplateSpec:
 
 
 def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
-    """Return a template whose pods the scheduler can only put on one node."""
+    """Return a template whose node affinity pins its pods to one node."""
     affinity: dict[str, Any] = dict(template.spec.affinity or {})
     field = {"key": NODE_NAME, "operator": "In", "values": [name]}
     affinity["nodeAffinity"] = {
@@ -120,13 +120,13 @@ def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
 
 
 def is_updated(pod: Pod, ds: DaemonSet, digest: str) -> bool:
-    """Whether a pod is of the newest template."""
+    """Whether a pod was created from the current template."""
     labels = pod.metadata.labels
     if labels.get(REVISION_LABEL) == digest != "":
         return True
     return labels.get(GENERATION_LABEL) == _generation_label(ds) != ""
 
 
-@by_identity  # a sync asks for each node
+@by_identity  # called once per node in every sync
 def _generation_label(ds: DaemonSet) -> str:
     return str(template_generation(ds) or "")

@@ -1,7 +1,7 @@
-"""Which old pods give way next, so that not too many nodes are without one.
+"""DaemonSet rolling updates: replace old pods within ``maxUnavailable`` or ``maxSurge``.
 
-Without surge an old pod is deleted, and the next sync makes a new one. With surge the new one comes
-first. See: upstream ``pkg/controller/daemon/update.go``.
+Without surge, the controller deletes an old pod and creates its replacement in a later sync. With
+surge, it creates the new pod first. See: upstream ``pkg/controller/daemon/update.go``.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from kcm_lite.reconcile.podutil import is_pod_available
 
 
 class Place(NamedTuple):
-    """A node during an update.
+    """A node's pods during a rolling update.
 
     Attributes:
-        name: Its name.
-        new: Its pod of the new template.
-        old: Its pod of an older one.
-        clear: Whether there is at most one of each.
+        name: The node's name.
+        new: The pod from the current template.
+        old: The pod from an older template.
+        clear: Whether the node has at most one new and one old pod.
     """
 
     name: str
@@ -35,7 +35,7 @@ class Place(NamedTuple):
 
 
 def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Place:
-    """Look at the pods of a node that are to stay."""
+    """Classify a node's non-terminating pods as new or old."""
     new: list[Pod] = []
     old: list[Pod] = []
     for pod in pods:
@@ -48,11 +48,11 @@ def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Plac
 
 
 async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
-    """Take the next step of an update.
+    """Perform the next step of a rolling update.
 
     Raises:
         ValueError: A limit is neither a number nor a percentage.
-        Exception: What a creation or deletion failed with.
+        Exception: A pod could not be created or deleted.
     """
     ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
     wanted = [name for name, node in nodes.items() if node_should_run(node, ds).run]
@@ -69,7 +69,7 @@ async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode)
 
 
 def unavailable_count(ds: DaemonSet, nodes: int) -> int:
-    """Return how many of so many nodes may be without an available pod."""
+    """Resolve ``maxUnavailable`` to the number of nodes that may lack an available pod."""
     rolling = ds.spec.update_strategy.rolling_update
     if rolling is None:
         return 0
@@ -79,7 +79,7 @@ def unavailable_count(ds: DaemonSet, nodes: int) -> int:
 def without_surge(
     dsc: DaemonSetController, view: View, places: Sequence[Place], limit: int
 ) -> list[str]:
-    """Return the old pods to delete: those that are unavailable anyway, and as many as may be."""
+    """Return the old pods to delete: all unavailable ones, plus others up to the limit."""
     wait, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
     away, broken, candidates = 0, list[str](), list[str]()
     for place in places:
@@ -107,7 +107,7 @@ def with_surge(
     limit: int,
     wanted: int,
 ) -> tuple[list[str], list[str]]:
-    """Return the old pods to delete, and the nodes that get a new pod beside the old one.
+    """Return the old pods to delete and the nodes on which to create a surge pod.
 
     Raises:
         RuntimeError: An old pod's node is gone; the update waits until that pod is collected.
@@ -146,5 +146,5 @@ def with_surge(
 
 
 def tell(dsc: DaemonSetController, view: View, pod: str, why: str) -> None:
-    """Record why an old pod goes."""
+    """Record why an old pod is deleted."""
     decide(dsc, view.ds, "update", f"Pod/{view.ds.metadata.namespace}/{pod}", why)

@@ -1,4 +1,4 @@
-"""What a DaemonSet's status says, and when it is written.
+"""Calculate and update a DaemonSet's status.
 
 See: upstream ``updateDaemonSetStatus``.
 """
@@ -19,7 +19,7 @@ STATUS_UPDATE_RETRIES = 1
 
 
 def calculate_status(dsc: DaemonSetController, view: View, pods: PodsByNode) -> DaemonSetStatus:
-    """Count nodes: those that should run a pod, and of each the oldest pod."""
+    """Calculate the status. On a node with several pods, only the oldest counts."""
     ds, now = view.ds, dsc.clock.now()
     counts: dict[str, Any] = dict.fromkeys(
         (
@@ -50,10 +50,10 @@ def calculate_status(dsc: DaemonSetController, view: View, pods: PodsByNode) -> 
 async def update_status(
     dsc: DaemonSetController, view: View, pods: PodsByNode, *, processed: bool
 ) -> None:
-    """Write the status unless nothing has changed; try once more with a fresh read.
+    """Write the status if it changed. On failure, reread the DaemonSet and retry once.
 
     Args:
-        processed: Whether this sync has acted on what the spec says now.
+        processed: Whether this sync acted on the current spec.
 
     Raises:
         StatusError: The fresh read or the second write failed.

@@ -1,4 +1,4 @@
-"""The DaemonSet controller: one pod on every node that it fits.
+"""The DaemonSet sync, which keeps one pod running on every eligible node.
 
 See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/daemon``.
 """
@@ -60,11 +60,11 @@ from kcm_lite.trace import Trace
 
 
 async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
-    """Take one DaemonSet a step further; while things are still to be seen, only its status.
+    """Reconcile one DaemonSet. While expectations are unmet, only update its status.
 
     Raises:
-        ConsistencyError: The caches have not yet seen the last sync's writes; nothing was done.
-        Exception: What a step, or the status write, failed with.
+        ConsistencyError: The caches do not reflect the last sync's writes, so this one is skipped.
+        Exception: A reconcile step or the status update failed.
     """
     ensure_ready(dsc.consistency, key, dsc.stale_syncs)
     ds = dsc.sets.indexer.get(key)
@@ -73,7 +73,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
         dsc.consistency.clear(key)
         return
     if ds.metadata.deletion_timestamp is not None:
-        return  # nobody knows which of its revisions and pods are still there
+        return  # its revisions and pods may already have been deleted
     try:
         selector = label_selector_as_selector(ds.spec.selector)
     except SelectorError:
@@ -101,7 +101,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
 
 
 async def update_daemon_set(dsc: DaemonSetController, view: View, selector: Selector) -> None:
-    """Have a pod where one should be; when that is so, update old ones."""
+    """Create and delete pods, then continue the rolling update if expectations are met."""
     ds, key = view.ds, object_key(view.ds)
     await manage(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
     rolls = ds.spec.update_strategy.type == "RollingUpdate"
@@ -110,7 +110,7 @@ async def update_daemon_set(dsc: DaemonSetController, view: View, selector: Sele
 
 
 async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector) -> list[Pod]:
-    """Adopt orphans and release strangers; return the pods that were adopted."""
+    """Adopt and release pods by selector, and return the newly adopted pods."""
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:
         what = "adopt" if controller_of(pod) is None else "release"
@@ -129,7 +129,7 @@ async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector
 def pods_by_node(
     dsc: DaemonSetController, ds: DaemonSet, selector: Selector, adopted: Collection[Pod] = ()
 ) -> PodsByNode:
-    """Return a DaemonSet's pods as the cache has them now, but not those that have ended and go.
+    """Group a DaemonSet's cached pods by node, excluding finished pods that are being deleted.
 
     Args:
         adopted: Pods that count even while the cache still shows them as orphans.
@@ -154,7 +154,7 @@ def new_daemon_set_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> DaemonSetController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     sets, pods = informers.informer(DaemonSet), informers.informer(Pod)
     caches = {
         "pods": lambda: pods.last_resource_version,
@@ -193,7 +193,7 @@ def new_daemon_set_controller(
 
 
 def subscribe(dsc: DaemonSetController, informers: SharedInformerFactory) -> None:
-    """Have the caches indexed as the controller reads them, and the handlers called."""
+    """Add the controller's cache indexes and event handlers."""
     dsc.pods.add_indexers(
         {
             POD_CONTROLLER_INDEX: index_by_pod_controller,
@@ -223,7 +223,7 @@ def subscribe(dsc: DaemonSetController, informers: SharedInformerFactory) -> Non
 
 
 async def run(dsc: DaemonSetController, workers: int = 2) -> None:
-    """Start ``workers`` workers for each queue once the caches hold their first lists."""
+    """Start ``workers`` workers for each queue once the caches have synced."""
     for cache in (dsc.sets, dsc.pods, dsc.nodes, dsc.revisions):
         await cache.processor.synced.wait()
     for queue, sync in ((dsc.queue, sync_daemon_set), (dsc.node_queue, handlers.sync_node)):

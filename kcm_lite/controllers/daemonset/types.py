@@ -1,4 +1,4 @@
-"""What a DaemonSet controller is: its gates and its fields.
+"""The DaemonSet controller's state and feature gates.
 
 See: upstream ``DaemonSetsController``.
 """
@@ -25,46 +25,46 @@ from kcm_lite.trace import Decision, Trace
 
 AGENT = "daemon-set-controller"
 COMPONENT = "daemonset-controller"
-"""What events call the controller."""
+"""The source component in the controller's events."""
 
 BURST_REPLICAS = 250
-"""So many pods are created, and so many deleted, in one sync."""
+"""The maximum number of pod creations, and of pod deletions, in one sync."""
 
 PodsByNode = dict[str, list[Pod]]
-"""The pods of a DaemonSet by the node that they are on, or are meant for."""
+"""A DaemonSet's pods, grouped by the node that they are bound to or target."""
 
 
 @dataclass(frozen=True, slots=True)
 class DaemonSetGates:
-    """What can be switched; by default as in v1.36.
+    """The DaemonSet controller's feature gates. The defaults match v1.36.
 
     Attributes:
-        stale_controller_consistency: A sync waits until the caches have seen the last one's writes
-            (StaleControllerConsistencyDaemonSet).
+        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
+            writes (StaleControllerConsistencyDaemonSet).
     """
 
     stale_controller_consistency: bool = True
 
 
-TODAY = DaemonSetGates()  # as v1.36 has it
+TODAY = DaemonSetGates()  # the v1.36 defaults
 RELEASE_1_22 = DaemonSetGates(stale_controller_consistency=False)
 
 
 @dataclass(slots=True, eq=False)
 class DaemonSetController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        client: For all that it reads live and writes.
-        recorder: For events.
+        client: The API client for uncached reads and all writes.
+        recorder: The event recorder.
         pod_control: Creates and deletes pods.
-        sets, pods, nodes, revisions: The caches.
+        sets, pods, nodes, revisions: The informer caches.
         queue: The keys of DaemonSets that need a sync.
         node_queue: The names of nodes that have changed.
-        expectations: What was done and not yet seen.
-        consistency: What the last syncs wrote.
-        backoff: How long failed pods stay.
-        stale_syncs: Counts the syncs that had to wait for a cache.
+        expectations: Pod creations and deletions that have not been observed yet.
+        consistency: Tracks recent writes to detect stale caches.
+        backoff: The delays for replacing failed pods.
+        stale_syncs: Counts the syncs that were skipped because of a stale cache.
     """
 
     client: Client
@@ -86,12 +86,12 @@ class DaemonSetController:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """What one sync works on.
+    """The working state of a single sync.
 
     Attributes:
         ds: The DaemonSet.
         nodes: All nodes.
-        digest: What pods of the newest template are labelled with.
+        digest: The revision hash of the current template.
         adopted: The pods that this sync has adopted.
     """
 
@@ -102,6 +102,6 @@ class View:
 
 
 def decide(dsc: DaemonSetController, ds: DaemonSet, what: str, subject: str, why: str) -> None:
-    """Put a choice about ``Kind/name`` and its reason into the trace."""
+    """Record a decision about ``Kind/name`` and its reason in the trace."""
     if dsc.trace is not None and dsc.trace.detail:
         dsc.trace.write(Decision(dsc.clock.time(), AGENT, object_key(ds), what, subject, why))

@@ -1,4 +1,4 @@
-"""How the DaemonSet controller joins."""
+"""Register the DaemonSet controller."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Deployment: one ReplicaSet for each template, and the way from one to the next.
+"""The Deployment controller keeps one ReplicaSet per pod template and rolls out changes.
 
-Start with ``sync``; ``rolling`` is the rollout, ``limits`` its numbers, ``scale`` a change of size
-without one, ``history`` old revisions and undo. The simulation reads ``limits``, too.
+Start with ``sync``. ``rolling`` implements rolling updates, ``limits`` computes their bounds,
+``scale`` handles scaling, and ``history`` handles old revisions and rollbacks. The simulator also
+uses ``limits``.
 """
 
 from kcm_lite._moved import names_of

@@ -1,4 +1,4 @@
-"""How the Deployment controller joins."""
+"""Register the Deployment controller."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
-"""Disruption: computes how many pods of each PodDisruptionBudget may be evicted now.
+"""The disruption controller computes how many evictions each PodDisruptionBudget (PDB) allows.
 
-Start with ``sync``; ``scale`` finds out how many pods there should be, ``handlers`` wakes it. That
-the budgets are kept is up to the eviction subresource of the API server.
+Start with ``sync``. ``scale`` computes the expected pod count, and ``handlers`` contains the event
+handlers. PDBs are enforced by the API server's eviction subresource, not by this controller.
 """

@@ -1,4 +1,4 @@
-"""What wakes the disruption controller, and how it starts."""
+"""The disruption controller's event handlers and startup."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def new_disruption_controller(
     metrics: Registry | None = None,
     kinds: Kinds | None = None,
 ) -> DisruptionController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
 
     def queue(name: str) -> RateLimitingQueue[str]:
         told = queue_metrics(metrics, name, clock)
@@ -76,7 +76,7 @@ def new_disruption_controller(
 
 
 def look_for_mark(dc: DisruptionController, pod: Pod) -> None:
-    """A pod is new or has changed; that matters if it is marked for a disruption."""
+    """Schedule or cancel the cleanup of a pod's DisruptionTarget condition."""
     if (mark := stale_condition(pod)) is not None:
         remind(dc, dc.stale, object_key(pod), time_left(dc, mark))
     elif dc.reminders:
@@ -84,7 +84,7 @@ def look_for_mark(dc: DisruptionController, pod: Pod) -> None:
 
 
 def wake_budget(dc: DisruptionController, pod: Pod) -> None:
-    """Look at the budget that a pod counts for; of several, at the first."""
+    """Enqueue the PDB that selects a pod. If several do, use the first."""
     found = [p for p in dc.budgets.lister().list(pod.metadata.namespace) if matches(p, pod)]
     if len(found) > 1:
         meta, name = pod.metadata, found[0].metadata.name
@@ -96,7 +96,7 @@ def wake_budget(dc: DisruptionController, pod: Pod) -> None:
 
 
 async def run(dc: DisruptionController) -> None:
-    """Start the workers once the caches hold their first lists."""
+    """Start the workers once the caches have synced."""
     for cache in (dc.pods, dc.budgets, dc.controllers, dc.sets, dc.deployments, dc.stateful_sets):
         await cache.processor.synced.wait()
     start = partial(start_workers, clock=dc.clock, trace=dc.trace, controller=AGENT)

@@ -1,4 +1,4 @@
-"""How many pods there should be: what the controllers of a budget's pods want together.
+"""Compute a PDB's expected pod count from the desired replicas of its pods' controllers.
 
 See: upstream ``getExpectedScale`` and the finders in ``disruption.go``.
 """
@@ -18,13 +18,13 @@ from kcm_lite.controllers.disruption.types import DisruptionController
 async def get_expected_scale(
     dc: DisruptionController, pods: Iterable[Pod]
 ) -> tuple[int, list[str]]:
-    """Return how many pods the controllers of some pods want, and which pods have none.
+    """Return the controllers' total desired replicas, and the names of unmanaged pods.
 
     Raises:
-        LookupError: A pod's controller cannot be found, or does not say how many it wants.
+        LookupError: A pod's controller cannot be found or has no scale subresource.
     """
     wanted: dict[str, int] = {}
-    unmanaged, counted = [], set[str]()  # a set that a Deployment speaks for is not in `wanted`
+    unmanaged, counted = [], set[str]()  # `wanted` omits ReplicaSets owned by a Deployment
     for pod in pods:
         ref = controller_of(pod)
         if ref is None:
@@ -41,10 +41,10 @@ async def get_expected_scale(
 async def find_scale(
     dc: DisruptionController, ref: OwnerReference, namespace: str
 ) -> tuple[str, int] | None:
-    """Return the uid of who decides how many pods there are, and how many; None: it is gone.
+    """Return the UID and desired replicas of the owning workload, or None if it is gone.
 
     Raises:
-        LookupError: Its kind is unknown, or has no scale.
+        LookupError: The owner's kind is unknown or has no scale subresource.
     """
     if (cached := _cached_scale(dc, ref, namespace)) is not None:
         return cached
@@ -64,7 +64,7 @@ async def find_scale(
 def _cached_scale(
     dc: DisruptionController, ref: OwnerReference, namespace: str
 ) -> tuple[str, int] | None:
-    """Return what the caches know of an owner; a Deployment speaks for its sets."""
+    """Look up an owner's scale in the caches. A ReplicaSet resolves to its Deployment, if any."""
     key = f"{namespace}/{ref.name}"
     if ref.kind == "ReplicationController":
         return _scale(dc.controllers.indexer.get(key), ref)

@@ -26,10 +26,10 @@ from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.trace import Decision
 
 DELETION_TIMEOUT = timedelta(minutes=2)
-"""For so long a pod whose eviction was granted counts as gone, even if nobody deletes it."""
+"""How long a pod counts as disrupted after its eviction is granted, if it is not deleted."""
 
 STALE_AFTER = timedelta(minutes=2)
-"""After this time a pod that nobody deletes is no longer marked as the target of a disruption."""
+"""How long a pod keeps its DisruptionTarget condition if it is not deleted."""
 
 UNMANAGED = (
     "Pods selected by this PodDisruptionBudget (selector: {}) were found to be unmanaged. As a "
@@ -40,11 +40,11 @@ UNMANAGED = (
 
 
 async def sync(dc: DisruptionController, key: str) -> None:
-    """Bring a budget's status up to date; if that is impossible, allow no eviction.
+    """Update a PDB's status. If it cannot be computed, disallow all disruptions.
 
     Raises:
-        StatusError: The server refuses the status.
-        OSError: It cannot be reached.
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
     """
     pdb = dc.budgets.indexer.get(key)
     if pdb is None:
@@ -62,7 +62,7 @@ async def sync(dc: DisruptionController, key: str) -> None:
 
 
 async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
-    """Count the pods of a budget and write what that allows."""
+    """Count a PDB's pods and write the number of allowed disruptions."""
     pods = get_pods_for_budget(dc, pdb)
     if not pods:
         dc.recorder.event(pdb, "Normal", "NoPods", "No matching pods found")
@@ -87,7 +87,7 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
 
 
 def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> list[Pod]:
-    """Return the pods that count for a budget."""
+    """Return the pods that a PDB selects."""
     selector = label_selector_as_selector(pdb.spec.selector)
     return dc.pods.lister().list(pdb.metadata.namespace, selector)
 
@@ -95,10 +95,10 @@ def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> l
 async def get_expected_pod_count(
     dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod]
 ) -> tuple[int, int, list[str]]:
-    """Return how many pods there should be, how many must be healthy, and which have no owner.
+    """Return the expected and desired healthy pod counts, and the names of unmanaged pods.
 
     Raises:
-        LookupError: It is not known how many there should be.
+        LookupError: The expected pod count cannot be determined.
         ValueError: The limit is neither a number nor a percentage.
     """
     least, most = pdb.spec.min_available, pdb.spec.max_unavailable
@@ -116,7 +116,7 @@ async def get_expected_pod_count(
 def build_disrupted_pods(
     dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod], now: datetime
 ) -> dict[str, datetime]:
-    """Return the pods whose eviction was granted and that nobody has deleted yet, with the time."""
+    """Return the eviction time of each pod that was evicted but has not been deleted yet."""
     out = {}
     for pod in pods if pdb.status.disrupted_pods else ():
         granted = pdb.status.disrupted_pods.get(pod.metadata.name)
@@ -131,7 +131,7 @@ def build_disrupted_pods(
 
 
 def count_healthy_pods(pods: list[Pod], disrupted: Mapping[str, datetime]) -> int:
-    """Return how many pods are ready and will stay."""
+    """Count the ready pods that are neither terminating nor being evicted."""
     return sum(
         pod.metadata.deletion_timestamp is None
         and pod.metadata.name not in disrupted
@@ -148,7 +148,7 @@ async def update_status(
     expected: int,
     disrupted: Mapping[str, datetime],
 ) -> None:
-    """Write the status if it has changed; a budget without pods allows nothing."""
+    """Write the status if it changed. A PDB that expects no pods allows no disruptions."""
     allowed = max(healthy - desired, 0) if expected > 0 else 0
     status = PodDisruptionBudgetStatus(
         observed_generation=pdb.metadata.generation,
@@ -168,11 +168,11 @@ async def update_status(
     await dc.client.update_status(replace(pdb, status=status))
 
 
-# ---- pods that were to be evicted
+# ---- stale DisruptionTarget conditions
 
 
 def stale_condition(pod: Pod) -> Condition | None:
-    """Return the condition of a pod that is marked for a disruption and stays all the same."""
+    """Return a pod's DisruptionTarget condition if it is true but the pod is not terminating."""
     for condition in pod.status.conditions:
         if condition.type == DISRUPTION_TARGET:
             if pod.metadata.deletion_timestamp is not None or is_pod_terminal(pod):
@@ -183,11 +183,11 @@ def stale_condition(pod: Pod) -> Condition | None:
 
 
 async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
-    """Take the mark off a pod that nobody has deleted in time.
+    """Reset the DisruptionTarget condition of a pod that was not deleted in time.
 
     Raises:
-        StatusError: The server refuses the status.
-        OSError: It cannot be reached.
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
     """
     pod = dc.pods.indexer.get(key)
     found = stale_condition(pod) if pod is not None else None
@@ -204,13 +204,13 @@ async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
 
 
 def time_left(dc: DisruptionController, mark: Condition) -> float:
-    """Return for how many seconds a pod may still bear its mark."""
+    """Return the seconds until a DisruptionTarget condition becomes stale."""
     since = mark.last_transition_time or dc.clock.now()
     return max((since + STALE_AFTER - dc.clock.now()).total_seconds(), 0.0)
 
 
 def matches(pdb: PodDisruptionBudget, pod: Pod) -> bool:
-    """Whether a pod counts for a budget of its namespace."""
+    """Whether a PDB selects a pod in the same namespace."""
     try:
         return label_selector_as_selector(pdb.spec.selector).matches(pod.metadata.labels)
     except SelectorError:

@@ -1,4 +1,4 @@
-"""What the disruption controller is."""
+"""The disruption controller's state and delayed requeues."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ QUEUE = "disruption"
 
 @dataclass(slots=True, eq=False)
 class DisruptionController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        queue: The budgets to look at.
-        stale: Pods that were to be evicted and perhaps never were.
-        reminders: When a key of one of the queues, named first, is to be looked at again.
+        queue: The keys of PDBs that need a sync.
+        stale: The keys of pods whose DisruptionTarget condition may be stale.
+        reminders: The timers for delayed requeues, by queue name and key.
     """
 
     client: Client
@@ -47,7 +47,7 @@ class DisruptionController:
 
 
 def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, after: float) -> None:
-    """Look at a key again after some seconds, unless that is planned already."""
+    """Requeue a key after a delay, unless a requeue is already scheduled."""
     if (queue.name, key) not in dc.reminders:
 
         def add() -> None:
@@ -58,6 +58,6 @@ def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, af
 
 
 def forget(dc: DisruptionController, queue: RateLimitingQueue[str], key: str) -> None:
-    """Take back a reminder: what it was for has happened."""
+    """Cancel a delayed requeue that is no longer needed."""
     if (timer := dc.reminders.pop((queue.name, key), None)) is not None:
         timer.cancel()

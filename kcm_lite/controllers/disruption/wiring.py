@@ -1,4 +1,4 @@
-"""How the disruption controller joins."""
+"""Register the disruption controller."""
 
 from __future__ import annotations
 

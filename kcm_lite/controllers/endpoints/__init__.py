@@ -1,4 +1,6 @@
-"""Endpoints: all addresses of a service in one object, for those who do not read slices yet.
+"""The Endpoints controller lists all of a Service's addresses in one object.
+
+It exists for clients that do not support EndpointSlices yet.
 
 Start with ``sync``. ``subsets`` groups the addresses by their ports.
 """

@@ -1,4 +1,4 @@
-"""The addresses of a service, grouped by their ports, a thousand at most.
+"""Group a Service's addresses into subsets by port, up to a limit of 1,000 addresses.
 
 See: upstream ``pkg/api/v1/endpoints`` and ``truncateEndpoints``.
 """
@@ -29,19 +29,19 @@ from kcm_lite.reconcile.servicepods import (
 )
 
 CAPACITY = 1000
-"""How many addresses Endpoints hold; the rest is left out."""
+"""The maximum number of addresses in an Endpoints object. The rest are truncated."""
 
 Subsets = tuple[EndpointSubset, ...]
 Behind = dict[SubsetPort | None, dict[EndpointAddress, bool]]
-"""The addresses behind each port, and whether they are ready; None: behind no port at all."""
+"""The addresses for each port, with their readiness. The key None holds those without a port."""
 Entries = list[tuple[SubsetPort | None, EndpointAddress, bool]]
-"""What one pod adds to them."""
+"""The port, address and readiness entries that one pod contributes."""
 
 
 def subsets_of(
     service: Service, pods: Iterable[Pod], known: PerPod[Entries] | None = None
 ) -> Subsets:
-    """Return the addresses of a service's pods; ports that the same addresses have are together."""
+    """Return the subsets for a Service's pods. Ports with the same addresses share a subset."""
     behind: Behind = defaultdict(dict)
     for entries in (known or PerPod()).of(service, [*pods], partial(_entries, service)):
         for port, address, ready in entries:
@@ -59,9 +59,9 @@ def _entries(service: Service, pod: Pod) -> Entries:
 
 
 def repacked(subsets: Subsets) -> Subsets:
-    """Return subsets as a controller would write them: no port and no address comes twice.
+    """Return subsets in canonical form, without duplicate ports or addresses.
 
-    An address that is both ready and not ready behind a port is not ready.
+    An address listed as both ready and not ready for a port counts as not ready.
     """
     behind: Behind = {}
     same: dict[tuple[str, str], EndpointAddress] = {}
@@ -76,7 +76,7 @@ def repacked(subsets: Subsets) -> Subsets:
 
 
 def grouped(behind: Behind) -> Subsets:
-    """Return a subset for each group of ports that lead to the same addresses."""
+    """Return one subset for each group of ports that have the same addresses."""
     together: dict[object, tuple[dict[EndpointAddress, bool], list[SubsetPort]]] = {}
     for port, addresses in behind.items():
         key = frozenset(addresses.items()) if len(behind) > 1 else None
@@ -93,7 +93,7 @@ def grouped(behind: Behind) -> Subsets:
 
 
 def _ports(service: Service, pod: Pod) -> list[SubsetPort | None]:
-    """Return the ports of a pod that a service leads to; None stands for the pod without any."""
+    """Resolve a Service's target ports on a pod; ``[None]`` if it is headless without ports."""
     if not service.spec.ports:
         return [None] if service.spec.cluster_ip == HEADLESS else []
     found = ((port, find_port(pod, port)) for port in service.spec.ports)
@@ -123,7 +123,7 @@ def _order(address: EndpointAddress) -> tuple[str, str]:
 
 
 def truncated(subsets: Subsets) -> Subsets:
-    """Return the subsets with `CAPACITY` addresses at most, ready ones first, each its share."""
+    """Truncate subsets proportionally to `CAPACITY` addresses, preferring ready addresses."""
     ready = sum(len(s.addresses) for s in subsets)
     waiting = sum(len(s.not_ready_addresses) for s in subsets)
     if ready + waiting <= CAPACITY:

@@ -1,4 +1,4 @@
-"""Keep the Endpoints of a service equal to the pods that it means.
+"""Reconcile a Service's Endpoints with the pods that it selects.
 
 See: upstream ``pkg/controller/endpoint``.
 """
@@ -39,16 +39,17 @@ MANAGED_BY = "endpoints.kubernetes.io/managed-by"
 IS_HEADLESS = "service.kubernetes.io/headless"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
 LEADER = "control-plane.alpha.kubernetes.io/leader"
-"""An annotation of Endpoints that are the lock of an election, and so have no service."""
+"""The annotation on Endpoints that serve as a leader election lock and have no Service."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class EndpointsController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        period: Seconds by which changes of pods are held back, so that one write answers many.
-        stale: By key, the version that the controller has replaced: the cache may still have it.
+        period: Seconds to delay a sync after a pod change, to batch changes into one write.
+        stale: The last ``resourceVersion`` that the controller replaced, by key. It is used to
+            detect a stale cache.
     """
 
     client: Client
@@ -66,11 +67,11 @@ class EndpointsController:
 
 
 async def sync_service(ec: EndpointsController, key: str) -> None:
-    """Bring the Endpoints of a service up to date; delete those of a service that is gone.
+    """Update a Service's Endpoints, or delete them if the Service no longer exists.
 
     Raises:
         RuntimeError: The cache is behind the controller's own writes.
-        StatusError: The server refused a write.
+        StatusError: The API server rejected a write.
     """
     service, old = ec.services.indexer.get(key), ec.endpoints.indexer.get(key)
     if service is None:
@@ -100,7 +101,7 @@ def _meta(service: Service) -> ObjectMeta:
 
 
 def is_up_to_date(old: Endpoints, service: Service, whole: Subsets) -> bool:
-    """Whether there is nothing to write."""
+    """Whether the Endpoints already match the desired state."""
     return (
         (old.subsets == whole or _same_but_for_order(old.subsets, whole))
         and old.metadata.labels == labels_of(service)
@@ -124,7 +125,7 @@ def _counts(subsets: Subsets) -> tuple[int, int]:
 
 
 def labels_of(service: Service) -> dict[str, str]:
-    """Return the labels of a service's Endpoints: its own, and who keeps them."""
+    """Return the Service's labels, plus the managed-by label and the headless label if needed."""
     own = {k: v for k, v in service.metadata.labels.items() if k != IS_HEADLESS}
     return {**own, **({IS_HEADLESS: ""} if is_headless(service) else {}), MANAGED_BY: AGENT}
 
@@ -132,7 +133,7 @@ def labels_of(service: Service) -> dict[str, str]:
 async def write(
     ec: EndpointsController, service: Service, old: Endpoints | None, new: Endpoints
 ) -> None:
-    """Create or change the Endpoints of a service."""
+    """Create or update a Service's Endpoints."""
     key = object_key(service)
     try:
         if old is None:
@@ -155,7 +156,7 @@ async def write(
 
 
 async def forget(ec: EndpointsController, key: str) -> None:
-    """Delete the Endpoints of a service that is gone, and what is remembered of it."""
+    """Delete the Endpoints of a deleted Service, and clear its in-memory state."""
     ec.triggers.forget(key)
     ec.entries.forget(key)
     ec.stale.pop(key, None)
@@ -174,7 +175,7 @@ def new_endpoints_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> EndpointsController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     measured = queue_metrics(metrics, QUEUE, clock)
     ec = EndpointsController(
         client,
@@ -209,7 +210,7 @@ def new_endpoints_controller(
 
 
 async def run(ec: EndpointsController, workers: int = 5) -> None:
-    """Start the workers, and look once at Endpoints whose service has gone meanwhile."""
+    """Start the workers, and enqueue existing Endpoints in case their Service was deleted."""
     for cache in (ec.services, ec.pods, ec.endpoints):
         await cache.processor.synced.wait()
     sync = giving_up(partial(sync_service, ec), ec.queue, ec.clock, ec.trace, AGENT)

@@ -1,4 +1,4 @@
-"""How the Endpoints controller joins."""
+"""Register the Endpoints controller."""
 
 from __future__ import annotations
 

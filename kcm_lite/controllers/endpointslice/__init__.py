@@ -1,4 +1,4 @@
-"""EndpointSlices: who is behind a service, in lists of a hundred, kept up to date pod by pod.
+"""The EndpointSlice controller lists a Service's pods in slices of 100 endpoints by default.
 
-Start with ``sync``. ``content`` says what belongs into slices, ``packing`` into which of them.
+Start with ``sync``. ``content`` builds the endpoints, and ``packing`` assigns them to slices.
 """

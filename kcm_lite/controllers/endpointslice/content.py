@@ -1,4 +1,4 @@
-"""What belongs into the slices of a service: an endpoint for each pod, ports, labels, hints.
+"""The contents of a Service's EndpointSlices: one endpoint per pod, ports, labels and hints.
 
 See: upstream ``k8s.io/endpointslice/utils.go`` and ``trafficdist``.
 """
@@ -32,13 +32,13 @@ from kcm_lite.reconcile.servicepods import addresses_of, find_port, has_hostname
 ZONE = "topology.kubernetes.io/zone"
 RESERVED = (SERVICE_NAME, MANAGED_BY, IS_HEADLESS)
 NEAR = ("PreferClose", "PreferSameZone", "PreferSameNode")
-"""Traffic distributions that keep connections near."""
+"""The ``trafficDistribution`` values that prefer nearby endpoints."""
 
 Ports = tuple[EndpointPort, ...]
 
 
 def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> Endpoint:
-    """Return a pod as a service sees it."""
+    """Build the endpoint for a pod."""
     meta = pod.metadata
     serving, terminating = is_pod_ready(pod), meta.deletion_timestamp is not None
     ready = service.spec.publish_not_ready_addresses or (serving and not terminating)
@@ -60,14 +60,14 @@ def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> E
 
 
 def _has_automatic_topology(service: Service) -> bool:
-    """Whether an annotation overrules the traffic distribution; its older name comes first."""
+    """Whether an annotation overrides ``trafficDistribution``. The deprecated one wins."""
     said = service.metadata.annotations
     mode = said.get("service.kubernetes.io/topology-mode")
     return said.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
 
 
 def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None:
-    """Return whose connections an endpoint should take, if the service wants them to stay near."""
+    """Return an endpoint's zone and node hints, if the Service prefers nearby endpoints."""
     if distribution not in NEAR or not endpoint.conditions.ready:
         return None
     out = {}
@@ -79,7 +79,7 @@ def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None
 
 
 def ports_of(service: Service, pod: Pod) -> Ports:
-    """Return the ports of a pod that a service leads to; those that it lacks are left out."""
+    """Resolve a Service's target ports on a pod, omitting ports that the pod lacks."""
     if not service.spec.ports and service.spec.cluster_ip == HEADLESS:
         return ()
     found = ((port, find_port(pod, port)) for port in service.spec.ports)
@@ -93,7 +93,7 @@ def ports_of(service: Service, pod: Pod) -> Ports:
 
 
 def labels_of(service: Service) -> dict[str, str]:
-    """Return the labels of a service's slices: its own, and whose they are."""
+    """Return the labels for a Service's slices: its own labels plus the reserved ones."""
     own = {k: v for k, v in service.metadata.labels.items() if k not in RESERVED}
     headless = {IS_HEADLESS: ""} if is_headless(service) else {}
     return {**own, **headless, SERVICE_NAME: service.metadata.name, MANAGED_BY: MANAGER}
@@ -106,14 +106,14 @@ def has_labels_of(found: EndpointSlice, service: Service) -> bool:
 
 
 def new_slice(service: Service, ports: Ports, family: str) -> EndpointSlice:
-    """Return a slice without endpoints, which the service owns."""
+    """Return an empty slice owned by the Service."""
     return slice_owned_by(service, labels_of(service), ports, family)
 
 
 def slice_owned_by(
     owner: Object, labels: Mapping[str, str], ports: Ports, family: str
 ) -> EndpointSlice:
-    """Return a slice without endpoints, which somebody owns and which is named after it."""
+    """Return an empty slice that is owned by ``owner`` and named after it."""
     meta = owner.metadata
     return EndpointSlice(
         metadata=ObjectMeta(

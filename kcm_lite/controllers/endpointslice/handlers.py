@@ -1,4 +1,4 @@
-"""What wakes the EndpointSlice controller: services, pods, and slices that others have changed."""
+"""Event handlers for Services, pods and externally modified EndpointSlices."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from kcm_lite.trace import Trace
 
 QUEUE = "endpoint_slice"
 SLICE_DELAY = 1.0
-"""Seconds until a slice that somebody else has changed is looked at."""
+"""Seconds to delay a sync after another client modifies a slice."""
 
 
 def new_endpoint_slice_controller(
@@ -44,14 +44,14 @@ def new_endpoint_slice_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> EndpointSliceController:
-    """Build the controller and subscribe it; ``sync.run`` starts it.
+    """Build the controller and add its event handlers. ``sync.run`` starts it.
 
     Args:
-        most: How many endpoints a slice has at most.
-        period: Seconds by which changes of pods are held back.
+        most: The maximum number of endpoints per slice.
+        period: Seconds to delay a sync after a pod change.
 
     Raises:
-        ValueError: No endpoint fits into a slice.
+        ValueError: ``most`` is less than 1.
     """
     if most < 1:
         raise ValueError(f"--max-endpoints-per-slice: got {most}, want a number >= 1")
@@ -76,9 +76,9 @@ def new_endpoint_slice_controller(
 def patient_queue(
     name: str, longest: float, clock: Clock, trace: Trace | None, metrics: Registry | None
 ) -> RateLimitingQueue[str]:
-    """Return a queue that waits a second after the first error, and up to ``longest`` later on.
+    """Return a work queue whose backoff starts at one second and is capped at ``longest``.
 
-    One sync may write many slices, and every node reads each of them.
+    Retries are slow because one sync may write many slices, and every node watches all of them.
     """
     limiter = MaxOfRateLimiter[str](
         ItemExponentialFailureRateLimiter(1.0, longest), BucketRateLimiter(10, 100, clock)
@@ -88,7 +88,7 @@ def patient_queue(
 
 
 def subscribe(ec: EndpointSliceController, informers: SharedInformerFactory) -> None:
-    """Let the controller hear of what concerns it."""
+    """Add the controller's event handlers."""
 
     def on_service(service: Service | Tombstone[Service], initial: bool = False) -> None:
         ec.queue.add(object_key(last_state(service)))
@@ -118,7 +118,7 @@ def watch_slices(
     manager: str,
     look_again: Callable[[EndpointSlice], None],
 ) -> None:
-    """Call ``look_again`` with the slices of ``manager`` that somebody else has changed."""
+    """Call ``look_again`` when another client modifies a slice that ``manager`` manages."""
 
     def on_slice(old: EndpointSlice, new: EndpointSlice) -> None:
         was, is_now = is_ours(old, manager), is_ours(new, manager)

@@ -1,8 +1,8 @@
-"""Into which slices endpoints go: as few writes as possible come before as few slices as possible.
+"""Assign endpoints to slices, minimizing writes first and the number of slices second.
 
-Each change is sent to every node of a cluster. So a slice that loses endpoints is not filled up
-from others, and new endpoints go first into slices that must be written anyway.
-See: upstream ``k8s.io/endpointslice/reconciler.go``.
+Every change is sent to every node. The controller therefore does not rebalance slices that lose
+endpoints, and it prefers to add new endpoints to slices that it must update anyway. See: upstream
+``k8s.io/endpointslice/reconciler.go``.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ from kcm_lite.controllers.endpointslice.content import (
 
 Identity = tuple[tuple[str, ...], str | None, str]
 Wanted = dict[Identity, Endpoint]
-"""Endpoints by what makes them the same after a change: addresses, host name, pod."""
+"""The desired endpoints, keyed by addresses, hostname and pod name."""
 
 
 def identity(endpoint: Endpoint) -> Identity:
-    """Return what makes an endpoint the same one after a change."""
+    """Return the key that identifies an endpoint across updates."""
     pod = endpoint.target_ref.name if endpoint.target_ref is not None else ""
     addresses = endpoint.addresses
     return tuple(addresses if len(addresses) == 1 else sorted(addresses)), endpoint.hostname, pod
@@ -51,11 +51,11 @@ def pack(
     """Plan the writes for the endpoints that have the same ports.
 
     Args:
-        plan: Where the writes go.
+        plan: The plan to add the writes to.
         existing: The slices with these ports.
-        wanted: The endpoints; used up.
-        blank: A new slice with these ports.
-        most: How many endpoints a slice has at most.
+        wanted: The desired endpoints. Entries are removed as they are placed.
+        blank: An empty slice with these ports.
+        most: The maximum number of endpoints per slice.
     """
     same, changed = [], []
     for old in existing:
@@ -66,12 +66,12 @@ def pack(
             changed.append(_with(old, kept, service))
         else:
             same.append(old)
-    changed.sort(key=lambda s: -len(s.endpoints))  # the fullest is filled up first
+    changed.sort(key=lambda s: -len(s.endpoints))  # fill the fullest slice first
     for i, old in enumerate(changed):
         changed[i] = _with(old, [*old.endpoints, *_take(wanted, most - len(old.endpoints))])
     while wanted:
         room = [s for s in same if len(s.endpoints) + len(wanted) <= most]
-        if room and len(wanted) < most:  # into the one that is fullest afterwards
+        if room and len(wanted) < most:  # use the fullest slice that has room for all of them
             target = max(room, key=lambda s: len(s.endpoints))
             same.remove(target)
             changed.append(_with(target, [*target.endpoints, *_take(wanted, most)], service))
@@ -81,7 +81,7 @@ def pack(
 
 
 def _take(wanted: Wanted, most: int) -> list[Endpoint]:
-    """Take up to so many endpoints out, the first ones first."""
+    """Remove and return the first ``most`` endpoints."""
     return [wanted.pop(key) for key in [*wanted][: max(most, 0)]]
 
 
@@ -104,7 +104,7 @@ def overwritten(old: EndpointSlice, new: EndpointSlice) -> EndpointSlice:
 def reuse(
     plan: Plan, over: Callable[[EndpointSlice, EndpointSlice], EndpointSlice] = overwritten
 ) -> None:
-    """Write new slices over those that would be deleted: one write instead of two."""
+    """Reuse slices that would be deleted, turning a delete and a create into one update."""
     while plan.create and plan.delete:
         new, old = plan.create.pop(), plan.delete.pop(0)
         plan.update.append(over(old, new))
@@ -117,7 +117,7 @@ def plan_writes(
     family: str,
     most: int = 100,
 ) -> Plan:
-    """Plan what makes slices hold exactly the wanted endpoints, by their ports.
+    """Plan the writes that make the slices match the desired endpoints, grouped by port.
 
     A service without endpoints has one empty slice.
     """
@@ -142,7 +142,7 @@ def plan_writes(
 
 
 def _is_owned(found: EndpointSlice, service: Service) -> bool:
-    """Whether a slice is this service's, not that of an older one of the same name."""
+    """Whether this Service owns a slice, rather than an earlier Service with the same name."""
     return any(ref.uid == service.metadata.uid for ref in found.metadata.owner_references)
 
 

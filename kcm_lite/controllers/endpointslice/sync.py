@@ -1,4 +1,4 @@
-"""Keep the slices of a service equal to the pods that it means.
+"""Reconcile a Service's EndpointSlices with the pods that it selects.
 
 See: chapter *Endpoints*; upstream ``pkg/controller/endpointslice`` and ``k8s.io/endpointslice``.
 """
@@ -68,7 +68,7 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
 async def reconcile(
     ec: EndpointSliceController, service: Service, slices: list[EndpointSlice]
 ) -> list[str]:
-    """Write the slices of each address family of a service, delete others; return the errors."""
+    """Write the slices for each of a Service's IP families, delete the rest, return errors."""
     key, pods = object_key(service), pods_of(service, ec.pods.indexer)
     changed, families = ec.triggers.of(service, pods), service.spec.ip_families or ("IPv4",)
     plans, errors = [], []
@@ -89,12 +89,12 @@ async def reconcile(
 
 
 def slices_of(ec: EndpointSliceController, service: Service) -> list[EndpointSlice]:
-    """Return the slices that the controller keeps for a service, without those on their way out."""
+    """Return this controller's slices for a Service, excluding those being deleted."""
     return slices_kept(ec.slices, object_key(service), MANAGER)
 
 
 def slices_kept(slices: Cache[EndpointSlice], key: str, manager: str) -> list[EndpointSlice]:
-    """Return the slices that ``manager`` keeps for a service, without those on their way out."""
+    """Return the slices that ``manager`` manages for a Service, excluding those being deleted."""
     return [
         found
         for found in slices.indexer.by_index(NAMESPACE_INDEX, split_key(key)[0])
@@ -107,7 +107,7 @@ def slices_kept(slices: Cache[EndpointSlice], key: str, manager: str) -> list[En
 def wanted_endpoints(
     ec: EndpointSliceController, service: Service, pods: list[Pod], family: str
 ) -> tuple[dict[Ports, Wanted], list[str]]:
-    """Return the endpoints that a service should have, by their ports.
+    """Return a Service's desired endpoints, grouped by port.
 
     Returns:
         The endpoints, and the pods that were left out because their node is not known.
@@ -139,10 +139,10 @@ def _entry(service: Service, pod: Pod) -> Entry | None:
 async def write(
     ec: EndpointSliceController, service: Service, plan: Plan, changed: datetime | None
 ) -> None:
-    """Carry out a plan, and say since when it was due.
+    """Apply a plan, annotating the slices with the time of the change that triggered it.
 
     Raises:
-        ConnectionError: Names the write that has failed; the rest of the plan was not tried.
+        ConnectionError: A write failed. The message identifies it, and later writes are skipped.
     """
     steps = [("create", Plan(create=[_since(s, changed)])) for s in plan.create]
     steps += [(f"update {s.metadata.name}", Plan(update=[_since(s, changed)])) for s in plan.update]
@@ -160,16 +160,16 @@ async def write(
 
 
 async def carry_out(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
-    """Write what is planned.
+    """Perform the writes in a plan.
 
     Args:
-        client: Who writes.
-        written: Where the writes are remembered.
-        plan: What is written.
-        create: Whether new slices are; the owner may be on its way out.
+        client: The API client.
+        written: The tracker that records the writes.
+        plan: The writes to perform.
+        create: Whether to create new slices. Pass False if the owner is being deleted.
 
     Raises:
-        StatusError: The server refused a write; the rest of the plan was not tried.
+        StatusError: The API server rejected a write; the rest of the plan was not tried.
     """
     for found in plan.create if create else ():
         written.note(await client.create(found))
@@ -186,7 +186,7 @@ def _since(found: EndpointSlice, changed: datetime | None) -> EndpointSlice:
 
 
 def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Plan) -> None:
-    """Put into the trace which slices a controller has written for a service."""
+    """Record in the trace which slices a controller wrote for a Service."""
     if trace is None or not trace.detail:
         return
     for what, slices in (("new", plan.create), ("changed", plan.update), ("deleted", plan.delete)):
@@ -197,7 +197,7 @@ def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Plan) -> Non
 
 
 async def run(ec: EndpointSliceController, workers: int = 5) -> None:
-    """Start the workers once the caches hold their first lists."""
+    """Start the workers once the caches have synced."""
     for cache in (ec.services, ec.pods, ec.nodes, ec.slices):
         await cache.processor.synced.wait()
     sync = giving_up(partial(sync_service, ec), ec.queue, ec.clock, ec.trace, AGENT)

@@ -1,4 +1,4 @@
-"""What the EndpointSlice controller is: its fields, and what it remembers of its own writes."""
+"""The EndpointSlice controller's state, and the tracker for its own writes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ GOING = -1
 
 @dataclass(slots=True)
 class Entry:
-    """A pod in a service: its ports, and its endpoint on this node for each family of addresses."""
+    """Cached data for one of a Service's pods: its ports, node and endpoint per IP family."""
 
     ports: tuple[EndpointPort, ...]
     node: Node | None = None
@@ -39,32 +39,32 @@ def service_key(found: EndpointSlice) -> str:
 
 
 def is_ours(found: EndpointSlice, manager: str = MANAGER) -> bool:
-    """Whether a controller looks after a slice: others may make some of their own."""
+    """Whether ``manager`` manages a slice. Other clients can create slices too."""
     return found.metadata.labels.get(MANAGED_BY) == manager
 
 
 class Written:
     """The generations of the slices that the controller wrote, by service and uid.
 
-    A cache that does not have them yet must not be acted upon.
+    The controller must not act on a cache that does not reflect these writes yet.
     """
 
     def __init__(self) -> None:
         self._of: dict[str, dict[str, int]] = {}
 
     def note(self, found: EndpointSlice, generation: int | None = None) -> None:
-        """Remember a write; `GOING` for a deletion."""
+        """Record a write. Pass `GOING` as the generation for a deletion."""
         meta = found.metadata
         own = self._of.setdefault(service_key(found), {})
         own[meta.uid] = meta.generation if generation is None else generation
 
     def is_news(self, found: EndpointSlice) -> bool:
-        """Whether somebody else has changed a slice, or made it."""
+        """Whether another client created or modified a slice."""
         known = self._of.get(service_key(found), {}).get(found.metadata.uid)
         return known is None or found.metadata.generation > known
 
     def is_behind(self, key: str, slices: list[EndpointSlice]) -> bool:
-        """Whether these slices, from the cache, are older than what was written."""
+        """Whether the cached slices are older than the controller's own writes."""
         written = self._of.get(key, {})
         seen = {s.metadata.uid: s.metadata.generation for s in slices}
         for uid, generation in written.items():
@@ -76,22 +76,22 @@ class Written:
         return False
 
     def was_deleted_by_others(self, found: EndpointSlice) -> bool:
-        """Forget a slice that is gone; tell whether the controller did not delete it itself."""
+        """Stop tracking a deleted slice, and return whether another client deleted it."""
         known = self._of.get(service_key(found), {}).pop(found.metadata.uid, None)
         return known is not None and known != GOING
 
     def forget(self, key: str) -> None:
-        """Forget a service that is gone."""
+        """Stop tracking a deleted Service."""
         self._of.pop(key, None)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class EndpointSliceController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        most: How many endpoints a slice has at most.
-        period: Seconds by which changes of pods are held back, so that one write answers many.
+        most: The maximum number of endpoints per slice.
+        period: Seconds to delay a sync after a pod change, to batch changes into one write.
     """
 
     client: Client

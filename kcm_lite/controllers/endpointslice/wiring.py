@@ -1,4 +1,4 @@
-"""How the EndpointSlice controller joins."""
+"""Register the EndpointSlice controller."""
 
 from __future__ import annotations
 

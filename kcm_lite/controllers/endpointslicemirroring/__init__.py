@@ -1,4 +1,4 @@
-"""EndpointSlice mirroring: Endpoints that people write by hand become slices, which proxies read.
+"""The mirroring controller copies user-managed Endpoints to EndpointSlices for kube-proxy.
 
-Start with ``sync``. ``content`` says what the slices hold.
+Start with ``sync``. ``content`` builds the slices.
 """

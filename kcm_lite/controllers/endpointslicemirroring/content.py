@@ -1,4 +1,4 @@
-"""What slices hold of Endpoints: one slice for each family of addresses and each group of ports.
+"""Convert Endpoints to EndpointSlices, with one slice per IP family and group of ports.
 
 See: upstream ``pkg/controller/endpointslicemirroring/reconciler.go``.
 """
@@ -29,17 +29,17 @@ from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 
 FAMILIES = ("IPv4", "IPv6")
 NOT_COPIED = (TRIGGER_TIME, "kubectl.kubernetes.io/last-applied-configuration")
-"""Annotations that are about the Endpoints themselves."""
+"""Annotations that describe the Endpoints object itself and are not mirrored."""
 
 
 @dataclass(slots=True)
 class Content:
-    """What the slices of some Endpoints should hold.
+    """The desired contents of the slices that mirror an Endpoints object.
 
     Attributes:
-        groups: The endpoints, by family and ports.
-        invalid: How many addresses are none.
-        skipped: How many addresses were left out, those included.
+        groups: The endpoints, by IP family and ports.
+        invalid: The number of invalid addresses.
+        skipped: The number of skipped addresses, including invalid ones.
     """
 
     groups: dict[str, dict[Ports, Wanted]] = field(
@@ -50,7 +50,7 @@ class Content:
 
 
 def content_of(endpoints: Endpoints, most: int) -> Content:
-    """Return what the slices should hold: up to ``most`` addresses a subset, ready ones first."""
+    """Return the desired contents: up to ``most`` addresses per subset, ready ones first."""
     out = Content()
     for subset in repacked(endpoints.subsets):
         ports, added = ports_of(subset.ports), 0
@@ -70,7 +70,7 @@ def content_of(endpoints: Endpoints, most: int) -> Content:
 
 
 def parsed(text: str) -> IPv4Address | IPv6Address | None:
-    """Read an address as Go does: zeros may lead a number, and IPv4 may be written as IPv6."""
+    """Parse an IP address like upstream, accepting leading zeros and IPv4-mapped addresses."""
     if ":" not in text:
         text = re.sub(r"\b0+(?=\d)", "", text)
     try:
@@ -83,7 +83,7 @@ def parsed(text: str) -> IPv4Address | IPv6Address | None:
 
 
 def endpoint_of(address: EndpointAddress, ip: IPv4Address | IPv6Address, ready: bool) -> Endpoint:
-    """Return an address as slices have it."""
+    """Convert an Endpoints address to an EndpointSlice endpoint."""
     return Endpoint(
         addresses=(str(ip),),
         conditions=EndpointConditions(ready=ready),
@@ -94,7 +94,7 @@ def endpoint_of(address: EndpointAddress, ip: IPv4Address | IPv6Address, ready: 
 
 
 def ports_of(ports: Iterable[SubsetPort]) -> Ports:
-    """Return ports as slices have them, in an order that does not depend on how they came."""
+    """Convert ports to EndpointSlice ports, in a canonical order."""
     found = (
         EndpointPort(
             name=p.name, protocol=p.protocol or "TCP", port=p.port, app_protocol=p.app_protocol
@@ -110,7 +110,7 @@ def plan_writes(
     wanted: Mapping[Ports, Wanted],
     family: str,
 ) -> Plan:
-    """Plan what makes the slices of a family hold the wanted endpoints: one slice a group."""
+    """Plan the writes for one IP family, with one slice per group of ports."""
     plan, by_ports = Plan(), dict[Ports, list[EndpointSlice]]()
     for old in existing:
         by_ports.setdefault(old.ports, []).append(old)
@@ -142,7 +142,7 @@ def new_slice(endpoints: Endpoints, ports: Ports, family: str, wanted: Wanted) -
 
 
 def overwritten(old: EndpointSlice, new: EndpointSlice) -> EndpointSlice:
-    """Return a slice that keeps its name, and has all else from another one."""
+    """Return ``old`` with the contents, labels, annotations and owners of ``new``."""
     meta = replace(
         old.metadata,
         labels=new.metadata.labels,

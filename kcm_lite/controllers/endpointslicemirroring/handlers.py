@@ -1,7 +1,8 @@
-"""What wakes the mirroring controller: Endpoints, their services, and slices that others changed.
+"""Event handlers for Endpoints, Services and externally modified mirrored slices.
 
-Most Endpoints belong to a service with a selector, and a controller keeps them. So a change counts
-only if a service without one and Endpoints are both there, or were: nothing else can change a copy.
+Most Endpoints belong to a Service with a selector and are not mirrored. A change therefore triggers
+a sync only if both a Service without a selector and its Endpoints exist, or existed before the
+change.
 """
 
 from __future__ import annotations
@@ -37,11 +38,11 @@ def new_mirroring_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> MirroringController:
-    """Build the controller and subscribe it; ``sync.run`` starts it.
+    """Build the controller and add its event handlers. ``sync.run`` starts it.
 
     Args:
-        most: How many addresses of a subset are copied.
-        period: Seconds by which the answer to changed slices is held back.
+        most: The maximum number of addresses to mirror per subset.
+        period: Seconds to delay a sync after a slice changes.
     """
     mc = MirroringController(
         client,
@@ -60,7 +61,7 @@ def new_mirroring_controller(
 
 
 def subscribe(mc: MirroringController, informers: SharedInformerFactory) -> None:
-    """Let the controller hear of what concerns it."""
+    """Add the controller's event handlers."""
 
     def on_service(old: Service | None, new: Service | None) -> None:
         service = new if new is not None else old

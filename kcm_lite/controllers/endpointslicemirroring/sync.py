@@ -1,4 +1,4 @@
-"""Keep slices equal to the Endpoints that people write for a service without a selector.
+"""Reconcile EndpointSlices with the user-managed Endpoints of a Service without a selector.
 
 See: upstream ``pkg/controller/endpointslicemirroring``.
 """
@@ -23,11 +23,11 @@ from kcm_lite.reconcile.worker import start_workers
 
 
 async def sync_endpoints(mc: MirroringController, key: str) -> None:
-    """Bring the copies of some Endpoints up to date; delete those that nobody wants any more.
+    """Update the slices that mirror an Endpoints object, and delete obsolete ones.
 
     Raises:
         RuntimeError: The cache is behind the controller's own writes.
-        StatusError: The server refused a write.
+        StatusError: The API server rejected a write.
     """
     slices = slices_kept(mc.slices, key, MANAGER)
     if mc.written.is_behind(key, slices):
@@ -50,7 +50,7 @@ async def sync_endpoints(mc: MirroringController, key: str) -> None:
 
 
 async def write(mc: MirroringController, key: str, plan: Plan, *, create: bool) -> None:
-    """Carry out a plan; a namespace that is being deleted gets nothing new, which is no error."""
+    """Apply a plan, ignoring creations that are rejected because the namespace is terminating."""
     try:
         await carry_out(mc.client, mc.written, plan, create=create)
     except Forbidden as error:
@@ -61,7 +61,7 @@ async def write(mc: MirroringController, key: str, plan: Plan, *, create: bool) 
 
 
 def warn(mc: MirroringController, endpoints: Endpoints, content: Content) -> None:
-    """Tell whoever wrote the Endpoints which addresses are missing in the copies."""
+    """Record warning events for addresses that were not mirrored."""
     if content.invalid:
         text = f"Skipped {content.invalid} invalid IP addresses when mirroring to EndpointSlices"
         mc.recorder.event(endpoints, "Warning", "InvalidIPAddress", text)
@@ -74,7 +74,7 @@ def warn(mc: MirroringController, endpoints: Endpoints, content: Content) -> Non
 
 
 async def run(mc: MirroringController, workers: int = 5) -> None:
-    """Start the workers once the caches hold their first lists."""
+    """Start the workers once the caches have synced."""
     for cache in (mc.services, mc.endpoints, mc.slices):
         await cache.processor.synced.wait()
     sync = partial(sync_endpoints, mc)

@@ -1,4 +1,4 @@
-"""What the mirroring controller is: its fields, and which Endpoints it copies."""
+"""The mirroring controller's state, and the rules for which Endpoints it mirrors."""
 
 from __future__ import annotations
 
@@ -17,27 +17,27 @@ AGENT = "endpointslicemirroring-controller"
 MANAGER = "endpointslicemirroring-controller.k8s.io"
 SKIP_MIRROR = "endpointslice.kubernetes.io/skip-mirror"
 LEADER = "control-plane.alpha.kubernetes.io/leader"
-"""The annotation of Endpoints that are a lock for an election, as they were before Leases."""
+"""The annotation on Endpoints used as a leader election lock, a practice that predates Leases."""
 
 
 def should_mirror(endpoints: Endpoints) -> bool:
-    """Whether Endpoints want to be copied; the service decides, too."""
+    """Whether an Endpoints object is eligible for mirroring. Its Service must also qualify."""
     meta = endpoints.metadata
     return meta.labels.get(SKIP_MIRROR) != "true" and LEADER not in meta.annotations
 
 
 def is_by_hand(service: Service | None) -> bool:
-    """Whether people write the Endpoints of a service: no selector says which pods are meant."""
+    """Whether a Service has no selector, which means that users manage its Endpoints."""
     return service is not None and not service.spec.selector
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class MirroringController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        most: How many addresses of a subset are copied.
-        period: Seconds by which the answer to changed slices is held back.
+        most: The maximum number of addresses to mirror per subset.
+        period: Seconds to delay a sync after a slice changes.
     """
 
     client: Client

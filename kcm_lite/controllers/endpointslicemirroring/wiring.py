@@ -1,4 +1,4 @@
-"""How the mirroring controller joins."""
+"""Register the mirroring controller."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The garbage collector: deletes what has lost its owners, and waits where an owner has to wait.
+"""The garbage collector deletes objects whose owners are gone and handles cascading deletion.
 
-``graph`` follows every object, ``attempts`` decides about one of them, ``sync`` runs the workers,
-``dump`` is the debug page.
+``graph`` tracks the owners of every object, ``attempts`` processes a single object, ``sync`` runs
+the workers, and ``dump`` serves the debug endpoint.
 """
 
 from kcm_lite._moved import names_of

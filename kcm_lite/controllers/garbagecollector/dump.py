@@ -14,10 +14,10 @@ GRAPHVIZ = "text/vnd.graphviz"
 
 
 def answer(graph: Graph, path: str, query: Mapping[str, Sequence[str]]) -> tuple[str, str] | None:
-    """Answer a request: ``/graph``, or ``/graph?uid=...`` for what hangs together with an object.
+    """Serve ``/graph``, or ``/graph?uid=...`` for the subgraph connected to an object.
 
     Returns:
-        Content type and body; None if there is no such path.
+        The content type and body, or None for an unknown path.
     """
     if path != "/graph":
         return None
@@ -27,7 +27,7 @@ def answer(graph: Graph, path: str, query: Mapping[str, Sequence[str]]) -> tuple
 
 
 def connected(graph: Graph, uids: Iterable[str]) -> dict[str, Node]:
-    """Return the nodes that can be reached from some, along references in either direction."""
+    """Return the nodes reachable from ``uids`` through owner references in either direction."""
     found: dict[str, Node] = {}
     waiting = list(uids)
     for uid in waiting:
@@ -61,7 +61,7 @@ def dot(nodes: Iterable[Node]) -> str:
 
 
 def vertex(who: Identity, node: Node | None) -> str:
-    """Return one node with what is known of it; without a node, it is missing from the graph."""
+    """Return the DOT statement for a node. If ``node`` is None, label it as missing."""
     group, _, version = who.api_version.rpartition("/")
     kind = ".".join(filter(None, (who.kind, version, group)))
     state = {
@@ -87,5 +87,5 @@ def vertex(who: Identity, node: Node | None) -> str:
 
 
 def quote(text: str) -> str:
-    """Return a text in quotation marks."""
+    """Return a quoted and escaped string."""
     return json.dumps(text, ensure_ascii=False)

@@ -1,4 +1,4 @@
-"""How the garbage collector joins."""
+"""Register the garbage collector."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
-"""HorizontalPodAutoscaler: as many pods as their load needs.
+"""The HorizontalPodAutoscaler (HPA) controller scales a workload to match its load.
 
-Start with ``sync``. ``calculator`` turns metrics into a number of pods, ``metrics`` asks for them,
-``behavior`` slows the number down, ``status`` reports.
+Start with ``sync``. ``metrics`` fetches metrics, ``calculator`` converts them to a replica count,
+``behavior`` limits the rate of scaling, and ``status`` updates the status.
 """

@@ -1,7 +1,8 @@
-"""How fast the number of pods may follow the metrics.
+"""HPA scaling behavior: stabilization windows and scaling policies.
 
-A recommendation counts for some time, so that a short dip or peak changes nothing; and only so many
-pods may come or go in a period. See: chapter *Autoscaling*; upstream ``normalizeDesiredReplicas``.
+A stabilization window takes recent recommendations into account, so that brief dips and spikes do
+not cause flapping. Scaling policies limit how many pods can be added or removed per period. See:
+chapter *Autoscaling*; upstream ``normalizeDesiredReplicas``.
 """
 
 from __future__ import annotations
@@ -35,11 +36,11 @@ TOO_MANY = "TooManyReplicas", "the desired replica count is more than the maximu
 TOO_FEW = "TooFewReplicas", "the desired replica count is less than the minimum replica count"
 
 Why = tuple[str, str]
-"""Reason and message of a condition."""
+"""The reason and message of a condition."""
 
 
 class Bounds(NamedTuple):
-    """What the number of pods is now, and its limits."""
+    """The current, minimum and maximum replica counts."""
 
     current: int
     least: int
@@ -47,7 +48,7 @@ class Bounds(NamedTuple):
 
 
 class Limited(NamedTuple):
-    """A number of pods, with what it says under AbleToScale and ScalingLimited."""
+    """A replica count, with the reasons for the AbleToScale and ScalingLimited conditions."""
 
     replicas: int
     stabilized: Why
@@ -63,15 +64,15 @@ def normalize(
     now: float,
     window: float,
 ) -> Limited:
-    """Return how many pods there should be now, if the metrics ask for ``desired``.
+    """Apply stabilization and scaling limits to a recommended replica count.
 
     Args:
-        memory: What was asked for and done before; the number is added to it.
-        behavior: The autoscaler's own rules; None: those from before there were any.
-        bounds: Of the number.
-        desired: What the metrics ask for.
-        now: Second of the clock.
-        window: Seconds for which the highest recommendation counts, if no rule says otherwise.
+        memory: Past recommendations and scale events. The new recommendation is added to it.
+        behavior: The HPA's ``spec.behavior``, or None for the rules that predate that field.
+        bounds: The current, minimum and maximum replica counts.
+        desired: The replica count that the metrics recommend.
+        now: The current time, in seconds.
+        window: The default scale-down stabilization window, in seconds.
     """
     if behavior is None:
         steady, why = highest_recent(memory, desired, now, window), HIGHEST_RECENT
@@ -89,11 +90,11 @@ def normalize(
     return Limited(replicas, stabilized, limited, replicas != steady)
 
 
-# --- what was asked for before ------------------------------------------------------------------
+# ---- stabilization
 
 
 def remember(samples: list[Sample], sample: Sample, before: float) -> None:
-    """Add a sample; it takes the place of one from before a time, if there is one."""
+    """Add a sample, overwriting one older than ``before`` if there is one."""
     old = [i for i, known in enumerate(samples) if known.t < before]
     if old:
         samples[old[-1]] = sample
@@ -102,7 +103,7 @@ def remember(samples: list[Sample], sample: Sample, before: float) -> None:
 
 
 def highest_recent(memory: Memory, desired: int, now: float, window: float) -> int:
-    """Return the highest recommendation of the last time, this one included."""
+    """Return the highest recommendation in the window, including the new one."""
     recent = [s.pods for s in memory.recommendations if s.t >= now - window]
     remember(memory.recommendations, Sample(now, desired), now - window)
     return max((*recent, desired))
@@ -117,7 +118,7 @@ def stabilize(
     now: float,
     window: float,
 ) -> int:
-    """Go up no higher than the lowest recent recommendation, down no lower than the highest."""
+    """Scale up at most to the lowest recent recommendation, and down at most to the highest."""
     given = down.stabilization_window_seconds
     since_up = now - (up.stabilization_window_seconds or 0)
     since_down = now - (window if given is None else given)
@@ -128,11 +129,11 @@ def stabilize(
     return min(max(current, lowest), highest)
 
 
-# --- how many at once ---------------------------------------------------------------------------
+# ---- scaling limits
 
 
 def within_rules(bounds: Bounds, desired: int) -> tuple[int, Why]:
-    """Keep a number between its bounds, and let it at most double; four pods are always allowed."""
+    """Clamp a replica count to its bounds, and limit scale-up to ``max(2 * current, 4)``."""
     fastest = int32(max(2 * bounds.current, 4))
     if desired < bounds.least:
         return bounds.least, TOO_FEW
@@ -149,7 +150,7 @@ def within_rate(
     desired: int,
     now: float,
 ) -> tuple[int, Why]:
-    """Keep a number between its bounds, and its changes within the policies."""
+    """Clamp a replica count to its bounds and to the scaling policies."""
     current = bounds.current
     if desired > current:
         fastest = max(scale_up_limit(memory, up, current, now), current)
@@ -163,7 +164,7 @@ def within_rate(
 
 
 def scale_up_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
-    """Return up to how many pods the policies allow."""
+    """Return the highest replica count that the scale-up policies allow."""
     if rules.select_policy == "Disabled":
         return current
     proposed = [
@@ -176,7 +177,7 @@ def scale_up_limit(memory: Memory, rules: HPAScalingRules, current: int, now: fl
 
 
 def scale_down_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
-    """Return down to how many pods the policies allow."""
+    """Return the lowest replica count that the scale-down policies allow."""
     if rules.select_policy == "Disabled":
         return current
     proposed = [
@@ -191,7 +192,7 @@ def scale_down_limit(memory: Memory, rules: HPAScalingRules, current: int, now: 
 def _policies(
     memory: Memory, rules: HPAScalingRules, current: int, now: float
 ) -> Iterable[tuple[str, int, int]]:
-    """Yield type and value of each policy, and how many pods there were when its period began."""
+    """Yield each policy's type and value, and the replica count at the start of its period."""
     for policy in rules.policies or ():
         since = now - policy.period_seconds
         added, removed = (
@@ -207,7 +208,7 @@ def note_scaling(
     after: int,
     now: float,
 ) -> None:
-    """Remember a change of the number of pods, for the policies."""
+    """Record a scale event for use by the scaling policies."""
     if behavior is None:
         return
     up = after > before

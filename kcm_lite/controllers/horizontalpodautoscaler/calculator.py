@@ -1,8 +1,9 @@
-"""How many pods a metric asks for.
+"""Calculate the desired replica count from a metric.
 
-The rule is: so many that each has as much to do as it should. Pods without a metric, and pods that
-are not ready, are taken for what changes least. Amounts are in thousandths.
-See: chapter *Autoscaling*; upstream ``pkg/controller/podautoscaler/replica_calculator.go``.
+The desired count is the one that brings the load per pod to its target. For pods that lack metrics
+or are not ready, the calculation assumes the values that cause the least scaling. All values are in
+milli-units. See: chapter *Autoscaling*; upstream
+``pkg/controller/podautoscaler/replica_calculator.go``.
 """
 
 from __future__ import annotations
@@ -23,27 +24,28 @@ NO_PODS = "no pods returned by selector while calculating replica count"
 
 
 def int32(value: float) -> int:
-    """Cut a number to Go's int32, as amd64 does: what does not fit is the smallest one."""
+    """Convert to int32 as Go does on amd64, where out-of-range values become the minimum."""
     return int(value) if -(2**31) <= value <= MAX_INT32 else -(2**31)
 
 
 class Tolerances(NamedTuple):
-    """How far a ratio may be from 1 without consequence; the limits themselves still are."""
+    """How far the usage ratio can be from 1 without causing scaling. The bounds are inclusive."""
 
     down: float = 0.1
     up: float = 0.1
 
     def has(self, ratio: float) -> bool:
-        """Whether a ratio is close enough."""
+        """Whether a usage ratio is within the tolerance."""
         return 1.0 - self.down <= ratio <= 1.0 + self.up
 
 
 class StartUp(NamedTuple):
-    """How long the CPU that a new pod uses says little about its load, in seconds.
+    """The periods after a pod starts during which its CPU usage is unreliable, in seconds.
 
     Attributes:
-        cpu_initialization: A sample counts only if the pod was ready all the while.
-        initial_readiness: A pod that became unready so early was never ready.
+        cpu_initialization: During this period, a sample counts only if the pod was ready for the
+            sample's whole window.
+        initial_readiness: A pod that became unready during this period counts as never ready.
     """
 
     cpu_initialization: float = 300.0
@@ -51,7 +53,7 @@ class StartUp(NamedTuple):
 
 
 class Usage(NamedTuple):
-    """What some pods use: in relation to the target, in percent of requests, on average."""
+    """Pod usage as a ratio to the target, as a percentage of requests, and as an average."""
 
     ratio: float
     utilization: int
@@ -59,7 +61,7 @@ class Usage(NamedTuple):
 
 
 class Groups(NamedTuple):
-    """Pods by what their metrics are worth; those that are going or have failed are in none."""
+    """Pods grouped by whether their metrics are usable. Terminating or failed pods are ignored."""
 
     ready: int
     unready: frozenset[str]
@@ -74,7 +76,7 @@ def group_pods(
     now: datetime,
     start_up: StartUp,
 ) -> Groups:
-    """Sort pods by what their metrics are worth."""
+    """Classify pods as ready, unready, missing metrics or ignored."""
     ready, unready, missing, ignored = 0, set[str](), set[str](), set[str]()
     for pod in pods:
         name = pod.metadata.name
@@ -92,12 +94,12 @@ def group_pods(
 
 
 def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) -> bool:
-    """Whether the CPU that a pod uses may be that of its start."""
+    """Whether a pod's CPU sample may reflect startup instead of real load."""
     ready, started = pod_ready_condition(pod), pod.status.start_time
     if ready is None or started is None:
         return True
     since = ready.last_transition_time
-    if since is None:  # counts as long ago
+    if since is None:  # treated as a transition in the distant past
         return ready.status == "False"
     if now - started < timedelta(seconds=start_up.cpu_initialization):
         window = timedelta(seconds=metric.window)
@@ -114,18 +116,18 @@ def replicas_for(
     usage_of: Callable[[Mapping[str, int]], Usage],
     full: Callable[[str], int],
 ) -> tuple[int, Usage]:
-    """Return how many pods a metric of the pods asks for, and what they use now.
+    """Return the desired replica count for a per-pod metric, and the current usage.
 
     Args:
-        current: How many there are to be now.
-        metrics: By pod.
-        groups: What they are worth.
-        tolerances: What changes nothing.
-        usage_of: Relates the amounts of some pods to the target.
-        full: What a pod without a metric is taken to use when the others have too little to do.
+        current: The target's current ``spec.replicas``.
+        metrics: The samples, by pod name.
+        groups: The pods, as classified by `group_pods`.
+        tolerances: The range of usage ratios that does not cause scaling.
+        usage_of: Computes usage relative to the target from per-pod values.
+        full: Returns the usage to assume for a pod without metrics when scaling down.
 
     Raises:
-        ValueError: No pod has a metric that counts.
+        ValueError: No pod has a usable metric.
     """
     left_out = groups.ignored | groups.unready
     amounts = {name: m.value for name, m in metrics.items() if name not in left_out}
@@ -148,11 +150,11 @@ def replicas_for(
     return (current if tolerances.has(ratio) or turned or against else wanted), usage
 
 
-# --- metrics of pods ----------------------------------------------------------------------------
+# ---- per-pod metrics
 
 
 def utilization_of(amounts: Mapping[str, int], requests: Mapping[str, int], target: int) -> Usage:
-    """Relate what pods use to what they request; the target is a percentage."""
+    """Compute usage as a percentage of requests, and compare it with the target percentage."""
     known = [name for name in amounts if name in requests]
     used, requested = (sum(of[name] for name in known) for of in (amounts, requests))
     if requested == 0:
@@ -162,16 +164,16 @@ def utilization_of(amounts: Mapping[str, int], requests: Mapping[str, int], targ
 
 
 def average_of(amounts: Mapping[str, int], target: int) -> Usage:
-    """Relate the average of pods to a target."""
+    """Compute the average value per pod, and compare it with the target."""
     average = sum(amounts.values()) // len(amounts)
     return Usage(average / target, 0, average)
 
 
 def requests_of(pods: Iterable[Pod], resource: str, container: str = "") -> dict[str, int]:
-    """Return by pod how much of a resource it, or one container of it, requests.
+    """Return each pod's request for a resource, optionally for only one container.
 
     Raises:
-        ValueError: A container requests none, or a pod has no container of that name.
+        ValueError: A container has no request for the resource, or the named container is missing.
     """
     return {pod.metadata.name: _request(pod, resource, container) for pod in pods}
 
@@ -179,7 +181,7 @@ def requests_of(pods: Iterable[Pod], resource: str, container: str = "") -> dict
 def _request(pod: Pod, resource: str, container: str) -> int:
     name, spec = pod.metadata.name, pod.spec
     whole = spec.extra.get("resources") if not container else None
-    if whole and whole.get("requests"):  # those of the pod as a whole
+    if whole and whole.get("requests"):  # pod-level requests
         if resource not in pod_requests(spec):
             raise ValueError(f"missing pod-level request for {resource} in Pod {name}")
         return pod_requests(spec)[resource].milli_value()
@@ -196,13 +198,13 @@ def _request(pod: Pod, resource: str, container: str) -> int:
     return total
 
 
-# --- other metrics ------------------------------------------------------------------------------
+# ---- object and external metrics
 
 
 def replicas_for_total(
     current: int, total: int, target: int, tolerances: Tolerances, pods: list[Pod]
 ) -> int:
-    """Return how many pods a value asks for that should be ``target`` with the pods that run."""
+    """Return the desired replica count for a ``Value`` target, based on the ready pods."""
     ratio = total / target
     if current == 0:
         return math.ceil(ratio)
@@ -217,7 +219,7 @@ def replicas_for_total(
 def replicas_for_share(
     current: int, total: int, target: int, tolerances: Tolerances
 ) -> tuple[int, int]:
-    """Return how many pods a value asks for that they share, and the share of each now."""
+    """Return the desired replica count for an ``AverageValue`` target, and the value per pod."""
     if current > 0 and tolerances.has(total / (target * current)):
         wanted = current
     else:

@@ -1,4 +1,4 @@
-"""Ask for a metric of an autoscaler, and find out how many pods it wants.
+"""Fetch an HPA's metrics and compute the replica count that each one recommends.
 
 See: chapter *Autoscaling*; upstream ``computeReplicasForMetric`` and what it calls.
 """
@@ -38,7 +38,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalControl
 
 
 class Proposal(NamedTuple):
-    """How many pods a metric asks for, what it is called in events, and what it is now."""
+    """A metric's recommended replica count, its name in events, and its current status."""
 
     replicas: int
     name: str
@@ -46,10 +46,10 @@ class Proposal(NamedTuple):
 
 
 class MetricFailure(ValueError):
-    """A metric cannot say anything; the cause says why.
+    """A metric could not produce a recommendation. The chained exception gives the cause.
 
     Attributes:
-        reason: For the condition and the event.
+        reason: The reason to use in the condition and the event.
     """
 
     def __init__(self, reason: str, text: str) -> None:
@@ -58,10 +58,10 @@ class MetricFailure(ValueError):
 
 
 async def propose(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
-    """Return what a metric asks for.
+    """Return the recommendation for one metric.
 
     Raises:
-        MetricFailure: It cannot be had, or it does not fit the pods.
+        MetricFailure: The metric is unavailable or cannot be applied to the pods.
     """
     source = SOURCES[metric.type]
     try:
@@ -71,7 +71,7 @@ async def propose(hc: HorizontalController, view: View, metric: MetricSpec) -> P
 
 
 def failure_text(metric: MetricSpec, failure: MetricFailure) -> str:
-    """Return a failure as the event FailedComputeMetricsReplicas quotes it."""
+    """Format a failure for the FailedComputeMetricsReplicas event."""
     what = [f"{SOURCES[metric.type].title(metric)} value"]
     if metric.external is not None:
         name, shared = metric.external.metric.name, metric.external.target.average_value is not None
@@ -84,20 +84,20 @@ def failure_text(metric: MetricSpec, failure: MetricFailure) -> str:
 
 
 def milli(amount: str | int | float | None) -> int:
-    """Return an amount in thousandths."""
+    """Convert a quantity to milli-units."""
     return parse_quantity(amount or 0).milli_value()
 
 
 def quantity(thousandths: int, style: str = "decimal") -> str:
-    """Return so many thousandths as a status shows them."""
+    """Format a value in milli-units as a quantity string."""
     return str(Quantity(thousandths * 10**6, style))
 
 
-# --- metrics of the pods ------------------------------------------------------------------------
+# ---- per-pod metrics
 
 
 async def _resource(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
-    """CPU or memory of the pods, or of one container in each."""
+    """Evaluate a CPU or memory metric for whole pods or for one container in each."""
     source = metric.resource or metric.container_resource
     assert source is not None
     name, target, container = source.name, source.target, getattr(source, "container", "")
@@ -141,7 +141,7 @@ def _of_pods(
     resource: str = "",
     container: str = "",
 ) -> tuple[int, Usage]:
-    """Return how many pods a metric of the pods asks for."""
+    """Return the desired replica count and current usage for a per-pod metric."""
     if not view.pods:
         raise ValueError(NO_PODS)
     start_up, replicas = hc.settings.start_up, view.scale.spec.replicas
@@ -160,7 +160,7 @@ def _of_pods(
 
 
 async def _pods(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
-    """A metric that every pod has."""
+    """Evaluate a custom per-pod metric."""
     source = metric.pods
     assert source is not None
     name, labels = source.metric.name, _labels(source.metric.selector)
@@ -175,11 +175,11 @@ async def _pods(hc: HorizontalController, view: View, metric: MetricSpec) -> Pro
     return Proposal(replicas, f"pods metric {name}", told)
 
 
-# --- metrics of something else ------------------------------------------------------------------
+# ---- object and external metrics
 
 
 async def _object(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
-    """A metric of one object."""
+    """Evaluate a metric that describes a single object."""
     source = metric.object
     assert source is not None
     name, ref, where = source.metric.name, source.described_object, view.hpa.metadata.namespace
@@ -195,19 +195,19 @@ async def _object(hc: HorizontalController, view: View, metric: MetricSpec) -> P
         raise ValueError(text) from error
     replicas, current = _of_total(view, total, source.target, shared=shared)
     status = ObjectMetricStatus(metric=source.metric, current=current, described_object=ref)
-    kind = "external" if shared else ref.kind  # so says upstream
+    kind = "external" if shared else ref.kind  # matches upstream's wording
     title = f"{name}({selector_text(source.metric.selector)})" if shared else name
     told = MetricStatus(type=metric.type, object=status)
     return Proposal(replicas, f"{kind} metric {title}", told)
 
 
 def _object_target(target: MetricTarget) -> str | int | float | None:
-    """Return the amount that a target's type names; validation does not make the two agree."""
+    """Return the value for a target's type. Validation does not ensure that it is set."""
     return {"Value": target.value, "AverageValue": target.average_value}.get(target.type)
 
 
 async def _external(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
-    """A metric from outside the cluster; several values are added."""
+    """Evaluate an external metric, summing its values if there are several."""
     source = metric.external
     assert source is not None
     name, where = source.metric.name, view.hpa.metadata.namespace
@@ -227,7 +227,7 @@ async def _external(hc: HorizontalController, view: View, metric: MetricSpec) ->
 def _of_total(
     view: View, total: int, target: MetricTarget, *, shared: bool
 ) -> tuple[int, MetricValueStatus]:
-    """Return how many pods a value asks for: shared by the pods, or growing with them."""
+    """Return the replica count for an ``AverageValue`` (``shared``) or ``Value`` target."""
     if shared:
         wanted, current = milli(target.average_value), view.scale.status.replicas
         replicas, share = replicas_for_share(current, total, wanted, view.tolerances)
@@ -241,8 +241,8 @@ class Source(NamedTuple):
     """A type of metric.
 
     Attributes:
-        compute: Finds out what it asks for.
-        title: What it is called in an error.
+        compute: Computes the metric's recommendation.
+        title: Returns the metric's name for error messages.
     """
 
     compute: Callable[[HorizontalController, View, MetricSpec], Awaitable[Proposal]]
@@ -260,7 +260,7 @@ SOURCES = {
 }
 
 
-# --- selectors ----------------------------------------------------------------------------------
+# ---- selectors
 
 
 def _labels(selector: LabelSelector | None) -> Selector:

@@ -1,4 +1,4 @@
-"""What an autoscaler reports: replicas, metrics, and three conditions.
+"""Update an HPA's status: replica counts, metrics and three conditions.
 
 See: chapter *Autoscaling*; upstream ``setStatus`` and ``setCondition``.
 """
@@ -24,7 +24,7 @@ SCALING_LIMITED = "ScalingLimited"
 def set_condition(
     hc: HorizontalController, view: View, kind: str, status: bool, reason: str, message: str
 ) -> None:
-    """Set a condition; its time is that of the last change between True and False."""
+    """Set a condition. Its transition time changes only when its status changes."""
     view.hpa = with_condition(hc, view.hpa, kind, status, reason, message)
 
 
@@ -36,7 +36,7 @@ def with_condition(
     reason: str,
     message: str,
 ) -> HorizontalPodAutoscaler:
-    """Return an autoscaler with a condition."""
+    """Return a copy of an HPA with a condition set."""
     old = next((c for c in hpa.status.conditions if c.type == kind), None)
     said = str(status)
     since = old.last_transition_time if old is not None and old.status == said else None
@@ -61,7 +61,7 @@ def set_replicas(
     *,
     rescaled: bool = False,
 ) -> None:
-    """Set the numbers of the status; without ``desired`` the wanted one stays as it was."""
+    """Set the status counts and metrics. If ``desired`` is None, keep the previous value."""
     old = view.hpa.status
     status = HorizontalPodAutoscalerStatus(
         current_replicas=view.scale.spec.replicas,
@@ -89,6 +89,6 @@ async def update_status(
 async def report_failure(
     hc: HorizontalController, old: HorizontalPodAutoscaler, new: HorizontalPodAutoscaler
 ) -> None:
-    """Write the status of a failed sync; an error of this write must not hide the first one."""
+    """Write the status of a failed sync, ignoring errors that would mask the original one."""
     with suppress(StatusError, OSError):
         await update_status(hc, old, new)

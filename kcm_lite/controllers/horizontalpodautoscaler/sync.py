@@ -1,4 +1,4 @@
-"""The autoscaler: every 15 seconds ask the metrics, and set the replicas of the target.
+"""The HPA control loop, which reads metrics and scales the target every 15 seconds by default.
 
 See: chapter *Autoscaling*; upstream ``pkg/controller/podautoscaler``.
 """
@@ -59,7 +59,7 @@ from kcm_lite.trace import Trace
 
 
 class Wish(NamedTuple):
-    """How many pods there should be, why, and what the metrics are."""
+    """A desired replica count, its reason and the current metric values."""
 
     replicas: int
     reason: str = ""
@@ -67,11 +67,11 @@ class Wish(NamedTuple):
 
 
 async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> None:
-    """Look at the metrics once, and set the replicas of the target if they should change.
+    """Evaluate an HPA's metrics once, and scale the target if necessary.
 
     Raises:
-        ValueError: The metrics say nothing; the next sync asks again.
-        StatusError: The target has no scale, or a write was refused.
+        ValueError: The metrics produced no recommendation. The next sync retries.
+        StatusError: The target's scale could not be read, or a write was rejected.
     """
     view = await look_at(hc, hpa)
     memory = hc.memory.setdefault(object_key(hpa), Memory())
@@ -92,7 +92,7 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
 
 
 async def wanted_replicas(hc: HorizontalController, view: View, memory: Memory) -> Wish:
-    """Return how many pods there should be: within the bounds, and no faster than allowed."""
+    """Return the desired replica count after applying the bounds and scaling behavior."""
     spec, current = view.hpa.spec, view.scale.spec.replicas
     least = 1 if spec.min_replicas is None else spec.min_replicas
     if current == 0:
@@ -124,12 +124,12 @@ async def wanted_replicas(hc: HorizontalController, view: View, memory: Memory) 
 
 
 async def ask_metrics(hc: HorizontalController, view: View) -> Wish:
-    """Return the highest number of pods that a metric asks for, and the name of that metric.
+    """Return the highest replica count that any metric recommends, and that metric's name.
 
-    Some metrics may fail, as long as the others do not ask for fewer pods.
+    Failed metrics are tolerated unless the remaining metrics recommend scaling down.
 
     Raises:
-        ValueError: Too little is known to say a number.
+        ValueError: There are not enough valid metrics to make a recommendation.
     """
     try:
         find_pods(hc, view)
@@ -163,13 +163,13 @@ async def ask_metrics(hc: HorizontalController, view: View) -> Wish:
 
 
 TRIES, PAUSE = 5, 0.01
-"""How often a write of the scale is tried if somebody else was faster, and the seconds between."""
+"""The number of attempts for a scale update that conflicts, and the seconds between attempts."""
 
 
 async def rescale(
     hc: HorizontalController, old: HorizontalPodAutoscaler, view: View, wish: Wish
 ) -> None:
-    """Set the replicas of the target."""
+    """Update the target's replica count through its scale subresource."""
     scale: Scale = view.scale
     for left in reversed(range(TRIES)):
         spec = replace(scale.spec, replicas=wish.replicas)
@@ -180,7 +180,7 @@ async def rescale(
         except (StatusError, OSError) as error:
             if isinstance(error, Conflict) and left:
                 await hc.clock.sleep(PAUSE)
-                with suppress(StatusError, OSError):  # the next try reports what is wrong
+                with suppress(StatusError, OSError):  # the next attempt reports the error
                     scale = await get_scale(hc.client, kind, meta.namespace, meta.name)
                 continue
             text = f"New size: {wish.replicas}; reason: {wish.reason}; error: {error}"
@@ -198,11 +198,11 @@ async def rescale(
     decide(hc, view.hpa, "scale", f"{change}: {wish.reason}")
 
 
-# --- again and again ----------------------------------------------------------------------------
+# ---- periodic sync
 
 
 class FixedItemIntervalRateLimiter:
-    """Lets every key wait equally long, whether its sync failed or not."""
+    """A rate limiter that delays every key by the same interval, even after a failed sync."""
 
     def __init__(self, interval: float) -> None:
         self.interval = interval
@@ -212,15 +212,15 @@ class FixedItemIntervalRateLimiter:
         return self.interval
 
     def forget(self, item: str) -> None:
-        """Nothing is remembered."""
+        """Do nothing, because this rate limiter keeps no per-key state."""
 
     def num_requeues(self, item: str) -> int:
-        """Nothing is counted."""
+        """Return 0, because this rate limiter does not count requeues."""
         return 0
 
 
 async def sync(hc: HorizontalController, key: str) -> None:
-    """Sync one autoscaler, and come back after the sync period; a failed one does, too."""
+    """Sync one HPA. It is requeued after the sync period whether or not the sync succeeds."""
     hpa = hc.autoscalers.indexer.get(key)
     if hpa is None:
         hc.memory.pop(key, None)
@@ -241,7 +241,7 @@ def new_horizontal_controller(
     metrics: Registry | None = None,
     kinds: Kinds | None = None,
 ) -> HorizontalController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     autoscalers, name = informers.informer(HorizontalPodAutoscaler), "horizontalpodautoscaler"
     hc = HorizontalController(
         client=client,
@@ -267,7 +267,7 @@ def new_horizontal_controller(
         hc.queue.add_rate_limited(object_key(obj))
 
     def forget(obj: HorizontalPodAutoscaler | Tombstone[HorizontalPodAutoscaler]) -> None:
-        # The next sync drops the rest, unless a new autoscaler has taken the name by then.
+        # The next sync drops the remaining state, unless the HPA is recreated first.
         if (memory := hc.memory.get(key_of(obj))) is not None:
             memory.selector = None
 
@@ -276,7 +276,7 @@ def new_horizontal_controller(
 
 
 async def run(hc: HorizontalController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the two caches hold their first list."""
+    """Start ``workers`` workers once the two caches have synced."""
     for filled in (hc.autoscalers, hc.pods):
         await filled.processor.synced.wait()
     start_workers(

@@ -1,4 +1,4 @@
-"""What an autoscaler scales: its replicas, its pods.
+"""Read the scale subresource and find the pods of an HPA's target.
 
 See: chapter *Autoscaling*; upstream ``scaleForResourceMappings`` and ``validateAndParseSelector``.
 """
@@ -51,7 +51,7 @@ async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Vie
 def target_kind(
     hpa: HorizontalPodAutoscaler, kinds: Iterable[Resource] = RESOURCES
 ) -> type[Object]:
-    """Return the kind that an autoscaler scales, whichever version its reference names.
+    """Return the kind that an HPA scales, ignoring the version in ``scaleTargetRef``.
 
     Raises:
         ValueError: There is no such kind.
@@ -65,14 +65,14 @@ def target_kind(
 
 
 read_selector = lru_cache(maxsize=1024)(parse_selector)
-"""Reads a selector; a target has the same one at every sync."""
+"""Parses a selector. Results are cached because a target has the same selector in every sync."""
 
 
 def find_pods(hc: HorizontalController, view: View) -> None:
     """Find the target's pods.
 
     Raises:
-        ValueError: The target says not which they are, or another autoscaler has some of them, too.
+        ValueError: The selector is missing or invalid, or another HPA selects the same pods.
     """
     meta, text = view.hpa.metadata, view.scale.status.selector
     try:
@@ -112,7 +112,7 @@ def _selected(hc: HorizontalController, namespace: str, selector: Selector) -> l
 
 
 def tolerances_of(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Tolerances:
-    """Return the autoscaler's own tolerances, or those of the flag."""
+    """Return the HPA's tolerances, falling back to the controller manager's flag."""
     out = Tolerances(hc.settings.tolerance, hc.settings.tolerance)
     behavior = hpa.spec.behavior
     if behavior is None or not hc.gates.configurable_tolerance:
@@ -124,7 +124,7 @@ def tolerances_of(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Tol
 
 
 def _as_float(amount: str | int | float) -> float:
-    """Convert as Go does, digits times unit: the last bit decides at the edge of a tolerance."""
+    """Convert a quantity exactly as Go does, since rounding matters at a tolerance boundary."""
     nanos = min(parse_quantity(amount).nanos, 10**308)  # a quantity can exceed a float
     unit = next(unit for unit in (10**9, 10**6, 10**3, 1) if nanos % unit == 0)
     return (nanos // unit) * (unit / 10**9)

@@ -1,4 +1,4 @@
-"""What the autoscaler is, what it remembers, and what one of its syncs works on.
+"""The HPA controller's settings, feature gates and state.
 
 See: chapter *Autoscaling*; upstream ``HorizontalController``.
 """
@@ -27,10 +27,10 @@ AGENT = "horizontal-pod-autoscaler"
 
 @dataclass(frozen=True, slots=True)
 class AutoscalerGates:
-    """What changed over the releases; by default as in v1.36.
+    """The HPA controller's feature gates. The defaults match v1.36.
 
     Attributes:
-        configurable_tolerance: An autoscaler may have a tolerance of its own for each direction
+        configurable_tolerance: An HPA can set its own scale-up and scale-down tolerances
             (HPAConfigurableTolerance).
     """
 
@@ -46,13 +46,13 @@ START_UP = StartUp()
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What the flags of the manager say; times in seconds.
+    """Settings from the controller manager's flags. Durations are in seconds.
 
     Attributes:
-        sync_period: Between two looks at an autoscaler.
-        downscale_stabilization: How long the highest recommendation keeps the pods.
-        tolerance: How far the ratio of a metric to its target may be from 1.
-        start_up: How long the CPU of a new pod does not count.
+        sync_period: The interval between syncs of an HPA.
+        downscale_stabilization: The scale-down stabilization window.
+        tolerance: How far the ratio of a metric to its target can be from 1 without scaling.
+        start_up: The periods during which a new pod's CPU usage may be ignored.
     """
 
     sync_period: float = 15.0
@@ -65,7 +65,7 @@ DEFAULT = Settings()
 
 
 class Sample(NamedTuple):
-    """A number at a time: pods that a metric asked for, or that came or went."""
+    """A timestamped replica count: either a recommendation or the size of a scale event."""
 
     t: float
     pods: int
@@ -73,13 +73,13 @@ class Sample(NamedTuple):
 
 @dataclass(slots=True)
 class Memory:
-    """What the controller remembers of an autoscaler; a new process begins without.
+    """The in-memory history of one HPA. It is lost when the controller restarts.
 
     Attributes:
-        recommendations: How many pods the metrics asked for, before any limit.
-        ups: How many pods it added, and when.
-        downs: How many it took away.
-        selector: Which pods it scales; None until it has found out.
+        recommendations: The recommended replica counts, before any limits were applied.
+        ups: The scale-up events.
+        downs: The scale-down events.
+        selector: The target's pod selector, or None if it is not known yet.
     """
 
     recommendations: list[Sample] = field(default_factory=list)
@@ -90,16 +90,16 @@ class Memory:
 
 @dataclass(slots=True, eq=False)
 class HorizontalController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        client: For scales and the status.
-        metrics: Where it learns what the pods have to do.
-        autoscalers: The cache of the autoscalers.
-        pods: The cache of all pods.
-        queue: The keys of the autoscalers; each comes back after the sync period.
-        memory: What is remembered, by key.
-        kinds: Those that a target may be of, custom resources included.
+        client: The API client for scale subresources and status updates.
+        metrics: The metrics client.
+        autoscalers: The HPA cache.
+        pods: The pod cache.
+        queue: The keys of HPAs. Each key is requeued after the sync period.
+        memory: The history of each HPA, by key.
+        kinds: The possible target kinds, including custom resources.
     """
 
     client: Client
@@ -121,14 +121,14 @@ NOTHING = label_selector_as_selector(None)
 
 @dataclass(slots=True)
 class View:
-    """What one sync works on.
+    """The working state of a single sync.
 
     Attributes:
-        hpa: The autoscaler, with what this sync has changed in its status.
-        scale: The replicas of its target.
-        tolerances: How far a metric may be from its target.
-        selector: Which pods are the target's.
-        pods: These pods.
+        hpa: The HPA, including this sync's status changes.
+        scale: The target's scale subresource.
+        tolerances: How far a metric can be from its target without causing scaling.
+        selector: The target's pod selector.
+        pods: The selected pods.
     """
 
     hpa: HorizontalPodAutoscaler
@@ -139,7 +139,7 @@ class View:
 
 
 def decide(hc: HorizontalController, hpa: HorizontalPodAutoscaler, what: str, reason: str) -> None:
-    """Put a choice and its reason into the trace."""
+    """Record a decision and its reason in the trace."""
     if hc.trace is not None and hc.trace.detail:
         key, kind = object_key(hpa), hpa.KIND
         hc.trace.write(Decision(hc.clock.time(), AGENT, key, what, f"{kind}/{key}", reason))

@@ -1,4 +1,4 @@
-"""How the autoscaler joins."""
+"""Register the HorizontalPodAutoscaler controller."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PREFIX = "horizontal-pod-autoscaler"
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the autoscaler."""
+    """Build the HorizontalPodAutoscaler controller."""
 
     def setting(name: str, default: float) -> float:
         return context.setting(f"{PREFIX}-{name}", default)

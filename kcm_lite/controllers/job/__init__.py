@@ -1,7 +1,7 @@
-"""Job: pods that run to their end, each counted once.
+"""The Job controller runs pods to completion and counts each finished pod exactly once.
 
-Start with ``sync``; ``tracking`` counts finished pods, ``manage`` creates and deletes them,
-``policies`` and ``backoff`` decide about failures. ``legacy`` is the sync of v1.22.
+Start with ``sync``. ``tracking`` counts finished pods, ``manage`` creates and deletes pods, and
+``policies`` and ``backoff`` handle failures. ``legacy`` implements the v1.22 sync.
 """
 
 from kcm_lite._moved import names_of

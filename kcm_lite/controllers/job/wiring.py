@@ -1,4 +1,4 @@
-"""How the Job controller joins."""
+"""Register the Job controller."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Namespace: empties a namespace that is being deleted, pods first, and lets it go.
+"""The namespace controller empties a terminating namespace, pods first, and then finalizes it.
 
-Start with ``sync``. ``contents`` deletes what is in it, ``conditions`` tells what remains.
+Start with ``sync``. ``contents`` deletes the objects, and ``conditions`` reports what remains.
 """

@@ -1,4 +1,4 @@
-"""What a namespace that is being deleted says about what still holds it up.
+"""Status conditions that explain what is blocking a namespace's deletion.
 
 See: upstream ``pkg/controller/namespace/deletion/status_condition_utils.go``.
 """
@@ -30,14 +30,14 @@ FINE = {
         "All content-preserving finalizers finished",
     ),
 }
-"""Reason and message of each condition while nothing is wrong."""
+"""The reason and message of each condition when it is false."""
 
 Wrong = dict[str, tuple[str, str]]
-"""Reason and message of the conditions that hold."""
+"""The reason and message of each condition that is true."""
 
 
 def failed(errors: Sequence[str]) -> Wrong:
-    """Return the condition that says which deletions failed."""
+    """Return the condition that reports failed deletions."""
     if not errors:
         return {}
     text = f"Failed to delete all resource types, {len(errors)} remaining: "
@@ -46,11 +46,11 @@ def failed(errors: Sequence[str]) -> Wrong:
 
 
 def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> Wrong:
-    """Return the conditions that count what is still there.
+    """Return the conditions that report the remaining objects and finalizers.
 
     Args:
-        objects: How many, by resource (``pods.``, ``deployments.apps``).
-        finalizers: How many objects have each.
+        objects: The number of objects per resource, such as ``pods.`` or ``deployments.apps``.
+        finalizers: The number of objects per finalizer.
     """
     out: Wrong = {}
     if objects:
@@ -65,7 +65,7 @@ def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> Wron
 
 
 def with_conditions(status: NamespaceStatus, wrong: Wrong, now: datetime) -> NamespaceStatus:
-    """Return a status that says of each condition whether it holds, and since when."""
+    """Return a status with all deletion conditions and their transition times updated."""
     old = {c.type: c for c in status.conditions}
     new = dict(old)
     for kind, fine in FINE.items():

@@ -1,4 +1,4 @@
-"""Delete what is in a namespace, kind by kind, and count what does not go at once.
+"""Delete a namespace's contents, one kind at a time, and count the objects that remain.
 
 See: upstream ``pkg/controller/namespace/deletion/namespaced_resources_deleter.go``.
 """
@@ -19,18 +19,18 @@ from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Decision
 
 FINALIZER_SECONDS = 15
-"""How long the owners of finalizers are given before the next look."""
+"""The estimated time for other controllers to remove their finalizers, in seconds."""
 
 
 @dataclass(slots=True)
 class Left:
-    """What remains after everything was asked to go.
+    """The objects that remain in a namespace after the delete requests.
 
     Attributes:
-        seconds: When the last of it is expected to be gone; 0: nobody knows.
-        objects: How many, by resource.
-        finalizers: How many objects have each.
-        errors: What could not be deleted, and why.
+        seconds: The estimated time until all objects are gone, or 0 if there is no estimate.
+        objects: The number of objects per resource.
+        finalizers: The number of objects per finalizer.
+        errors: The messages of failed deletions.
     """
 
     seconds: int = 0
@@ -40,10 +40,10 @@ class Left:
 
 
 async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> Left:
-    """Delete all objects of a namespace and say in its status what remains.
+    """Delete all objects in a namespace, and report the remaining ones in its status.
 
-    Today nothing else is touched while there are pods: what protects them, such as a network
-    policy, must not go before them.
+    With ordered deletion, which is the default, other objects are deleted only after all pods are
+    gone. This keeps pods from outliving the objects that protect them, such as NetworkPolicies.
     """
     left, pods = Left(), resource_of(Pod)
     kinds = [r for r in nc.kinds if r.namespaced]
@@ -57,7 +57,7 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> L
         wrong |= remaining(left.objects, left.finalizers)
     status = with_conditions(namespace.status, wrong, nc.clock.timestamp())
     if status is not namespace.status:
-        with suppress(StatusError):  # the next look says it again
+        with suppress(StatusError):  # the next sync retries
             await nc.client.update_status(replace(namespace, status=status))
     return left
 
@@ -65,7 +65,7 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> L
 async def delete_all_of(
     nc: NamespaceController, kind: Resource, namespace: Namespace, left: Left
 ) -> None:
-    """Delete all objects of a kind in a namespace; add to ``left`` what does not go at once."""
+    """Delete all objects of a kind in a namespace, and add any that remain to ``left``."""
     name = namespace.metadata.name
     try:
         seconds = await grace_period(nc, namespace) if kind.type is Pod else 0
@@ -73,7 +73,7 @@ async def delete_all_of(
         await nc.client.call("deletecollection", kind.type, namespace=name, options=options)
         items = (await nc.client.list(kind.type, name)).items
     except NotFound:
-        return  # the kind has left
+        return  # the kind is no longer served
     except (StatusError, OSError) as error:
         left.errors.append(str(error))
         return
@@ -95,9 +95,9 @@ async def delete_all_of(
 
 
 async def grace_period(nc: NamespaceController, namespace: Namespace) -> int:
-    """Return the longest grace period among the pods of a namespace that still run.
+    """Return the longest termination grace period of a namespace's unfinished pods.
 
-    It is 0 once the namespace has been on its way for so long.
+    The result is 0 once the namespace has been terminating for that long.
     """
     pods = (await nc.client.list(Pod, namespace.metadata.name)).items
     periods = [p.spec.termination_grace_period_seconds or 0 for p in pods if not is_pod_terminal(p)]

@@ -1,4 +1,4 @@
-"""Empty a namespace that is being deleted, then take off the finalizer that kept it.
+"""Delete the contents of a terminating namespace, then remove its finalizer.
 
 See: upstream ``pkg/controller/namespace``.
 """
@@ -34,14 +34,14 @@ from kcm_lite.trace import Decision, Trace
 QUEUE = "namespace"
 FINALIZER = "kubernetes"
 GRACE_PERIOD = 5.0
-"""Seconds until the first look: other servers may still create objects in the namespace."""
+"""Seconds before the first sync, because other API servers may still be admitting new objects."""
 
 
 async def sync_namespace(nc: NamespaceController, name: str) -> None:
-    """Delete what is in a namespace; when nothing is left, let the namespace go.
+    """Delete a namespace's contents, and finalize the namespace once it is empty.
 
     Raises:
-        RuntimeError: Something cannot be deleted; the next try comes with a back-off.
+        RuntimeError: Some objects could not be deleted. The sync is retried with backoff.
     """
     if nc.namespaces.indexer.get(name) is None:
         return
@@ -61,7 +61,7 @@ async def sync_namespace(nc: NamespaceController, name: str) -> None:
 
 
 async def finalize(nc: NamespaceController, namespace: Namespace) -> None:
-    """Take the controller's finalizer off a namespace; without any other the namespace goes."""
+    """Remove the controller's finalizer. The namespace is deleted if no others remain."""
     name, uid = namespace.metadata.name, namespace.metadata.uid
     while namespace.metadata.uid == uid:
         others = sorted(f for f in set(namespace.spec.finalizers) if f != FINALIZER)
@@ -90,12 +90,12 @@ def new_namespace_controller(
     metrics: Registry | None = None,
     kinds: Kinds | None = None,
 ) -> NamespaceController:
-    """Build the controller and subscribe it; ``run`` starts it.
+    """Build the controller and add its event handlers. ``run`` starts it.
 
     Args:
-        client: With limits that allow two requests a kind.
-        resync: Seconds between two reminders of all namespaces.
-        kinds: What may be in a namespace; by default all that have joined.
+        client: An API client whose rate limit allows for two requests per kind.
+        resync: The resync period, in seconds.
+        kinds: The kinds to delete. Defaults to all registered kinds.
     """
     limiter = MaxOfRateLimiter[str](
         ItemExponentialFailureRateLimiter(0.005, 60.0), BucketRateLimiter(10, 100, clock)
@@ -115,7 +115,7 @@ def new_namespace_controller(
 
 
 async def run(nc: NamespaceController, workers: int = 10) -> None:
-    """Start the workers once the cache holds its first list."""
+    """Start the workers once the cache has synced."""
     await nc.namespaces.processor.synced.wait()
     sync = partial(sync_namespace, nc)
     start_workers(nc.queue, sync, workers, clock=nc.clock, trace=nc.trace, controller=AGENT)

@@ -1,4 +1,4 @@
-"""What the namespace controller is: its fields and its switches."""
+"""The namespace controller's state and feature gates."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ AGENT = "namespace-controller"
 
 @dataclass(frozen=True, slots=True)
 class NamespaceGates:
-    """What changed in the namespace controller; by default as in v1.36.
+    """The namespace controller's feature gates. The defaults match v1.36.
 
     Attributes:
-        ordered_deletion: Nothing else goes before all pods are gone (`OrderedNamespaceDeletion`).
+        ordered_deletion: Delete all pods before any other objects (`OrderedNamespaceDeletion`).
     """
 
     ordered_deletion: bool = True
@@ -32,7 +32,7 @@ RELEASE_1_22 = NamespaceGates(ordered_deletion=False)
 
 @dataclass(frozen=True, slots=True, eq=False)
 class NamespaceController:
-    """The fields of the controller; its functions take it first."""
+    """The controller's state, passed as the first argument to its functions."""
 
     client: Client
     namespaces: Cache[Namespace]

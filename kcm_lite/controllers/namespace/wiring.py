@@ -1,4 +1,4 @@
-"""How the namespace controller joins."""
+"""Register the namespace controller."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PERIOD = "namespace-sync-period"
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the namespace controller, with a client for the many requests that it makes."""
+    """Build the namespace controller, with a higher rate limit for its many requests."""
     usual = context.client_for(AGENT)
     client = Client(
         usual.transport,

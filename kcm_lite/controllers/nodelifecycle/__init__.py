@@ -1,5 +1,5 @@
-"""Node lifecycle: notices nodes that have fallen silent, and marks them and their pods.
+"""The node lifecycle controller taints unhealthy nodes and marks their pods as not ready.
 
-Start with ``sync``; ``health`` tells whether a node is silent, ``taints`` keeps pods away from it,
-``zones`` decides how fast nodes may be emptied when many are in trouble.
+Start with ``sync``. ``health`` monitors heartbeats, ``taints`` adds and removes taints, and
+``zones`` limits the eviction rate when many nodes are unhealthy.
 """

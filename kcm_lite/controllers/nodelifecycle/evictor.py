@@ -1,4 +1,4 @@
-"""Nodes that wait to be emptied, one after the other, no faster than their zone allows.
+"""A per-zone, rate-limited queue of nodes whose pods are to be evicted.
 
 See: upstream ``pkg/controller/nodelifecycle/scheduler`` (RateLimitedTimedQueue).
 """
@@ -12,16 +12,16 @@ from kcm_lite.clock import Clock
 
 
 class RateLimitedTimedQueue:
-    """Names, oldest first, behind a token bucket that holds one token.
+    """A FIFO queue of node names, limited by a token bucket with a burst of 1.
 
-    A name that was dealt with is not taken again before somebody removes it.
+    A processed name cannot be added again until it has been removed.
 
     Args:
-        qps: How many a second.
-        clock: Its time.
+        qps: The number of names to process per second.
+        clock: The clock for rate limiting.
 
     Attributes:
-        waiting: Since when each name may be dealt with.
+        waiting: The earliest processing time of each queued name.
     """
 
     def __init__(self, qps: float, clock: Clock) -> None:
@@ -32,11 +32,11 @@ class RateLimitedTimedQueue:
 
     @property
     def can_move(self) -> bool:
-        """Whether a name waits whose turn will come."""
+        """Whether the queue has entries and a nonzero rate."""
         return bool(self.waiting) and self._limiter.qps > 0
 
     def add(self, name: str) -> bool:
-        """Let a name wait; False if it does so already or was dealt with."""
+        """Enqueue a name. Return False if it is already queued or was already processed."""
         if name in self._known:
             return False
         self._known.add(name)
@@ -44,14 +44,14 @@ class RateLimitedTimedQueue:
         return True
 
     def remove(self, name: str) -> bool:
-        """Forget a name, so that it can be added again; False if nothing was known of it."""
+        """Remove a name so that it can be added again. Return False if it was unknown."""
         self.waiting.pop(name, None)
         known = name in self._known
         self._known.discard(name)
         return known
 
     async def try_all(self, deal_with: Callable[[str], Awaitable[bool]]) -> None:
-        """Deal with as many as the limit allows; what fails stays, behind the others."""
+        """Process as many names as the rate limit allows. Failed names move to the back."""
         while self.waiting:
             name = min(self.waiting, key=self.waiting.__getitem__)
             if not self._limiter.try_accept() or self.clock.time() < self.waiting[name]:
@@ -63,9 +63,9 @@ class RateLimitedTimedQueue:
                 self.waiting[name] = self.clock.time() + 1e-9
 
     def swap_limiter(self, qps: float) -> None:
-        """Go on at another rate; 0 stops everything.
+        """Change the rate. A rate of 0 pauses the queue.
 
-        Whoever had to wait for a token at the old rate waits for one at the new rate, too.
+        If the old token bucket was empty, the new one starts empty too.
         """
         before = self._limiter
         if before.qps == qps > 0:

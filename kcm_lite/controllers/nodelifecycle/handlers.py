@@ -1,4 +1,4 @@
-"""What wakes the node lifecycle controller, and how it starts."""
+"""The node lifecycle controller's event handlers and startup."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ from kcm_lite.trace import Trace
 
 NODE_WORKERS, POD_WORKERS = 8, 4
 EVICTION_PERIOD = 0.1
-"""Seconds between two looks at the nodes that wait to be emptied."""
+"""Seconds between passes over the eviction queues."""
 
 SHORTEST_PERIOD = 0.01
-"""Stands for a monitor period of 0, with which upstream looks at the nodes without a pause."""
+"""Used instead of a monitor period of 0, with which upstream checks nodes in a busy loop."""
 
 
 def new_node_lifecycle_controller(
@@ -51,7 +51,7 @@ def new_node_lifecycle_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> NodeLifecycleController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
 
     def queue(name: str) -> RateLimitingQueue[str]:
         told = queue_metrics(metrics, name, clock)
@@ -86,7 +86,7 @@ def new_node_lifecycle_controller(
 
 
 def on_node(nc: NodeLifecycleController, node: Node) -> None:
-    """A node is new or has changed: look at all soon, and at its NoSchedule taints now."""
+    """Schedule a health check; enqueue the node if its NoSchedule taints or labels are stale."""
     nc.ticks.wake()
     missing, stale = no_schedule_taints(node)
     if missing or stale or stale_labels(node):
@@ -94,26 +94,26 @@ def on_node(nc: NodeLifecycleController, node: Node) -> None:
 
 
 def on_node_gone(nc: NodeLifecycleController, gone: Node | Tombstone[Node]) -> None:
-    """A node is gone."""
+    """Handle a deleted node."""
     nc.to_retry.discard(last_state(gone).metadata.name)
     nc.ticks.wake()
 
 
 def on_lease(nc: NodeLifecycleController, lease: Lease) -> None:
-    """A node's lease was renewed."""
+    """Schedule a health check when a node's Lease is renewed."""
     if lease.metadata.namespace == NODE_LEASES:
         nc.ticks.wake()
 
 
 def on_pod(nc: NodeLifecycleController, old: Pod | None, pod: Pod) -> None:
-    """A pod has come to a node; that matters if the node is in trouble."""
+    """Enqueue a pod that was just bound to a node that is not ready."""
     node = pod.spec.node_name
     if node and (old is None or old.spec.node_name != node) and in_trouble(nc, pod):
         nc.pod_queue.add(object_key(pod))
 
 
 async def run(nc: NodeLifecycleController) -> None:
-    """Start the workers and the two loops once the caches hold their first lists."""
+    """Start the workers and the two loops once the caches have synced."""
     for cache in (nc.leases, nc.nodes, nc.pods):
         await cache.processor.synced.wait()
     start = partial(start_workers, clock=nc.clock, trace=nc.trace, controller=AGENT)
@@ -124,14 +124,14 @@ async def run(nc: NodeLifecycleController) -> None:
 
 
 async def run_monitor(nc: NodeLifecycleController) -> None:
-    """Look at all nodes every ``monitor_period``, if anything can have changed."""
+    """Check all nodes every ``monitor_period``, unless nothing can have changed."""
     while True:
         await monitor_node_health(nc)
         await nc.ticks.next()
 
 
 async def run_evictors(nc: NodeLifecycleController) -> None:
-    """Taint the nodes that wait to be emptied, as fast as their zones allow."""
+    """Add NoExecute taints to queued nodes, at each zone's eviction rate."""
     more = asyncio.Event()
     nc.wake_evictors = more.set
     while True:

@@ -1,4 +1,4 @@
-"""Whether a node still gives signs of life: its status and its lease.
+"""Monitor node heartbeats, which are status updates and Lease renewals.
 
 See: upstream ``tryUpdateNodeHealth``.
 """
@@ -18,23 +18,25 @@ from kcm_lite.controllers.nodelifecycle.types import (
 )
 
 NODE_LEASES = "kube-node-lease"
-"""The namespace with a lease for each node."""
+"""The namespace that contains node Leases."""
 
 RENEWED_EVERY = "kcm-lite/renewed-every"
-"""An annotation of leases in simulated clusters: they count as renewed every so many seconds, for
-as long as they have it. It saves 43 million writes a day on 5,000 nodes."""
+"""A simulator annotation that makes a Lease count as renewed at the given interval in seconds.
+
+It applies for as long as it is present, and saves 43 million writes per day with 5,000 nodes.
+"""
 
 REPORTED = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
-"""The conditions that nobody knows any more when a kubelet is silent."""
+"""The conditions that become Unknown when a kubelet stops sending heartbeats."""
 
 
 class Observed(NamedTuple):
-    """A node that was looked at.
+    """The result of a node health check.
 
     Attributes:
-        node: As it is now.
-        before: Status of its condition Ready as it was reported; Unknown if it never was.
-        ready: Its condition Ready as it is now; None if it has none yet.
+        node: The node after the check.
+        before: The last reported status of the Ready condition, or Unknown if there was none.
+        ready: The Ready condition after the check, or None if the node has none yet.
     """
 
     node: Node
@@ -43,11 +45,11 @@ class Observed(NamedTuple):
 
 
 async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Observed:
-    """Look for signs of life; a node without any for too long becomes Unknown.
+    """Check a node's heartbeats, and set its conditions to Unknown after the grace period.
 
     Raises:
-        StatusError: The server refuses the new status.
-        OSError: It cannot be reached.
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
     """
     now, name = nc.clock.time(), node.metadata.name
     ready, lease = node_condition(node.status, "Ready"), node_lease(nc, name)
@@ -73,10 +75,10 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
 def heard_of(
     nc: NodeLifecycleController, node: Node, ready: Condition | None, before: NodeHealth | None
 ) -> NodeHealth:
-    """Return what is known of a node now that its status was read.
+    """Return a node's health record, updated from its current status.
 
-    A new report is a sign of life, and so is the first one that this controller sees. Of a node
-    that has never reported, the time of its creation counts.
+    A new status report counts as a heartbeat, as does the first report that this controller
+    observes. For a node that has never reported its status, the creation time is used.
     """
     now = nc.clock.time()
     if ready is None:
@@ -91,7 +93,7 @@ def heard_of(
 
 
 def lost(node: Node, now: datetime) -> Node:
-    """Return a node of which nothing is known any more."""
+    """Return a copy of a node with its kubelet-reported conditions set to Unknown."""
     conditions = {c.type: c for c in node.status.conditions}
     for kind in REPORTED:
         found = conditions.get(kind)
@@ -124,20 +126,21 @@ def node_lease(nc: NodeLifecycleController, name: str) -> Lease | None:
 
 
 def is_standing(lease: Lease | None) -> bool:
-    """Whether a lease counts as renewed until further notice."""
+    """Whether a Lease has the simulator's automatic renewal annotation."""
     return lease is not None and RENEWED_EVERY in lease.metadata.annotations
 
 
 def probe_of_lease(
     nc: NodeLifecycleController, lease: Lease | None, saved: Lease | None
 ) -> float | None:
-    """Return when a renewal was seen that is newer than the last one; None: there is no news."""
+    """Return the time at which a new Lease renewal was observed, or None if there is none."""
     if lease is None:
         return None
     now, renewed = nc.clock.time(), lease.spec.renew_time
     if is_standing(lease):
         return now
-    if is_standing(saved) and renewed is not None:  # it stood until now: it was seen in time
+    # Automatic renewal just stopped, so assume that the last renewal was observed on time.
+    if is_standing(saved) and renewed is not None:
         ago = (nc.clock.now() - renewed).total_seconds()
         return nc.ticks.at_or_after(now - ago)
     if saved is None:

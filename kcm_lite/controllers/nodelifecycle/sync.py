@@ -1,4 +1,4 @@
-"""Look at all nodes: which are silent, what becomes of them and of their pods.
+"""Monitor node health, taint unhealthy nodes and mark their pods as not ready.
 
 Start with `monitor_node_health`. See: chapter *When a node dies*; upstream
 ``pkg/controller/nodelifecycle``.
@@ -32,13 +32,13 @@ from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, update_pod_condition
 from kcm_lite.trace import Decision
 
 WORKERS = 8
-TRIES, PAUSE = 5, 0.02  # to write a node's status
+TRIES, PAUSE = 5, 0.02  # retries for node status updates
 EXCLUDED = "node.kubernetes.io/exclude-disruption"
-"""A label of nodes that do not count when a zone's health is judged."""
+"""The label that excludes a node from its zone's health calculation."""
 
 
 async def monitor_node_health(nc: NodeLifecycleController) -> None:
-    """Look at every node once, at several at a time, and then at the zones."""
+    """Check the health of all nodes concurrently, then update the state of each zone."""
     nodes = nc.nodes.indexer.list()
     await classify_nodes(nc, nodes)
     ready: dict[str, list[Condition | None]] = {}
@@ -53,7 +53,7 @@ async def monitor_node_health(nc: NodeLifecycleController) -> None:
 
 
 async def classify_nodes(nc: NodeLifecycleController, nodes: list[Node]) -> None:
-    """Take note of nodes that are new, and of those that have gone."""
+    """Record added and removed nodes."""
     names = {node.metadata.name for node in nodes}
     for node in nodes:
         name = node.metadata.name
@@ -72,9 +72,10 @@ async def classify_nodes(nc: NodeLifecycleController, nodes: list[Node]) -> None
 async def update_node(
     nc: NodeLifecycleController, node: Node, ready: dict[str, list[Condition | None]]
 ) -> None:
-    """Judge one node; if it is in trouble, see to it that no pod comes and its pods go.
+    """Check one node. If it is unhealthy, queue it for tainting and mark its pods not ready.
 
-    A manager that has just started does not know whether the one before had marked the pods.
+    After a restart, the controller marks the pods again, because it cannot know whether the
+    previous process did.
     """
     unseen = node.metadata.name not in nc.health
     try:
@@ -102,7 +103,7 @@ async def update_node(
 
 
 async def _observed(nc: NodeLifecycleController, node: Node) -> Observed:
-    """Look at a node; if its status cannot be written, read it again and retry."""
+    """Check a node's health. If the status update fails, reread the node and retry."""
     for _ in range(TRIES):
         try:
             return await try_update_node_health(nc, node)
@@ -115,9 +116,9 @@ async def _observed(nc: NodeLifecycleController, node: Node) -> Observed:
 async def process_taint_based_eviction(
     nc: NodeLifecycleController, node: Node, ready: Condition
 ) -> None:
-    """Let a node in trouble wait for the taint that empties it; take that off a healthy one.
+    """Queue an unhealthy node for a NoExecute taint, or remove the taint from a healthy node.
 
-    A node that has the taint of the other trouble gets this one at once.
+    If a tainted node changes between not ready and unreachable, its taint is swapped immediately.
     """
     if ready.status == "True":
         try:
@@ -138,7 +139,7 @@ async def process_taint_based_eviction(
 
 
 async def mark_pods_not_ready(nc: NodeLifecycleController, pods: list[Pod]) -> bool:
-    """Say of pods whose node is in trouble that they are not ready; return whether that worked."""
+    """Set the pods' Ready condition to False, and return whether all updates succeeded."""
     done = True
     for pod in pods:
         found = next((c for c in pod.status.conditions if c.type == "Ready"), None)
@@ -159,10 +160,10 @@ async def mark_pods_not_ready(nc: NodeLifecycleController, pods: list[Pod]) -> b
 
 
 async def process_pod(nc: NodeLifecycleController, key: str) -> None:
-    """Mark a pod that has come to a node in trouble.
+    """Mark a pod as not ready if its node is not ready.
 
     Raises:
-        ConnectionError: It could not be marked.
+        ConnectionError: The pod's status could not be updated.
     """
     pod = nc.pods.indexer.get(key)
     if pod is not None and in_trouble(nc, pod) and not await mark_pods_not_ready(nc, [pod]):
@@ -170,24 +171,24 @@ async def process_pod(nc: NodeLifecycleController, key: str) -> None:
 
 
 def in_trouble(nc: NodeLifecycleController, pod: Pod) -> bool:
-    """Whether a pod is on a node that was not ready when it was last looked at."""
+    """Whether a pod's node was not ready at the last health check."""
     health = nc.health.get(pod.spec.node_name)
     ready = node_condition(health.status, "Ready") if health else None
     return ready is not None and ready.status != "True"
 
 
-# ---- what people are told
+# ---- events
 
 
 def record_node_event(nc: NodeLifecycleController, node: Node, reason: str, what: str) -> None:
-    """Tell what happened to a node."""
+    """Record an event for a node."""
     nc.recorder.event(
         _reference(node), "Normal", reason, f"Node {node.metadata.name} event: {what}"
     )
 
 
 def record_status_change(nc: NodeLifecycleController, node: Node, status: str) -> None:
-    """Tell that a node has fallen silent."""
+    """Record an event and a trace entry for a node that stopped sending heartbeats."""
     name = node.metadata.name
     nc.recorder.event(_reference(node), "Normal", status, f"Node {name} status is now: {status}")
     if nc.trace is not None and nc.trace.detail:
@@ -197,6 +198,6 @@ def record_status_change(nc: NodeLifecycleController, node: Node, status: str) -
 
 
 def _reference(node: Node) -> Node:
-    """Return what an event says of its node."""
+    """Return a minimal Node to use as an event's involved object."""
     meta = node.metadata
     return Node(metadata=ObjectMeta(name=meta.name, uid=meta.uid))

@@ -1,4 +1,4 @@
-"""Taints that follow a node's conditions: NoSchedule at once, NoExecute when its turn has come.
+"""Taint nodes by condition: NoSchedule immediately, and NoExecute at a limited rate.
 
 See: upstream ``doNoScheduleTaintingPass``, ``doNoExecuteTaintingPass`` and
 ``SwapNodeControllerTaint``.
@@ -31,13 +31,13 @@ LABELS = {
     "kubernetes.io/os": "beta.kubernetes.io/os",
     "kubernetes.io/arch": "beta.kubernetes.io/arch",
 }
-"""Labels whose old names are kept equal to the new ones."""
+"""Maps stable node labels to the deprecated beta labels that are kept in sync with them."""
 
 TRIES, PAUSE = 5, 0.1
 
 
 def is_same(a: Taint, b: Taint) -> bool:
-    """Whether two taints are one: key and effect decide, the value does not."""
+    """Whether two taints have the same key and effect. The value is ignored."""
     return (a.key, a.effect) == (b.key, b.effect)
 
 
@@ -50,7 +50,7 @@ def has_taint(node: Node, taint: Taint) -> bool:
 
 
 def no_schedule_taints(node: Node) -> tuple[list[Taint], list[Taint]]:
-    """Return which taints a node lacks for its conditions, and which it has for none."""
+    """Return the NoSchedule taints to add and to remove, based on a node's conditions."""
     keys = [TAINTS_BY_CONDITION.get((c.type, c.status)) for c in node.status.conditions]
     wanted = dict.fromkeys(key for key in keys if key is not None)
     if node.spec.unschedulable:
@@ -62,7 +62,7 @@ def no_schedule_taints(node: Node) -> tuple[list[Taint], list[Taint]]:
 
 
 def stale_labels(node: Node) -> dict[str, str]:
-    """Return the old names of labels that must change."""
+    """Return the beta labels that need updating, with their new values."""
     labels = node.metadata.labels
     return {
         old: labels[new]
@@ -72,11 +72,11 @@ def stale_labels(node: Node) -> dict[str, str]:
 
 
 async def process_node(nc: NodeLifecycleController, name: str) -> None:
-    """Bring a node's NoSchedule taints and old labels in line with what it says of itself.
+    """Reconcile a node's NoSchedule taints and beta labels.
 
     Raises:
-        StatusError: The server refuses.
-        OSError: It cannot be reached.
+        StatusError: The API server rejected a request.
+        OSError: The API server is unreachable.
     """
     await do_no_schedule_tainting_pass(nc, name)
     node = nc.nodes.indexer.get(name)
@@ -85,7 +85,7 @@ async def process_node(nc: NodeLifecycleController, name: str) -> None:
 
 
 async def do_no_schedule_tainting_pass(nc: NodeLifecycleController, name: str) -> None:
-    """Taint a node as its conditions say, so that no new pods come."""
+    """Update a node's NoSchedule taints to match its conditions."""
     node = nc.nodes.indexer.get(name)
     if node is not None:
         missing, stale = no_schedule_taints(node)
@@ -97,7 +97,7 @@ async def do_no_schedule_tainting_pass(nc: NodeLifecycleController, name: str) -
 
 
 async def do_no_execute_tainting_pass(nc: NodeLifecycleController) -> None:
-    """Taint the nodes whose turn has come, so that their pods go."""
+    """Add NoExecute taints to as many queued nodes as the rate limits allow."""
 
     async def taint(name: str) -> bool:
         node = nc.nodes.indexer.get(name)
@@ -107,7 +107,7 @@ async def do_no_execute_tainting_pass(nc: NodeLifecycleController) -> None:
         if ready is None:
             return False
         if ready.status not in ("False", "Unknown"):
-            return True  # it has recovered meanwhile
+            return True  # the node has recovered
         pair = NOT_READY_TAINT, UNREACHABLE_TAINT
         add, remove = pair if ready.status == "False" else pair[::-1]
         return await swapped(nc, node, [add], [remove])
@@ -117,21 +117,21 @@ async def do_no_execute_tainting_pass(nc: NodeLifecycleController) -> None:
 
 
 async def mark_node_as_reachable(nc: NodeLifecycleController, node: Node) -> None:
-    """Take the NoExecute taints off a node, and off the list of those to be tainted."""
+    """Remove a node's not-ready and unreachable NoExecute taints, and dequeue it."""
     await remove_taints(nc, node, [UNREACHABLE_TAINT])
     await remove_taints(nc, node, [NOT_READY_TAINT])
     nc.evictors[zone_of(node)].remove(node.metadata.name)
 
 
 def mark_node_for_tainting(nc: NodeLifecycleController, node: Node, taint: Taint) -> None:
-    """Let a node wait for its NoExecute taint, unless it has it."""
+    """Queue a node for a NoExecute taint, unless it already has the taint."""
     evictor, name = nc.evictors[zone_of(node)], node.metadata.name
     if not has_taint(node, taint):
         evictor.remove(name)
     evictor.add(name)
 
 
-# ---- writing them
+# ---- taint updates
 
 
 async def swapped(
@@ -148,7 +148,7 @@ async def swapped(
 async def swap_taints(
     nc: NodeLifecycleController, node: Node, add: list[Taint], remove: list[Taint]
 ) -> None:
-    """Put taints on a node, then take others off it."""
+    """Add taints to a node, then remove others."""
     now = nc.clock.timestamp()
     fresh = [replace(taint, time_added=now) for taint in add]
     if fresh:
@@ -158,7 +158,7 @@ async def swap_taints(
 
 
 def with_taints(old: Taints, fresh: Iterable[Taint]) -> Taints:
-    """Return taints with some added, or put in the place of the same ones."""
+    """Return ``old`` plus the new taints, replacing any with the same key and effect."""
     for taint in fresh:
         if any(is_same(t, taint) for t in old):
             old = tuple(taint if is_same(t, taint) else t for t in old)
@@ -168,7 +168,7 @@ def with_taints(old: Taints, fresh: Iterable[Taint]) -> Taints:
 
 
 async def remove_taints(nc: NodeLifecycleController, node: Node, taints: list[Taint]) -> None:
-    """Take taints off a node; nothing is sent if it had none of them when it was last seen."""
+    """Remove taints from a node. No request is sent if the cached node has none of them."""
     if any(has_taint(node, taint) for taint in taints):
 
         def without(old: Taints) -> Taints:
@@ -180,10 +180,10 @@ async def remove_taints(nc: NodeLifecycleController, node: Node, taints: list[Ta
 async def change_taints(
     nc: NodeLifecycleController, name: str, change: Callable[[Taints], Taints]
 ) -> None:
-    """Change the taints of a node as it is on the server; again, if somebody else was faster.
+    """Read a node from the API server and patch its taints, retrying on conflict.
 
     Raises:
-        Conflict: Somebody else was, five times.
+        Conflict: All five attempts conflicted.
     """
     for left in reversed(range(TRIES)):
         node = await nc.client.get(Node, "", name)

@@ -1,4 +1,4 @@
-"""What the node lifecycle controller is: its settings, its state, the words that it uses."""
+"""The node lifecycle controller's settings, state and taint keys."""
 
 from __future__ import annotations
 
@@ -34,21 +34,21 @@ TAINTS_BY_CONDITION: Mapping[tuple[str, str], str] = {
     ("NetworkUnavailable", "True"): "node.kubernetes.io/network-unavailable",
     ("PIDPressure", "True"): "node.kubernetes.io/pid-pressure",
 }
-"""The taint that a condition of a node stands for, by its type and status."""
+"""The taint key for each node condition type and status."""
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What flags decide; times in seconds, rates in nodes a second.
+    """Settings from flags. Durations are in seconds, and rates are in nodes per second.
 
     Attributes:
-        monitor_period: How often all nodes are looked at.
-        startup_grace_period: For how long a node may be silent before its first word.
-        monitor_grace_period: And afterwards.
-        eviction_rate: How fast nodes of a zone are emptied.
-        secondary_eviction_rate: And if too many of a large zone are in trouble.
-        large_cluster_size: How many nodes a large zone has at most without being large.
-        unhealthy_zone_threshold: Which share of a zone's nodes is too many.
+        monitor_period: The interval between node health checks.
+        startup_grace_period: How long a new node may take to report its status.
+        monitor_grace_period: How long a running node may go without a heartbeat.
+        eviction_rate: The rate at which a zone's nodes are tainted for eviction.
+        secondary_eviction_rate: The reduced rate for a large, unhealthy zone.
+        large_cluster_size: A zone with more nodes than this counts as large.
+        unhealthy_zone_threshold: The fraction of unready nodes that makes a zone unhealthy.
     """
 
     monitor_period: float = 5.0
@@ -62,12 +62,12 @@ class Settings:
 
 @dataclass(slots=True, eq=False)
 class NodeHealth:
-    """What was last heard of a node.
+    """The last observed health of a node.
 
     Attributes:
-        status: As it was when the node was last looked at.
-        probe: The second at which a sign of life was last seen, by the controller's own clock.
-        lease: The lease with the latest renewal that was seen.
+        status: The node's status at the last check.
+        probe: When the last heartbeat was observed, on the controller's own clock.
+        lease: The Lease as of its last observed renewal.
     """
 
     status: NodeStatus
@@ -77,16 +77,16 @@ class NodeHealth:
 
 @dataclass(slots=True, eq=False)
 class NodeLifecycleController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        known: The nodes that were there when all were last looked at.
-        health: What was last heard of each node.
+        known: The nodes that existed at the last health check.
+        health: The last observed health of each node.
         zones: The state of each zone.
-        evictors: By zone, the nodes that are to be emptied.
-        to_retry: Nodes whose pods could not all be marked.
-        ticks: When all nodes are looked at.
-        wake_evictors: Called when all nodes were looked at: some may have to be emptied.
+        evictors: The queue of nodes awaiting a NoExecute taint, by zone.
+        to_retry: Nodes with pods that could not be marked as not ready.
+        ticks: Schedules the health checks.
+        wake_evictors: Called after a health check to process the eviction queues.
     """
 
     client: Client
@@ -117,7 +117,7 @@ def node_condition(status: NodeStatus, type: str) -> Condition | None:
 
 
 def zone_of(node: Node) -> str:
-    """Return the zone of a node, together with its region; empty if it says neither."""
+    """Return a node's region and zone as one key, or an empty string if it has neither label."""
     labels = node.metadata.labels
     old, new = "failure-domain.beta.kubernetes.io/", "topology.kubernetes.io/"  # the old one wins
     region = labels.get(old + "region", labels.get(new + "region", ""))

@@ -1,4 +1,4 @@
-"""How the node lifecycle controller joins."""
+"""Register the node lifecycle controller."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ FLAGS = {
     "large-cluster-size-threshold": "large_cluster_size",
     "unhealthy-zone-threshold": "unhealthy_zone_threshold",
 }
-"""The flags of this controller, and the settings that they are."""
+"""Maps the controller's flags to the fields of ``Settings``."""
 
 
 def build(context: ControllerContext) -> Run:

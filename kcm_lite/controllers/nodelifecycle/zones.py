@@ -1,7 +1,7 @@
-"""Zones: how many of their nodes are in trouble, and how fast these may then be emptied.
+"""Compute each zone's health and set its eviction rate.
 
-When every node of a zone is silent, the fault is more likely the network's. See: upstream
-``ComputeZoneState`` and ``handleDisruption``.
+If every node in a zone stops sending heartbeats, a network failure is more likely than a failure of
+all the nodes. See: upstream ``ComputeZoneState`` and ``handleDisruption``.
 """
 
 from __future__ import annotations
@@ -21,15 +21,16 @@ INITIAL, NORMAL = "Initial", "Normal"
 FULL_DISRUPTION, PARTIAL_DISRUPTION = "FullDisruption", "PartialDisruption"
 
 Conditions = Mapping[str, Sequence[Condition | None]]
-"""The condition Ready of all nodes, by zone; None: a node that has never reported."""
+"""The Ready condition of each node, by zone. None represents a node that has never reported."""
 
 
 def compute_zone_state(ready: Iterable[Condition | None], threshold: float) -> tuple[int, str]:
     """Return how many nodes of a zone are not ready, and the state of the zone.
 
     Args:
-        ready: The nodes' condition Ready.
-        threshold: Which share of them is too many; two are never too many.
+        ready: The Ready condition of each node.
+        threshold: The fraction of unready nodes that counts as a partial disruption. At least three
+            nodes must be unready.
     """
     states = [c is not None and c.status == "True" for c in ready]
     bad = states.count(False)
@@ -41,7 +42,7 @@ def compute_zone_state(ready: Iterable[Condition | None], threshold: float) -> t
 
 
 def add_evictor_for_new_zone(nc: NodeLifecycleController, node: Node) -> None:
-    """Give a zone that is seen for the first time its queue of nodes to be emptied."""
+    """Create the eviction queue for a node's zone if the zone is new."""
     zone = zone_of(node)
     if zone not in nc.zones:
         nc.zones[zone] = INITIAL
@@ -49,9 +50,9 @@ def add_evictor_for_new_zone(nc: NodeLifecycleController, node: Node) -> None:
 
 
 def eviction_rate(nc: NodeLifecycleController, size: int, state: str) -> float:
-    """Return how many nodes a second may be emptied in a zone.
+    """Return a zone's eviction rate, in nodes per second.
 
-    A zone in which nothing answers goes on as usual: its pods are wanted elsewhere.
+    A fully disrupted zone uses the normal rate, so that its pods are recreated in other zones.
     """
     if state != PARTIAL_DISRUPTION:
         return nc.settings.eviction_rate
@@ -62,9 +63,9 @@ def eviction_rate(nc: NodeLifecycleController, size: int, state: str) -> float:
 async def handle_disruption(
     nc: NodeLifecycleController, ready: Conditions, nodes: Sequence[Node]
 ) -> None:
-    """Set the rate of each zone; when no node answers anywhere, empty none.
+    """Set each zone's eviction rate, and stop evictions if no node in any zone is ready.
 
-    A manager that sees no node at all is probably cut off itself.
+    In that case, the controller manager itself has probably lost connectivity.
     """
     threshold = nc.settings.unhealthy_zone_threshold
     states = {zone: compute_zone_state(found, threshold)[1] for zone, found in ready.items()}

@@ -1,4 +1,4 @@
-"""Pod garbage collector: deletes pods that no kubelet will ever end.
+"""The pod garbage collector deletes pods that no kubelet will clean up.
 
-All of it is in ``sync``; ``handlers`` wakes it.
+The logic is in ``sync``, and the event handlers are in ``handlers``.
 """

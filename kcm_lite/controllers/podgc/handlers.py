@@ -1,6 +1,6 @@
-"""What wakes the pod garbage collector: anything that may leave a pod without an end.
+"""Event handlers that schedule pod garbage collection when there may be pods to collect.
 
-Upstream's wakes every 20 s and looks at all pods.
+Upstream instead checks all pods every 20 seconds, unconditionally.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ def new_pod_gc(
     *,
     trace: Trace | None = None,
 ) -> PodGCController:
-    """Build the controller and subscribe it; ``run`` starts it.
+    """Build the controller and add its event handlers. ``run`` starts it.
 
     Args:
-        threshold: How many finished pods may stay; 0 or less: all of them.
+        threshold: The number of terminated pods to keep. If 0 or less, all are kept.
     """
     nodes, pods = informers.informer(Node), informers.informer(Pod)
     gcc = PodGCController(client, nodes, pods, clock, threshold, Ticks(clock, PERIOD), trace)
@@ -50,13 +50,13 @@ def new_pod_gc(
 
 
 def on_node(gcc: PodGCController, old: Node, node: Node) -> None:
-    """A node has changed; that matters if it is marked as dead."""
+    """Schedule a collection if an updated node has the out-of-service taint."""
     if any(t.key == OUT_OF_SERVICE for t in node.spec.taints):
         gcc.ticks.wake()
 
 
 def on_pod(gcc: PodGCController, pod: Pod) -> None:
-    """A pod is new or has changed."""
+    """Schedule a collection if a new or updated pod may need one."""
     if has_ended(pod):
         gcc.finished.add(object_key(pod))
         if 0 < gcc.threshold < len(gcc.finished):
@@ -69,19 +69,19 @@ def on_pod(gcc: PodGCController, pod: Pod) -> None:
 
 
 def on_gone(gcc: PodGCController, gone: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone."""
+    """Stop tracking a deleted pod."""
     gcc.finished.discard(key_of(gone))
 
 
 async def run(gcc: PodGCController) -> None:
-    """Start the loop once the caches hold their first lists."""
+    """Start the loop once the caches have synced."""
     await gcc.pods.processor.synced.wait()
     await gcc.nodes.processor.synced.wait()
     gcc.clock.spawn(look_again_and_again(gcc), name="pod garbage collector")
 
 
 async def look_again_and_again(gcc: PodGCController) -> None:
-    """Look at all pods every 20 s, if there may be something to collect."""
+    """Check all pods every 20 seconds, as long as there may be pods to collect."""
     while True:
         await gc(gcc)
         if gcc.quarantine:

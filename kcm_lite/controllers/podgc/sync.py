@@ -22,10 +22,10 @@ from kcm_lite.trace import Decision, Trace
 
 AGENT = "pod-garbage-collector"
 PERIOD = 20.0
-"""Seconds between two looks at all pods."""
+"""Seconds between collections."""
 
 QUARANTINE = 40.0
-"""Seconds for which a node that is not in the cache may still turn up."""
+"""Seconds to wait for a missing node to appear in the cache."""
 
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 LIVING = ("Pending", "Running", "Unknown")
@@ -33,12 +33,12 @@ LIVING = ("Pending", "Running", "Unknown")
 
 @dataclass(slots=True, eq=False)
 class PodGCController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        threshold: How many finished pods may stay; 0 or less: all of them.
-        quarantine: Nodes that are not in the cache, and from when on they count as gone.
-        finished: The keys of the pods that have ended.
+        threshold: The number of terminated pods to keep. If 0 or less, all are kept.
+        quarantine: For each node that is missing from the cache, the time when its quarantine ends.
+        finished: The keys of terminated pods.
     """
 
     client: Client
@@ -53,7 +53,7 @@ class PodGCController:
 
 
 async def gc(gcc: PodGCController) -> None:
-    """Look at all pods once."""
+    """Run one garbage collection pass over all pods."""
     pods = gcc.pods.indexer.list()
     if gcc.threshold > 0:
         await gc_terminated(gcc, pods)
@@ -63,12 +63,12 @@ async def gc(gcc: PodGCController) -> None:
 
 
 def has_ended(pod: Pod) -> bool:
-    """Whether a pod has ended; one without a phase counts, too."""
+    """Whether a pod has terminated. A pod without a phase counts as terminated."""
     return pod.status.phase not in LIVING
 
 
 async def gc_terminated(gcc: PodGCController, pods: Iterable[Pod]) -> None:
-    """Delete the oldest finished pods if there are too many; evicted ones go first."""
+    """Delete terminated pods above the threshold: evicted pods first, then the oldest."""
     ended = [pod for pod in pods if has_ended(pod)]
     if (surplus := len(ended) - gcc.threshold) > 0:
         why = f"{len(ended)} finished pods, {gcc.threshold} may stay"
@@ -76,14 +76,14 @@ async def gc_terminated(gcc: PodGCController, pods: Iterable[Pod]) -> None:
 
 
 async def gc_terminating(gcc: PodGCController, pods: Iterable[Pod]) -> None:
-    """Delete the pods that are on their way out on nodes that somebody has marked as dead."""
+    """Delete terminating pods on out-of-service nodes."""
     chosen = [pod for pod in pods if pod.metadata.deletion_timestamp and is_on_dead_node(gcc, pod)]
     chosen.sort(key=by_eviction_and_creation)
     await delete_all(gcc, chosen, "its node is out of service")
 
 
 async def gc_orphaned(gcc: PodGCController, pods: Iterable[Pod]) -> None:
-    """Delete pods whose node is gone: not before a quarantine, and a look at the server."""
+    """Delete pods whose node is gone, after a quarantine and a check with the API server."""
     nodes, now = gcc.nodes.indexer.items, gcc.clock.time()
     due = [name for name, when in gcc.quarantine.items() if when <= now]
     for name in due:
@@ -100,14 +100,14 @@ async def gc_orphaned(gcc: PodGCController, pods: Iterable[Pod]) -> None:
 
 
 async def gc_unscheduled_terminating(gcc: PodGCController, pods: Iterable[Pod]) -> None:
-    """Delete pods that are on their way out and never had a node."""
+    """Delete terminating pods that were never scheduled."""
     for pod in pods:
         if pod.metadata.deletion_timestamp and not pod.spec.node_name:
             await force(gcc, pod, "it is being deleted and has no node")
 
 
 def by_eviction_and_creation(pod: Pod) -> tuple[bool, float, str]:
-    """Order pods as they may go: evicted ones first, then the oldest."""
+    """Return the sort key for deletion: evicted pods first, then the oldest."""
     meta, status = pod.metadata, pod.status
     evicted = status.phase == "Failed" and status.reason == "Evicted"
     born = meta.creation_timestamp
@@ -115,7 +115,7 @@ def by_eviction_and_creation(pod: Pod) -> tuple[bool, float, str]:
 
 
 def is_on_dead_node(gcc: PodGCController, pod: Pod) -> bool:
-    """Whether a pod's node is not ready, and has the taint that says that it is switched off."""
+    """Whether a pod's node is not ready and has the out-of-service taint."""
     node = gcc.nodes.indexer.get(pod.spec.node_name)
     return (
         node is not None
@@ -125,7 +125,7 @@ def is_on_dead_node(gcc: PodGCController, pod: Pod) -> bool:
 
 
 async def node_exists(gcc: PodGCController, name: str) -> bool:
-    """Ask the server itself; a node counts as there if it does not answer."""
+    """Ask the API server whether a node exists. If the request fails, assume that it does."""
     try:
         await gcc.client.get(Node, "", name)
     except NotFound:
@@ -135,7 +135,7 @@ async def node_exists(gcc: PodGCController, name: str) -> bool:
     return True
 
 
-# ---- the end of a pod
+# ---- pod deletion
 
 
 async def delete_all(gcc: PodGCController, pods: Iterable[Pod], why: str) -> None:
@@ -144,7 +144,7 @@ async def delete_all(gcc: PodGCController, pods: Iterable[Pod], why: str) -> Non
 
 
 async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
-    """Delete a pod whose node is gone, with a condition that says so."""
+    """Add a DisruptionTarget condition to a pod whose node is gone, and delete the pod."""
     condition = Condition(
         type=DISRUPTION_TARGET,
         observed_generation=pod.metadata.generation or None,
@@ -158,9 +158,9 @@ async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
 async def force(
     gcc: PodGCController, pod: Pod, why: str, condition: Condition | None = None
 ) -> None:
-    """Delete a pod at once; one that has not ended is Failed first, as no kubelet will say so.
+    """Force-delete a pod. An unfinished pod is first marked Failed, since no kubelet will.
 
-    What fails is tried again when all pods are looked at next.
+    Failed requests are retried in the next collection.
     """
     meta, status = pod.metadata, pod.status
     if gcc.trace is not None and gcc.trace.detail:

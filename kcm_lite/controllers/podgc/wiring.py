@@ -1,4 +1,4 @@
-"""How the pod garbage collector joins."""
+"""Register the pod garbage collector."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""ReplicaSet: so many pods of one template, no more and no less.
+"""The ReplicaSet controller maintains the desired number of pods from one template.
 
-Start with ``sync``; ``manage`` creates and deletes pods. ReplicationControllers run on it too.
+Start with ``sync``. ``manage`` creates and deletes pods. The same code also reconciles
+ReplicationControllers.
 """
 
 from kcm_lite._moved import names_of

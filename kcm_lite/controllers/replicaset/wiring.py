@@ -1,4 +1,4 @@
-"""How the ReplicaSet controller joins."""
+"""Register the ReplicaSet controller."""
 
 from __future__ import annotations
 

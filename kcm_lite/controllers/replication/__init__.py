@@ -1,6 +1,6 @@
-"""ReplicationController: the ReplicaSet controller over the older kind.
+"""Reconcile ReplicationControllers, the predecessor of ReplicaSets.
 
-All of it is in ``sync``; what it does is in `kcm_lite.controllers.replicaset`.
+``sync`` adapts the logic in `kcm_lite.controllers.replicaset` to this kind.
 """
 
 from kcm_lite._moved import names_of

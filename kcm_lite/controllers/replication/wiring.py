@@ -1,4 +1,4 @@
-"""How the controller of ReplicationControllers joins."""
+"""Register the controller for ReplicationControllers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from kcm_lite.controllers.replication.sync import REPLICATION_CONTROLLER, new_re
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the controller of ReplicationControllers."""
+    """Build the controller for ReplicationControllers."""
     controller = new_replication_manager(
         new_client(context, REPLICATION_CONTROLLER.agent),
         context.informers,

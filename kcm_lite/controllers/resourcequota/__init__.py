@@ -1,5 +1,5 @@
-"""ResourceQuota: counts what a namespace uses, whenever something that counts is gone.
+"""The ResourceQuota controller recalculates a namespace's usage when resources are released.
 
-All of it is in ``sync``. What objects use is worked out where admission does it, too:
+The controller is in ``sync``. It shares the usage calculation with quota admission in
 ``apiserver.admission``.
 """

@@ -1,7 +1,7 @@
-"""Keep the status of every quota equal to what is really there.
+"""Reconcile each ResourceQuota's status with the actual usage in its namespace.
 
-Admission only counts up. This controller lowers ``used`` again, and takes over a changed ``hard``.
-See: upstream ``pkg/controller/resourcequota``.
+Admission only ever increases ``used``. This controller decreases it, and copies changes to ``hard``
+from the spec to the status. See: upstream ``pkg/controller/resourcequota``.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ from kcm_lite.trace import Decision, Trace
 
 AGENT, QUEUE = "resourcequota-controller", "resourcequota_primary"
 PAUSE = 0.001
-"""Seconds before it counts: what happened in the same instant has then reached all caches."""
+"""Seconds to delay a sync, so that simultaneous changes can reach all caches."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class QuotaController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        watched: The kinds that it hears of; those that join later are added with the next quota.
-        stirred: Set when the next periodic count may find something that the last one did not.
+        watched: The watched kinds. Kinds registered later are added when a quota next changes.
+        stirred: Set when usage may have changed since the last periodic recalculation.
     """
 
     client: Client
@@ -52,9 +52,9 @@ class QuotaController:
 
 
 async def sync_quota(qc: QuotaController, key: str) -> None:
-    """Count what the namespace of a quota uses, and write it if it is not what the status says."""
+    """Recalculate a quota's usage, and update its status if the usage changed."""
     for kind, informer in [*qc.informers.informers.items()]:
-        if kind in qc.watched:  # one that has just been added would count as 0
+        if kind in qc.watched:  # an unsynced cache would report zero usage
             await informer.processor.synced.wait()
     quota = qc.informers.informer(ResourceQuota).indexer.get(key)
     if quota is None:
@@ -69,7 +69,7 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
 
 
 def objects_of(qc: QuotaController, namespace: str) -> Iterator[Object]:
-    """Yield all that a quota of a namespace may count, as the caches have it."""
+    """Yield all cached objects in a namespace that can count against a quota."""
     secret = plain("v1", "Secret")
     for resource in (*RESOURCES, secret) if secret else RESOURCES:
         if resource.type in qc.watched:
@@ -78,11 +78,11 @@ def objects_of(qc: QuotaController, namespace: str) -> Iterator[Object]:
             )
 
 
-# ---- what wakes it
+# ---- event handlers
 
 
 def watch_kinds(qc: QuotaController) -> None:
-    """Hear of every kind that a quota may count and that is not watched yet."""
+    """Start watching every kind that can count against a quota and is not watched yet."""
     for resource in RESOURCES:
         kind = resource.type
         if resource.namespaced and kind is not Event and kind not in qc.watched:
@@ -105,7 +105,7 @@ def watch_kinds(qc: QuotaController) -> None:
 
 
 def stir_by(qc: QuotaController, kind: type[Object]) -> None:
-    """Let every event of a kind lead to a periodic count, as long as there are quotas."""
+    """Make any event for a kind enable the next periodic recalculation, if quotas exist."""
 
     def stir(*_: object) -> None:
         qc.stirred.set()
@@ -115,7 +115,7 @@ def stir_by(qc: QuotaController, kind: type[Object]) -> None:
 
 
 def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
-    """Hear of Secrets, which are only stored here, as soon as a quota limits them."""
+    """Start watching Secrets, which kcm-lite otherwise only stores, once a quota limits them."""
     secret = plain("v1", "Secret")
     if secret is None or secret.type in qc.watched:
         return
@@ -128,7 +128,7 @@ def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
 def on_quota(
     qc: QuotaController, old: ResourceQuota | None, quota: ResourceQuota, initial: bool = False
 ) -> None:
-    """Count for a quota that is new or allows something else; its status is our own work."""
+    """Enqueue a quota that is new or has new limits. Status-only changes are ignored."""
     if old is None or old.spec.hard != quota.spec.hard:
         watch_kinds(qc)
         watch_secrets(qc, quota)
@@ -137,7 +137,7 @@ def on_quota(
 
 
 def on_pod(qc: QuotaController, old: Pod, new: Pod) -> None:
-    """Count again when a pod has ended, or will end by a deadline now and would not before."""
+    """Recalculate usage when a pod finishes or its ``activeDeadlineSeconds`` changes."""
     if old is new:
         return
     ended = is_pod_terminal(new) and not is_pod_terminal(old)
@@ -146,9 +146,9 @@ def on_pod(qc: QuotaController, old: Pod, new: Pod) -> None:
 
 
 def on_change(qc: QuotaController, old: Object, new: Object) -> None:
-    """Count again when a claim has changed, or the type of a service.
+    """Recalculate usage when a PersistentVolumeClaim or a Service's type changes.
 
-    A service that only loses a port keeps its charge until the next count, as upstream.
+    As in upstream, removing a port from a Service frees no quota until the next recalculation.
     """
     if isinstance(old, Service) and isinstance(new, Service) and old.spec.type == new.spec.type:
         return
@@ -157,13 +157,13 @@ def on_change(qc: QuotaController, old: Object, new: Object) -> None:
 
 
 def on_gone(qc: QuotaController, gone: Object | Tombstone[Object]) -> None:
-    """Count again when something is gone."""
+    """Recalculate usage when an object is deleted."""
     if qc.informers.informer(ResourceQuota).indexer.items:
         count_again(qc, last_state(gone))
 
 
 def count_again(qc: QuotaController, obj: Object) -> None:
-    """Count anew for the quotas that limit something which an object of this kind uses."""
+    """Enqueue the quotas that limit a resource consumed by this kind of object."""
     names = usage_names(type(obj))
     quotas = qc.informers.informer(ResourceQuota).indexer
     for quota in quotas.by_index(NAMESPACE_INDEX, obj.metadata.namespace):
@@ -179,7 +179,7 @@ def new_quota_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> QuotaController:
-    """Build the controller and let it watch every kind; ``run`` starts it."""
+    """Build the controller and watch every kind that counts against quota. ``run`` starts it."""
     measured = queue_metrics(metrics, QUEUE, clock)
     queue: RateLimitingQueue[str] = RateLimitingQueue(
         QUEUE, clock=clock, trace=trace, metrics=measured
@@ -190,10 +190,10 @@ def new_quota_controller(
 
 
 async def run(qc: QuotaController, workers: int = 5, resync: float = 0.0) -> None:
-    """Start the workers once the caches hold their first lists.
+    """Start the workers once the caches have synced.
 
     Args:
-        resync: Seconds between two counts of everything; 0: only when something is gone.
+        resync: Seconds between full recalculations, or 0 to recalculate only on events.
     """
     await qc.informers.wait_for_cache_sync()
     sync = partial(sync_quota, qc)
@@ -203,7 +203,7 @@ async def run(qc: QuotaController, workers: int = 5, resync: float = 0.0) -> Non
 
 
 async def count_all_again(qc: QuotaController, period: float) -> None:
-    """Count for every quota at each multiple of the period, except while nothing happens."""
+    """Enqueue every quota once per period, skipping periods in which nothing changed."""
     start = qc.clock.time()
     while True:
         await qc.stirred.wait()

@@ -1,4 +1,4 @@
-"""How the quota controller joins."""
+"""Register the quota controller."""
 
 from __future__ import annotations
 

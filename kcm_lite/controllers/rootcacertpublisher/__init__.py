@@ -1,4 +1,4 @@
-"""The root certificate: a ConfigMap in every namespace, by which pods verify the API server.
+"""The root CA publisher gives every namespace a ConfigMap for verifying the API server.
 
-All of it is in ``sync``.
+The implementation is in ``sync``.
 """

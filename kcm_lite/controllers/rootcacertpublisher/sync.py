@@ -1,7 +1,7 @@
-"""See to it that every active namespace has the ConfigMap with the cluster's root certificate.
+"""Ensure that every active namespace has a ConfigMap with the cluster's root CA certificate.
 
-Kubelets put it into the volume of each pod's token; without it no container starts.
-See: upstream ``pkg/controller/certificates/rootcacertpublisher``.
+The kubelet mounts the ConfigMap in each pod's service account token volume, so containers cannot
+start without it. See: upstream ``pkg/controller/certificates/rootcacertpublisher``.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ DESCRIPTION = (
     "endpoints such as the internal service IP or kubernetes.default.svc. "
     "No other usage is guaranteed across distributions of Kubernetes clusters."
 )
-"""The words of every cluster."""
+"""The description annotation that upstream uses."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RootCAPublisher:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        certificate: What it publishes, in PEM form.
+        certificate: The PEM-encoded certificate to publish.
     """
 
     client: Client
@@ -50,10 +50,10 @@ class RootCAPublisher:
 
 
 async def sync_namespace(publisher: RootCAPublisher, name: str) -> None:
-    """Create the ConfigMap of a namespace, or put it right.
+    """Create or repair the root CA ConfigMap in a namespace.
 
     Raises:
-        StatusError: The server refused the write.
+        StatusError: The API server rejected the write.
     """
     namespace = publisher.namespaces.indexer.get(name)
     if namespace is None or namespace.status.phase != "Active":
@@ -63,7 +63,7 @@ async def sync_namespace(publisher: RootCAPublisher, name: str) -> None:
         meta = ObjectMeta(name=NAME, namespace=name, annotations={ANNOTATION: DESCRIPTION})
         try:
             await publisher.client.create(ConfigMap(metadata=meta, data=data))
-        except NotFound:  # the namespace has gone meanwhile
+        except NotFound:  # the namespace was deleted
             return
         except Forbidden as error:
             if "is being terminated" not in error.message:
@@ -83,7 +83,7 @@ def new_root_ca_publisher(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> RootCAPublisher:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     measured = queue_metrics(metrics, QUEUE, clock)
     queue: RateLimitingQueue[str] = RateLimitingQueue(
         QUEUE, clock=clock, trace=trace, metrics=measured
@@ -106,7 +106,7 @@ def new_root_ca_publisher(
 
 
 async def run(publisher: RootCAPublisher) -> None:
-    """Start the one worker once the caches hold their first lists."""
+    """Start a single worker once the caches have synced."""
     await publisher.namespaces.processor.synced.wait()
     await publisher.config_maps.processor.synced.wait()
     sync = partial(sync_namespace, publisher)

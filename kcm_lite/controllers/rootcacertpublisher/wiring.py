@@ -1,4 +1,4 @@
-"""How the publisher of the root certificate joins."""
+"""Register the root CA certificate publisher."""
 
 from __future__ import annotations
 

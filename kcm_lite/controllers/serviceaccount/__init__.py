@@ -1,4 +1,4 @@
-"""ServiceAccounts: every namespace has one called ``default``, which pods run as.
+"""The ServiceAccount controller creates the ``default`` account for pods in every namespace.
 
-All of it is in ``sync``.
+The implementation is in ``sync``.
 """

@@ -1,4 +1,4 @@
-"""See to it that every living namespace has an account called ``default``.
+"""Ensure that every active namespace has a ServiceAccount named ``default``.
 
 See: upstream ``pkg/controller/serviceaccount/serviceaccounts_controller.go``.
 """
@@ -27,7 +27,7 @@ DEFAULT = "default"
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ServiceAccountController:
-    """The fields of the controller; its functions take it first."""
+    """The controller's state, passed as the first argument to its functions."""
 
     client: Client
     namespaces: Cache[Namespace]
@@ -38,7 +38,7 @@ class ServiceAccountController:
 
 
 async def sync_namespace(sc: ServiceAccountController, name: str) -> None:
-    """Create the account of a namespace if it has none."""
+    """Create a namespace's default ServiceAccount if it is missing."""
     namespace = sc.namespaces.indexer.get(name)
     if namespace is None or namespace.status.phase != "Active":
         return
@@ -61,7 +61,7 @@ def new_service_account_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> ServiceAccountController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     measured = queue_metrics(metrics, QUEUE, clock)
     queue: RateLimitingQueue[str] = RateLimitingQueue(
         QUEUE, clock=clock, trace=trace, metrics=measured
@@ -80,7 +80,7 @@ def new_service_account_controller(
 
 
 async def run(sc: ServiceAccountController) -> None:
-    """Start the one worker once the caches hold their first lists."""
+    """Start a single worker once the caches have synced."""
     await sc.namespaces.processor.synced.wait()
     await sc.accounts.processor.synced.wait()
     sync = partial(sync_namespace, sc)

@@ -1,4 +1,4 @@
-"""How the ServiceAccount controller joins."""
+"""Register the ServiceAccount controller."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tokens of service accounts: fills the Secrets that ask for one, deletes them with the account.
+"""The token controller populates token Secrets and deletes them with their ServiceAccount.
 
-All of it is in ``sync``.
+The implementation is in ``sync``.
 """

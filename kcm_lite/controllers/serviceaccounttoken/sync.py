@@ -1,4 +1,4 @@
-"""Put a token into every Secret that asks for one, and delete the Secret with its service account.
+"""Populate service account token Secrets, and delete those whose ServiceAccount is gone.
 
 Pods do not need such Secrets: kubelets request short-lived tokens for them. Programs outside the
 cluster do, and some charts wait for them. See: upstream ``pkg/controller/serviceaccount``.
@@ -28,19 +28,19 @@ from kcm_lite.trace import Trace
 AGENT, QUEUE = "tokens-controller", "serviceaccount_tokens_service"
 TYPE = "kubernetes.io/service-account-token"
 ACCOUNT, ACCOUNT_UID = "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid"
-"""The annotations that say whose token it is."""
+"""The annotations that identify a token's ServiceAccount."""
 ISSUER, CLAIM = "kubernetes/serviceaccount", "kubernetes.io/serviceaccount/"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TokenController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        secrets: All Secrets of the cluster; those of other types are left alone.
-        queue: Keys are ``namespace/account/secret``.
-        sign: Makes a token from its claims.
-        root_ca: The certificates that prove who the API server is; empty: there are none.
+        secrets: The cache of all Secrets. Only token Secrets are modified.
+        queue: The work queue, with keys of the form ``namespace/account/secret``.
+        sign: Creates a signed token from its claims.
+        root_ca: The API server's CA bundle, which may be empty.
     """
 
     client: Client
@@ -54,10 +54,10 @@ class TokenController:
 
 
 async def sync_token(tc: TokenController, key: str) -> None:
-    """Fill a Secret, or delete it if its account no longer exists.
+    """Populate a token Secret, or delete it if its ServiceAccount no longer exists.
 
     Raises:
-        StatusError: The server refused a write.
+        StatusError: The API server rejected a write.
     """
     namespace, _, rest = key.partition("/")
     account_name, _, name = rest.rpartition("/")
@@ -75,7 +75,8 @@ async def sync_token(tc: TokenController, key: str) -> None:
 async def account_of(tc: TokenController, secret: Object) -> ServiceAccount | None:
     """Return the account that a Secret is for; None if it no longer exists.
 
-    Charts create both at once, so the cache may not have the account yet. Then the server is asked.
+    Helm charts create both objects together, so the cache may not have the ServiceAccount yet. A
+    cache miss therefore falls back to the API server.
     """
     meta = secret.metadata
     name, uid = meta.annotations[ACCOUNT], meta.annotations.get(ACCOUNT_UID)
@@ -89,7 +90,7 @@ async def account_of(tc: TokenController, secret: Object) -> ServiceAccount | No
 
 
 async def fill(tc: TokenController, secret: Object, account: ServiceAccount) -> None:
-    """Put into a Secret what is missing; a token that is there stays."""
+    """Add missing data to a token Secret. An existing token is kept."""
     raw, meta = encode(secret), account.metadata
     data = raw.get("data") or {}
     more: dict[str, bytes] = {}
@@ -103,7 +104,7 @@ async def fill(tc: TokenController, secret: Object, account: ServiceAccount) -> 
         return
     raw["data"] = {**data, **{key: _text(value) for key, value in more.items()}}
     raw["metadata"]["annotations"] |= {ACCOUNT: meta.name, ACCOUNT_UID: meta.uid}
-    with suppress(NotFound, Conflict):  # the cache is behind; the next event comes back here
+    with suppress(NotFound, Conflict):  # stale cache; the next event triggers another sync
         await tc.client.update(decode(raw, type(secret), keep=True))
 
 
@@ -112,7 +113,7 @@ def _text(value: bytes) -> str:
 
 
 def claims_of(account: ServiceAccount, secret: str) -> dict[str, str]:
-    """Return what a token says: who its bearer is, and which Secret must exist for it to count."""
+    """Return a token's claims: its ServiceAccount, and the Secret that keeps it valid."""
     meta = account.metadata
     return {
         "iss": ISSUER,
@@ -125,7 +126,7 @@ def claims_of(account: ServiceAccount, secret: str) -> dict[str, str]:
 
 
 async def drop_reference(tc: TokenController, namespace: str, account: str, secret: str) -> None:
-    """Remove a deleted Secret from the list in its account."""
+    """Remove a deleted Secret from its ServiceAccount's ``secrets`` list."""
     found = tc.accounts.indexer.get(f"{namespace}/{account}")
     if found is None or all(ref.name != secret for ref in found.secrets):
         return
@@ -134,7 +135,7 @@ async def drop_reference(tc: TokenController, namespace: str, account: str, secr
         await tc.client.update(replace(found, secrets=left))
 
 
-# ---- what wakes it
+# ---- event handlers
 
 
 def new_token_controller(
@@ -148,12 +149,12 @@ def new_token_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> TokenController:
-    """Build the controller and subscribe it; ``run`` starts it.
+    """Build the controller and add its event handlers. ``run`` starts it.
 
     Args:
-        secret: The type of Secrets, which have no class of their own here.
-        sign: Makes a token from its claims.
-        root_ca: The certificates for the Secrets, in PEM form; empty: there are none.
+        secret: The Secret type, which has no dedicated class in kcm-lite.
+        sign: Creates a signed token from its claims.
+        root_ca: The PEM-encoded CA bundle to store in the Secrets, if any.
     """
     measured = queue_metrics(metrics, QUEUE, clock)
     queue: RateLimitingQueue[str] = RateLimitingQueue(
@@ -185,7 +186,7 @@ def new_token_controller(
 
 
 async def run(tc: TokenController, workers: int) -> None:
-    """Start the workers once the caches hold their first lists."""
+    """Start the workers once the caches have synced."""
     await tc.secrets.processor.synced.wait()
     await tc.accounts.processor.synced.wait()
     sync = partial(sync_token, tc)

@@ -1,4 +1,4 @@
-"""How the token controller joins."""
+"""Register the token controller."""
 
 from __future__ import annotations
 

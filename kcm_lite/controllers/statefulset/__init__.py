@@ -1,13 +1,13 @@
-"""StatefulSets: pods with names and storage of their own. Start in `sync`.
+"""The StatefulSet controller manages pods with stable names and storage. Start with `sync`.
 
-- `types`: what the controller is made of.
-- `handlers`: which set must be looked at because of what happens.
-- `sync`: one look at one set: its revisions, its pods, then `replicas`, then its status.
-- `replicas`: which pod is next: made, waited for, taken away, updated.
-- `identity`: what number a pod has, and what follows from it.
-- `pods`, `claims`: what is written to the server, and told in events.
-- `history`: from which template to which.
-- `status`: what is counted.
+- `types`: the controller's state and feature gates.
+- `handlers`: event handlers that enqueue StatefulSets.
+- `sync`: claims revisions and pods, calls `replicas`, and then updates the status.
+- `replicas`: creates, deletes and updates pods in order.
+- `identity`: a pod's ordinal, name, hostname and volumes.
+- `pods`, `claims`: API writes and events for pods and PersistentVolumeClaims.
+- `history`: the current and update revisions.
+- `status`: status updates.
 
 See: upstream ``pkg/controller/statefulset``.
 """

@@ -1,8 +1,9 @@
-"""The claims of a set's pods: made with them, and deleted with them only if the set says so.
+"""Create a StatefulSet's PersistentVolumeClaims (PVCs) and apply its PVC retention policy.
 
-A claim that should go has an owner, and the garbage collector does the rest: the set, if claims go
-with the set; the pod, if they go when the set shrinks and this pod is one too many.
-See: upstream ``stateful_pod_control.go``, ``updateClaimOwnerRefForSetAndPod``.
+The controller only sets owner references, and the garbage collector deletes the PVCs. With
+``whenDeleted: Delete``, the StatefulSet owns the PVC. With ``whenScaled: Delete``, a pod owns its
+PVC once a scale-down is about to remove the pod. See: upstream ``stateful_pod_control.go``,
+``updateClaimOwnerRefForSetAndPod``.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ RETAIN_ALL = ClaimRetentionPolicy(when_deleted=RETAIN, when_scaled=RETAIN)
 
 
 def claims_of(sts: StatefulSet, pod: Pod) -> Iterator[PersistentVolumeClaim]:
-    """Yield the claims that a pod should have."""
+    """Yield the desired PVCs for a pod."""
     selector, number = sts.spec.selector or LabelSelector(), ordinal(pod)
     for template in sts.spec.volume_claim_templates:
         meta = replace(
@@ -39,7 +40,7 @@ def claims_of(sts: StatefulSet, pod: Pod) -> Iterator[PersistentVolumeClaim]:
 def known(
     ssc: StatefulSetController, sts: StatefulSet, pod: Pod
 ) -> Iterator[PersistentVolumeClaim]:
-    """Yield those of a pod's claims that the cache has."""
+    """Yield a pod's PVCs that are in the cache."""
     for template in sts.spec.volume_claim_templates:
         key = f"{sts.metadata.namespace}/{claim_name(sts, template.metadata.name, ordinal(pod))}"
         if (found := ssc.claims.indexer.get(key)) is not None:
@@ -47,10 +48,10 @@ def known(
 
 
 async def create_claims(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Create the claims that a pod lacks.
+    """Create a pod's missing PVCs.
 
     Raises:
-        RuntimeError: Some could not be created, or are being deleted.
+        RuntimeError: A PVC could not be created or is being deleted.
     """
     errors: list[str] = []
     there = {claim.metadata.name: claim for claim in known(ssc, sts, pod)}
@@ -75,7 +76,7 @@ async def create_claims(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) 
 def tell_of_claim(
     ssc: StatefulSetController, sts: StatefulSet, pod: Pod, name: str, error: Exception | None
 ) -> None:
-    """Write the event about the creation of a claim."""
+    """Record an event for a successful or failed PVC creation."""
     where = f"Pod {pod.metadata.name} in StatefulSet {sts.metadata.name}"
     if error is None:
         text = f"Create Claim {name} {where} success"
@@ -89,12 +90,12 @@ def tell_of_claim(
 
 
 def policy_of(sts: StatefulSet) -> ClaimRetentionPolicy:
-    """Return what becomes of the claims."""
+    """Return a StatefulSet's PVC retention policy."""
     return sts.spec.persistent_volume_claim_retention_policy or RETAIN_ALL
 
 
 def wanted_owner(sts: StatefulSet, pod: Pod) -> Object | None:
-    """Return with whom a pod's claims should go; None: they stay."""
+    """Return the desired owner of a pod's PVCs, or None if they are retained."""
     policy = policy_of(sts)
     if policy.when_scaled == DELETE and ordinal(pod) not in ordinals(sts):
         return pod
@@ -114,7 +115,7 @@ def _is_stale(claim: PersistentVolumeClaim, obj: Object) -> bool:
 
 
 def has_stranger(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> bool:
-    """Whether somebody else controls a claim that the set would delete."""
+    """Whether another controller owns a PVC that the retention policy would delete."""
     if policy_of(sts) == RETAIN_ALL:
         return False
     return any(
@@ -126,7 +127,7 @@ def has_stranger(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> bo
 
 
 def with_owner(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> PersistentVolumeClaim:
-    """Return a claim with the owner that it should have; itself if there is nothing to change."""
+    """Return a PVC with the desired owner, or the same object if no change is needed."""
     if _is_stale(claim, sts) or _is_stale(claim, pod):
         return claim  # left to the garbage collector
     refs = claim.metadata.owner_references
@@ -139,15 +140,15 @@ def with_owner(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> Pers
 
 
 def owners_match(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> bool:
-    """Whether all claims of a pod have the owner that they should have."""
+    """Whether all of a pod's PVCs have the desired owner."""
     return all(with_owner(claim, sts, pod) is claim for claim in known(ssc, sts, pod))
 
 
 async def set_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Give a pod's claims the owner that they should have.
+    """Update the owner references of a pod's PVCs to match the retention policy.
 
     Raises:
-        RuntimeError: One could not be changed.
+        RuntimeError: A PVC could not be updated.
     """
     for claim in known(ssc, sts, pod):
         name = claim.metadata.name
@@ -171,7 +172,7 @@ async def set_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
 
 
 def has_stale_claim(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> bool:
-    """Whether a claim is still to go with the last pod of this name."""
+    """Whether a PVC is still owned by an earlier pod of the same name and awaits deletion."""
     if policy_of(sts).when_scaled == RETAIN:
         return False
     return any(_is_stale(claim, pod) for claim in known(ssc, sts, pod))

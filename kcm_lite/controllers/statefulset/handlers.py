@@ -1,4 +1,4 @@
-"""What happens in the cluster, and which StatefulSet must be looked at because of it.
+"""Event handlers that enqueue StatefulSets.
 
 See: upstream ``stateful_set.go``.
 """
@@ -15,24 +15,24 @@ from kcm_lite.reconcile.podutil import is_pod_ready
 
 
 def set_changed(ssc: StatefulSetController, obj: StatefulSet | Tombstone[StatefulSet]) -> None:
-    """A set is new, has changed, or is gone: sync it."""
+    """Enqueue a StatefulSet that was added, updated or deleted."""
     ssc.queue.add(key_of(obj))
 
 
 def wake(ssc: StatefulSetController, obj: Object) -> None:
-    """Sync the set that has an object."""
+    """Enqueue the StatefulSet that owns an object."""
     if (sts := owner_of(obj, StatefulSet, ssc.sets)) is not None:
         ssc.queue.add(object_key(sts))
 
 
 def wake_for_orphan(ssc: StatefulSetController, pod: Pod) -> None:
-    """Sync the sets that would take an orphan."""
+    """Enqueue the StatefulSets that could adopt an orphan."""
     for sts in takers_of(pod, ssc.sets):
         ssc.queue.add(object_key(sts))
 
 
 def add_pod(ssc: StatefulSetController, pod: Pod, initial: bool = False) -> None:
-    """A pod is new: wake its set, or the sets that might adopt it."""
+    """Enqueue a new pod's StatefulSet, or the StatefulSets that could adopt the pod."""
     if pod.metadata.deletion_timestamp is not None or controller_of(pod) is not None:
         wake(ssc, pod)
     else:
@@ -40,15 +40,15 @@ def add_pod(ssc: StatefulSetController, pod: Pod, initial: bool = False) -> None
 
 
 def delete_pod(ssc: StatefulSetController, obj: Pod | Tombstone[Pod]) -> None:
-    """A pod is gone: wake its set. Orphans are ignored here."""
+    """Enqueue a deleted pod's StatefulSet. Orphans are ignored."""
     wake(ssc, last_state(obj))
 
 
 def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
-    """A pod has changed: wake its set, and once more when a ready pod will be available."""
+    """Enqueue a pod's StatefulSet, and requeue for when a newly ready pod becomes available."""
     before, after = old.metadata, cur.metadata
     if before.resource_version == after.resource_version:
-        return  # only a reminder
+        return  # a resync, not a change
     old_ref, ref = controller_of(old), controller_of(cur)
     if old_ref != ref:
         wake(ssc, old)

@@ -1,4 +1,4 @@
-"""From which template to which: the revisions of a set, and how many old ones are kept.
+"""Manage a StatefulSet's ControllerRevisions and enforce its revision history limit.
 
 See: upstream ``getStatefulSetRevisions`` and ``truncateHistory``.
 """
@@ -32,10 +32,10 @@ HASH_LABEL = "controller.kubernetes.io/hash"
 async def adopt_orphan_revisions(
     ssc: StatefulSetController, sts: StatefulSet, revisions: Revisions
 ) -> None:
-    """Become the owner of revisions that have none.
+    """Adopt revisions that have no controller.
 
     Raises:
-        RuntimeError: The set must not adopt: it is being deleted or is another one by now.
+        RuntimeError: The StatefulSet is being deleted or has been recreated, so it cannot adopt.
     """
     orphans = [revision for revision in revisions if controller_of(revision) is None]
     if not orphans:
@@ -56,7 +56,7 @@ async def adopt_orphan_revisions(
 async def get_revisions(
     ssc: StatefulSetController, sts: StatefulSet, revisions: Revisions, now: datetime
 ) -> View:
-    """Find or make the revision of the set's template, and the one that its pods come from."""
+    """Find the current revision, and find or create the update revision."""
     data, collisions = template_data(sts.spec.template), sts.status.collision_count or 0
     number = revisions[-1].revision + 1 if revisions else 1
     equal = [revision for revision in revisions if revision.data == data]
@@ -78,9 +78,9 @@ async def get_revisions(
 
 
 def _same_after_defaults(revision: ControllerRevision, sts: StatefulSet) -> bool:
-    """Whether a revision holds the set's template, as an older release wrote it.
+    """Whether a revision matches the StatefulSet's template after defaults are applied.
 
-    Without this check, every new default of the API server would restart the pods of all sets.
+    Without this check, every new API server default would restart the pods of all StatefulSets.
     """
     try:
         template = template_of(revision.data)
@@ -92,7 +92,7 @@ def _same_after_defaults(revision: ControllerRevision, sts: StatefulSet) -> bool
 async def create_revision(
     ssc: StatefulSetController, sts: StatefulSet, number: int, collisions: int
 ) -> tuple[ControllerRevision, int]:
-    """Create the revision of the set's template; if its name is taken, try others."""
+    """Create a revision for the pod template, retrying with a new hash on name collisions."""
     data = template_data(sts.spec.template)
     while True:
         new = new_revision(sts, number, revision_hash(data, collisions), HASH_LABEL)
@@ -105,7 +105,7 @@ async def create_revision(
 async def truncate_history(
     ssc: StatefulSetController, view: View, pods: Iterable[Pod], revisions: Revisions
 ) -> None:
-    """Delete the oldest revisions that nothing uses, down to the limit."""
+    """Delete the oldest unused revisions until ``revisionHistoryLimit`` is met."""
     sts, limit = view.sts, view.sts.spec.revision_history_limit
     live = {view.current.metadata.name, view.update.metadata.name, *map(revision_of, pods)}
     old = [revision for revision in revisions if revision.metadata.name not in live]

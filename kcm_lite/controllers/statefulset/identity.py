@@ -1,4 +1,4 @@
-"""What number a pod has, and what follows from it: name, labels, host name, volumes.
+"""Derive a StatefulSet pod's name, labels, hostname and volumes from its ordinal.
 
 See: upstream ``stateful_set_utils.go``.
 """
@@ -23,11 +23,11 @@ _NAME = re.compile(r"(.*)-([0-9]+)", re.ASCII)
 
 
 def parent_and_ordinal(pod: Pod) -> tuple[str, int]:
-    """Return the set's name and the pod's number, as its name says; ``("", -1)`` if it does not."""
+    """Parse a pod's name into its StatefulSet name and ordinal, or return ``("", -1)``."""
     return _split(pod.metadata.name)
 
 
-@lru_cache(maxsize=MOST_KNOWN)  # every sync asks for every pod, several times
+@lru_cache(maxsize=MOST_KNOWN)  # called several times per pod in every sync
 def _split(name: str) -> tuple[str, int]:
     found = _NAME.fullmatch(name)
     if found is None:
@@ -37,23 +37,23 @@ def _split(name: str) -> tuple[str, int]:
 
 
 def ordinal(pod: Pod) -> int:
-    """Return the pod's number, or -1."""
+    """Return a pod's ordinal, or -1 if it has none."""
     return _split(pod.metadata.name)[1]
 
 
 def first_ordinal(sts: StatefulSet) -> int:
-    """Return the number of the first pod."""
+    """Return the ordinal of the first pod."""
     return 0 if sts.spec.ordinals is None else sts.spec.ordinals.start
 
 
 def ordinals(sts: StatefulSet) -> range:
-    """Return the numbers that the set's pods should have."""
+    """Return the desired range of pod ordinals."""
     start = first_ordinal(sts)
     return range(start, start + (sts.spec.replicas or 0))
 
 
 def claim_name(sts: StatefulSet, template: str, number: int) -> str:
-    """Return the name of a pod's claim."""
+    """Return the name of a pod's PVC."""
     return f"{template}-{sts.metadata.name}-{number}"
 
 
@@ -63,7 +63,7 @@ def revision_of(pod: Pod) -> str:
 
 
 def new_pod(view: View, number: int) -> Pod:
-    """Return the pod of a number: of the old template if the update has not reached it yet."""
+    """Build the pod for an ordinal, from the old template if the update has not reached it."""
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     old = first_ordinal(sts)
     if rolling is not None:
@@ -81,7 +81,7 @@ def new_pod(view: View, number: int) -> Pod:
 
 
 def identity_matches(sts: StatefulSet, pod: Pod) -> bool:
-    """Whether a pod's labels say who it is."""
+    """Whether a pod's name and pod-name label match its StatefulSet identity."""
     meta = pod.metadata
     return (
         parent_and_ordinal(pod)[0] == sts.metadata.name
@@ -90,14 +90,14 @@ def identity_matches(sts: StatefulSet, pod: Pod) -> bool:
 
 
 def with_identity(pod: Pod) -> Pod:
-    """Return a pod with the labels that say who it is."""
+    """Return a copy of a pod with its pod-name and pod-index labels set."""
     meta = pod.metadata
     who = {POD_NAME_LABEL: meta.name, POD_INDEX_LABEL: str(ordinal(pod))}
     return replace(pod, metadata=replace(meta, labels={**meta.labels, **who}))
 
 
 def storage_matches(sts: StatefulSet, pod: Pod) -> bool:
-    """Whether a pod's volumes are its own claims."""
+    """Whether a pod's volumes reference its own PVCs."""
     volumes = {volume.get("name"): volume for volume in pod.spec.volumes}
     for template in sts.spec.volume_claim_templates:
         name = template.metadata.name
@@ -108,7 +108,7 @@ def storage_matches(sts: StatefulSet, pod: Pod) -> bool:
 
 
 def with_storage(sts: StatefulSet, pod: Pod) -> Pod:
-    """Return a pod whose volumes are its own claims; these go before others of the same name."""
+    """Return a pod with volumes for its PVCs, replacing any volumes with the same names."""
     names = [template.metadata.name for template in sts.spec.volume_claim_templates]
     if not names:
         return pod

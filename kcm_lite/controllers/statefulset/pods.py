@@ -1,4 +1,4 @@
-"""Pods created, corrected and deleted, each with its event.
+"""Create, update and delete StatefulSet pods, and record an event for each operation.
 
 See: upstream ``stateful_pod_control.go``.
 """
@@ -19,14 +19,14 @@ from kcm_lite.controllers.statefulset.identity import (
 from kcm_lite.controllers.statefulset.types import StatefulSetController, wrote
 
 PAUSES = (0.01, 0.05, 0.25)
-"""Seconds before each new try of an update that came too late."""
+"""Seconds to wait before each retry of a conflicting update."""
 
 
 async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Create a pod, after its claims.
+    """Create a pod's PVCs and then the pod.
 
     Raises:
-        Exception: What the creation failed with.
+        Exception: The pod or one of its PVCs could not be created.
     """
     try:
         await create_claims(ssc, sts, pod)
@@ -47,7 +47,7 @@ async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
 
 
 async def update_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Give a pod's claims their owner; a failure is told in an event, too."""
+    """Update the owner references of a pod's PVCs, and record an event on failure."""
     try:
         await set_owners(ssc, sts, pod)
     except RuntimeError as error:
@@ -56,10 +56,10 @@ async def update_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) 
 
 
 async def update_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Bring a pod's labels, volumes and claims into order; try again if it has changed meanwhile.
+    """Reconcile a pod's labels, volumes and PVCs, retrying on conflict.
 
     Raises:
-        Exception: What the last try failed with.
+        Exception: The error from the last attempt.
     """
     for pause in (*PAUSES, None):
         orderly = pod if identity_matches(sts, pod) else with_identity(pod)
@@ -85,10 +85,10 @@ async def update_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
 
 
 async def delete_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
-    """Delete a pod; that it is gone already is as good.
+    """Delete a pod, treating NotFound as success.
 
     Raises:
-        Exception: What the deletion failed with.
+        Exception: The delete request failed.
     """
     try:
         await ssc.client.delete(Pod, pod.metadata.namespace, pod.metadata.name)
@@ -107,7 +107,7 @@ def tell(
     pod: Pod,
     error: Exception | None = None,
 ) -> None:
-    """Write the event about what was done to a pod."""
+    """Record an event for a pod operation."""
     text = f"{verb} Pod {pod.metadata.name} in StatefulSet {sts.metadata.name}"
     if error is None:
         ssc.recorder.event(sts, "Normal", f"Successful{verb}", f"{text} successful")

@@ -1,8 +1,8 @@
-"""Which pod is next: made, waited for, taken away, or replaced.
+"""Decide which StatefulSet pod to create, wait for, delete or replace next.
 
-In order, a set does one thing at a time and waits for each pod; in parallel it does not wait. An
-update takes the highest numbers first and waits in either case.
-See: upstream ``stateful_set_control.go``.
+With the ``OrderedReady`` policy, the controller changes one pod at a time and waits for it. With
+``Parallel``, it does not wait. A rolling update starts at the highest ordinal and waits under
+either policy. See: upstream ``stateful_set_control.go``.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
 Step = Callable[[Pod], Awaitable[bool]]
-"""Does what a pod needs; says whether a set that goes in order has to stop there."""
+"""Processes one pod, and returns whether an ``OrderedReady`` sync must stop there."""
 
 # Upstream builds every missing pod in one sync. Here that would block the API server, which shares
 # the thread, so a scale-up by more than _LARGE_SCALE_UP pods proceeds in syncs of _BURST pods.
@@ -54,10 +54,10 @@ _LARGE_SCALE_UP, _BURST = 5000, 500
 async def manage_replicas(
     ssc: StatefulSetController, view: View, pods: Sequence[Pod]
 ) -> tuple[StatefulSetStatus, Exception | None]:
-    """Take the next steps.
+    """Create, delete and update pods to move a StatefulSet toward its desired state.
 
     Returns:
-        The status that follows, and what went wrong.
+        The resulting status, and the error if a step failed.
     """
     sts, wanted = view.sts, ordinals(view.sts)
     if sts.metadata.deletion_timestamp is not None:
@@ -65,7 +65,7 @@ async def manage_replicas(
     there = {ordinal(pod): pod for pod in pods}
     missing = len(wanted) - sum(number in wanted for number in there)
     burst = _BURST if missing > _LARGE_SCALE_UP else missing
-    creating = 1 if is_ordered(sts) else burst  # in order, the first new pod ends the sync
+    creating = 1 if is_ordered(sts) else burst  # OrderedReady creates one pod per sync
     for number in islice((n for n in wanted if n not in there), creating):
         there[number] = new_pod(view, number)
     replicas = [there[number] for number in sorted(there) if number in wanted]
@@ -102,7 +102,7 @@ async def manage_replicas(
 async def run_for_all(
     sts: StatefulSet, pods: Sequence[Pod], step: Step
 ) -> tuple[bool, Exception | None]:
-    """Take a step for one pod after the other until one says stop; or for all of them at once."""
+    """Run a step on each pod in order until it returns True, or in batches for ``Parallel``."""
     if is_ordered(sts):
         for pod in pods:
             try:
@@ -119,22 +119,22 @@ async def run_for_all(
 
 
 def is_ordered(sts: StatefulSet) -> bool:
-    """Whether each pod waits for the one before."""
+    """Whether the pod management policy is ``OrderedReady``."""
     return sts.spec.pod_management_policy != "Parallel"
 
 
 def is_available(view: View, pod: Pod) -> bool:
-    """Whether a pod has been ready for long enough."""
+    """Whether a pod has been ready for ``minReadySeconds``."""
     return is_pod_available(pod, view.sts.spec.min_ready_seconds, view.now)
 
 
 def is_unavailable(view: View, pod: Pod) -> bool:
-    """Whether a pod cannot be counted on."""
+    """Whether a pod is terminating or not available."""
     return not is_available(view, pod) or pod.metadata.deletion_timestamp is not None
 
 
 def holds_up(view: View, pod: Pod) -> str:
-    """Return why the pods after this one have to wait; nothing if they need not."""
+    """Return why a pod blocks the following pods, or an empty string if it does not."""
     if pod.metadata.deletion_timestamp is not None:
         return "it is being deleted"
     if not is_running_and_ready(pod):
@@ -145,7 +145,7 @@ def holds_up(view: View, pod: Pod) -> str:
 
 
 async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> bool:
-    """Make a pod that should be there, wait for it, or put it right."""
+    """Create, wait for or repair a pod whose ordinal is in the desired range."""
     sts, ordered = view.sts, is_ordered(view.sts)
     if pod.status.phase in TERMINAL:
         if pod.metadata.deletion_timestamp is None:
@@ -177,7 +177,7 @@ async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> b
 async def process_condemned(
     ssc: StatefulSetController, view: View, pod: Pod, first_unwell: Pod | None
 ) -> bool:
-    """Take away a pod that is one too many; in order, while no other pod is in trouble."""
+    """Delete an excess pod. With ``OrderedReady``, it may have to wait for an unhealthy pod."""
     sts, ordered = view.sts, is_ordered(view.sts)
     if pod.metadata.deletion_timestamp is not None:
         if ordered:
@@ -194,9 +194,9 @@ async def process_condemned(
 async def update_replicas(
     ssc: StatefulSetController, view: View, replicas: Sequence[Pod], status: StatefulSetStatus
 ) -> tuple[StatefulSetStatus, Exception | None]:
-    """Delete the next pods that are of an old revision; new ones take their names.
+    """Delete the next outdated pods, so that they are recreated from the update revision.
 
-    All pods from the partition on are updated, the last one first.
+    Pods at or above the partition are updated in descending ordinal order.
     """
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     partition = (rolling.partition or 0) if rolling is not None else 0
@@ -226,7 +226,7 @@ async def update_replicas(
 
 
 def max_unavailable(sts: StatefulSet) -> int:
-    """Return how many pods an update may take at a time: at least one."""
+    """Resolve ``maxUnavailable`` to a number of pods, which is at least 1."""
     rolling = sts.spec.update_strategy.rolling_update
     if rolling is None or rolling.max_unavailable is None:
         return 1

@@ -1,4 +1,4 @@
-"""What a set's status says, and when it is written.
+"""Calculate and update a StatefulSet's status.
 
 See: upstream ``computeReplicaStatus``, ``completeRollingUpdate``, ``updateStatefulSetStatus``.
 """
@@ -26,26 +26,27 @@ COMPARED = (
     *("replicas", "ready_replicas", "available_replicas", "current_replicas", "updated_replicas"),
     *("current_revision", "update_revision"),
 )
-"""The fields whose change is worth a write."""
+"""The fields that trigger a status update when they change."""
 
 PAUSES = (0.01, 0.01, 0.01, 0.01)
-"""Seconds before each new try of a write that came too late."""
+"""Seconds to wait before each retry of a conflicting update."""
 
 
 def is_created(pod: Pod) -> bool:
-    """Whether the server has the pod: one that was only thought of has no phase."""
+    """Whether a pod exists on the API server. A pod built only in memory has no phase."""
     return pod.status.phase != ""
 
 
 def is_running_and_ready(pod: Pod) -> bool:
-    """Whether a pod does its work."""
+    """Whether a pod is running and ready."""
     return pod.status.phase == "Running" and is_pod_ready(pod)
 
 
 def calculate_status(view: View, pods: Iterable[Pod]) -> StatefulSetStatus:
-    """Count pods: those that the server has, by what they do and by the revision they are of.
+    """Count the existing pods by readiness, availability and revision.
 
-    A pod on its way out still counts, until it is unready; but it is of no revision any more.
+    A terminating pod counts as ready until it becomes unready, but it no longer counts toward
+    either revision.
     """
     current, update = view.current.metadata.name, view.update.metadata.name
     counts: dict[str, Any] = dict.fromkeys(COMPARED[:5], 0)
@@ -68,7 +69,7 @@ def calculate_status(view: View, pods: Iterable[Pod]) -> StatefulSetStatus:
 
 
 def completed(sts: StatefulSet, status: StatefulSetStatus) -> StatefulSetStatus:
-    """Return the status; when all pods are new and ready, the new revision is the current one."""
+    """Return the status, making the update revision current if all pods are updated and ready."""
     counts = {status.updated_replicas, status.ready_replicas, status.replicas}
     if sts.spec.update_strategy.type != "RollingUpdate" or counts != {sts.spec.replicas}:
         return status
@@ -80,10 +81,10 @@ def completed(sts: StatefulSet, status: StatefulSetStatus) -> StatefulSetStatus:
 async def update_status(
     ssc: StatefulSetController, sts: StatefulSet, status: StatefulSetStatus
 ) -> None:
-    """Write the status unless nothing has changed; try again if the set has changed meanwhile.
+    """Write the status if it changed, retrying on conflict.
 
     Raises:
-        Exception: What the last try failed with.
+        Exception: The error from the last attempt.
     """
     before = sts.status
     if status.observed_generation <= before.observed_generation and all(
@@ -110,7 +111,7 @@ def plan_availability_check(
     pods: Iterable[Pod],
     evaluated: datetime,
 ) -> None:
-    """Come back when the next ready pod will have been ready for minReadySeconds."""
+    """Requeue the StatefulSet for when the next ready pod reaches ``minReadySeconds``."""
     wait = sts.spec.min_ready_seconds
     if wait <= 0 or status.ready_replicas == status.available_replicas:
         return

@@ -1,4 +1,4 @@
-"""The StatefulSet controller: pods that keep their names and their storage.
+"""The StatefulSet sync, which manages pods with stable names and persistent storage.
 
 See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/statefulset``.
 """
@@ -59,11 +59,11 @@ from kcm_lite.trace import Trace
 
 
 async def sync_stateful_set(ssc: StatefulSetController, key: str) -> None:
-    """Take one set a step further.
+    """Reconcile one StatefulSet.
 
     Raises:
-        ConsistencyError: The caches have not yet seen the last sync's writes; nothing was done.
-        Exception: What a step, or the status write, failed with.
+        ConsistencyError: The caches do not reflect the last sync's writes, so this one is skipped.
+        Exception: A reconcile step or the status update failed.
     """
     ssc.consistency.ensure_ready(key)
     sts = ssc.sets.indexer.get(key)
@@ -89,10 +89,10 @@ async def update_stateful_set(
     pods: list[Pod],
     revisions: list[ControllerRevision],
 ) -> StatefulSetStatus:
-    """Bring revisions, pods, status and history in order, and return the status.
+    """Reconcile the revisions, pods, status and history, and return the new status.
 
     Raises:
-        Exception: What went wrong first; the status was written all the same.
+        Exception: The first error. The status is written even if a pod operation failed.
     """
     view = await get_revisions(ssc, sts, revisions, ssc.clock.now())
     status, error = await manage_replicas(ssc, view, pods)
@@ -110,7 +110,7 @@ async def update_stateful_set(
 
 
 async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Selector) -> list[Pod]:
-    """Adopt orphans with a name of the set's, release strangers, return the pods that are its."""
+    """Adopt and release pods by name and selector, and return the owned pods."""
     every = filter_pods_by_owner(ssc.pods.indexer, sts, orphans=True)
     named, others = list[Pod](), list[Pod]()
     for pod in every:
@@ -142,7 +142,7 @@ def new_stateful_set_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> StatefulSetController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
     sets, pods = informers.informer(StatefulSet), informers.informer(Pod)
     claims = informers.informer(PersistentVolumeClaim)
     revisions = informers.informer(ControllerRevision)
@@ -186,7 +186,7 @@ def new_stateful_set_controller(
 
 
 async def run(ssc: StatefulSetController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the caches hold their first lists."""
+    """Start ``workers`` workers once the caches have synced."""
     for cache in (ssc.sets, ssc.pods, ssc.claims, ssc.revisions):
         await cache.processor.synced.wait()
     start_workers(

@@ -1,4 +1,4 @@
-"""What a StatefulSet controller is: its gates, its fields, and what one of its syncs works on.
+"""The StatefulSet controller's feature gates, metrics and state.
 
 See: upstream ``StatefulSetController``.
 """
@@ -27,13 +27,14 @@ AGENT = "statefulset-controller"
 
 @dataclass(frozen=True, slots=True)
 class StatefulSetGates:
-    """What can be switched; by default as in v1.36.
+    """The StatefulSet controller's feature gates. The defaults match v1.36.
 
     Attributes:
-        max_unavailable: An update may take several pods at a time (MaxUnavailableStatefulSet).
-        stale_controller_consistency: A sync waits until the caches have seen the last one's writes
-            (StaleControllerConsistencyStatefulSet).
-        semantic_revisions: A revision that only lacks newer defaults still counts as the template
+        max_unavailable: A rolling update can replace several pods at a time
+            (MaxUnavailableStatefulSet).
+        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
+            writes (StaleControllerConsistencyStatefulSet).
+        semantic_revisions: A revision that only lacks newer defaults still matches the template
             (StatefulSetSemanticRevisionComparison).
     """
 
@@ -42,12 +43,12 @@ class StatefulSetGates:
     semantic_revisions: bool = True
 
 
-TODAY = StatefulSetGates()  # as v1.36 has it
+TODAY = StatefulSetGates()  # the v1.36 defaults
 RELEASE_1_22 = StatefulSetGates(stale_controller_consistency=False)
 
 
 class StatefulSetMetrics:
-    """The gauges that come with the gate MaxUnavailableStatefulSet."""
+    """The gauges that the MaxUnavailableStatefulSet feature gate enables."""
 
     def __init__(self, registry: Registry) -> None:
         prefix = "statefulset_controller_statefulset"
@@ -61,21 +62,21 @@ class StatefulSetMetrics:
 
 
 def metric_labels(sts: StatefulSet) -> tuple[str, str, str]:
-    """Return the label values of a set's gauges."""
+    """Return the label values for a StatefulSet's gauges."""
     return sts.metadata.namespace, sts.metadata.name, sts.spec.pod_management_policy
 
 
 @dataclass(slots=True, eq=False)
 class StatefulSetController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        client: For all that it reads live and writes.
-        recorder: For events.
+        client: The API client for uncached reads and all writes.
+        recorder: The event recorder.
         pod_control: Adopts and releases pods.
-        sets, pods, claims, revisions: The caches.
-        queue: The keys of the sets that need a sync.
-        consistency: What the last syncs wrote.
+        sets, pods, claims, revisions: The informer caches.
+        queue: The keys of StatefulSets that need a sync.
+        consistency: Tracks recent writes to detect stale caches.
     """
 
     client: Client
@@ -95,14 +96,14 @@ class StatefulSetController:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """What one sync works on.
+    """The working state of a single sync.
 
     Attributes:
-        sts: The set.
-        current: The revision that its pods come from.
-        update: The revision that they go to; the same when nothing is under way.
-        collisions: How often the name of a new revision was taken.
-        now: When the sync began: what a pod's availability is judged by.
+        sts: The StatefulSet.
+        current: The revision that pods are being updated from.
+        update: The revision that pods are being updated to. Equals ``current`` outside a rollout.
+        collisions: The number of revision name collisions.
+        now: The start time of the sync, used to evaluate pod availability.
     """
 
     sts: StatefulSet
@@ -113,7 +114,7 @@ class View:
 
 
 def decide(ssc: StatefulSetController, sts: StatefulSet, what: str, obj: Object, why: str) -> None:
-    """Put a choice about ``obj`` and its reason into the trace."""
+    """Record a decision about ``obj`` and its reason in the trace."""
     if ssc.trace is not None and ssc.trace.detail:
         subject = f"{obj.KIND}/{object_key(obj)}"
         ssc.trace.write(Decision(ssc.clock.time(), AGENT, object_key(sts), what, subject, why))

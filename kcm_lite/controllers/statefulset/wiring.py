@@ -1,4 +1,4 @@
-"""How the StatefulSet controller joins."""
+"""Register the StatefulSet controller."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Taint eviction: deletes pods from nodes whose taints they do not tolerate, or no longer.
+"""The taint eviction controller deletes pods that do not, or no longer, tolerate a node's taints.
 
-All of it is in ``sync``; ``timers`` holds the evictions that are still to come.
+The logic is in ``sync``, and ``timers`` holds the scheduled evictions.
 """

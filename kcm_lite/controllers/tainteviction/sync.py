@@ -1,4 +1,4 @@
-"""Evict pods from tainted nodes when their tolerations have run out.
+"""Evict pods from tainted nodes when their tolerations expire.
 
 Only taints with the effect NoExecute count. See: chapter *When a node dies*; upstream
 ``pkg/controller/tainteviction``.
@@ -33,7 +33,7 @@ from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import Decision, Trace
 
 AGENT = "node-controller"
-"""The name under which it writes; it was a part of the node lifecycle controller once."""
+"""The user agent. It is shared with the node lifecycle controller, which once included this one."""
 
 NAME = "taint-eviction-controller"
 QUEUE = "noexec_taint_node"
@@ -45,11 +45,11 @@ Taints = tuple[Taint, ...]
 
 @dataclass(slots=True, eq=False)
 class TaintEvictionController:
-    """The fields of the controller; its functions take it first.
+    """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        tainted: The NoExecute taints of the nodes that have any.
-        evictions: Those that are to come.
+        tainted: The NoExecute taints of each node that has any.
+        evictions: The scheduled evictions.
     """
 
     client: Client
@@ -73,7 +73,7 @@ class TaintEvictionController:
 def matching_tolerations(
     taints: Sequence[Taint], tolerations: Sequence[Toleration]
 ) -> tuple[bool, list[Toleration]]:
-    """Return whether all taints are tolerated, and by which tolerations: the first for each."""
+    """Return whether all taints are tolerated, and the first matching toleration for each."""
     used = []
     for taint in taints:
         found = next((t for t in tolerations if tolerates(t, taint)), None)
@@ -84,19 +84,19 @@ def matching_tolerations(
 
 
 def min_toleration_time(tolerations: Sequence[Toleration]) -> float | None:
-    """Return for how many seconds some tolerations hold together; None: for ever."""
+    """Return the shortest ``tolerationSeconds``, or None if there is no limit."""
     if not tolerations:
         return 0.0
     limits = [t.toleration_seconds for t in tolerations if t.toleration_seconds is not None]
     if not limits:
         return None
-    # Go keeps nanoseconds in an int64, and a duration that overflows to below zero has no end
+    # Go stores nanoseconds in an int64. A duration that overflows to a negative value is unlimited.
     nanoseconds = max(min(limits), 0) * 10**9 % 2**64
     return nanoseconds / 10**9 if nanoseconds < 2**63 else None
 
 
 def stay(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> float | None:
-    """Return for how many seconds a pod may stay on a tainted node; None: for ever."""
+    """Return the seconds that a pod may stay on a tainted node, or None if there is no limit."""
     tolerated, used = matching_tolerations(taints, tolerations)
     return min_toleration_time(used) if tolerated else 0.0
 
@@ -104,7 +104,7 @@ def stay(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> float | 
 def process_pod_on_node(
     tc: TaintEvictionController, key: str, tolerations: Sequence[Toleration], taints: Taints
 ) -> None:
-    """Decide when a pod must leave its node: now, later or never."""
+    """Decide whether to evict a pod immediately, later or never."""
     now = tc.clock.time()
     if not taints:
         cancel(tc, key, "the taint is gone")
@@ -121,18 +121,18 @@ def process_pod_on_node(
     start = now
     if (planned := tc.evictions.workers.get(key)) is not None:
         start = planned.created_at
-        if start < now:  # whoever changes tolerationSeconds now does not change the time
+        if start < now:  # changing tolerationSeconds does not reschedule a pending eviction
             return
         cancel(tc, key, "it is planned anew")
     tell(tc, key, f"may stay for {seconds:g} s, as long as it tolerates the taints")
     tc.evictions.add(key, start, now + seconds)
 
 
-# ---- what has changed
+# ---- node and pod changes
 
 
 async def handle_node(tc: TaintEvictionController, name: str) -> None:
-    """Look at the pods of a node whose taints have changed."""
+    """Reevaluate the pods on a node whose taints have changed."""
     node = tc.nodes.indexer.get(name)
     taints = no_execute_taints(node)
     if taints:
@@ -149,7 +149,7 @@ async def handle_node(tc: TaintEvictionController, name: str) -> None:
 
 
 async def handle_pod(tc: TaintEvictionController, key: str) -> None:
-    """Look at a pod that has come to a tainted node, has other tolerations, or is gone."""
+    """Handle a pod that was bound to a tainted node, changed its tolerations or was deleted."""
     pod = tc.pods.indexer.get(key)
     if pod is None:
         cancel(tc, key, "the pod is gone")
@@ -158,7 +158,7 @@ async def handle_pod(tc: TaintEvictionController, key: str) -> None:
 
 
 def no_execute_taints(node: Node | None) -> Taints:
-    """Return the taints that drive pods away."""
+    """Return a node's NoExecute taints."""
     return tuple(t for t in node.spec.taints if t.effect == "NoExecute") if node else ()
 
 
@@ -166,14 +166,14 @@ def no_execute_taints(node: Node | None) -> Taints:
 
 
 def cancel(tc: TaintEvictionController, key: str, why: str) -> None:
-    """Let a pod stay that was to be evicted."""
+    """Cancel a pod's scheduled eviction."""
     if tc.evictions.cancel(key):
         tell(tc, key, f"not deleted: {why}")
         record(tc, key, "Cancelling deletion of Pod")
 
 
 async def delete_pod(tc: TaintEvictionController, key: str) -> None:
-    """Evict a pod, with a condition that says why; try a few times."""
+    """Evict a pod, making up to five attempts."""
     record(tc, key, "Marking for deletion Pod")
     for _ in range(TRIES):
         try:
@@ -185,7 +185,7 @@ async def delete_pod(tc: TaintEvictionController, key: str) -> None:
 
 
 async def add_condition_and_delete_pod(tc: TaintEvictionController, key: str) -> None:
-    """Write into a pod's status that a disruption ends it, and delete it."""
+    """Add the DisruptionTarget condition to a pod, and delete the pod."""
     namespace, name = split_key(key)
     pod = await tc.client.get(Pod, namespace, name)
     why = Condition(
@@ -202,19 +202,19 @@ async def add_condition_and_delete_pod(tc: TaintEvictionController, key: str) ->
 
 
 def record(tc: TaintEvictionController, key: str, what: str) -> None:
-    """Tell people what becomes of a pod."""
+    """Record a TaintManagerEviction event for a pod."""
     namespace, name = split_key(key)
     pod = Pod(metadata=ObjectMeta(namespace=namespace, name=name))
     tc.recorder.event(pod, "Normal", "TaintManagerEviction", f"{what} {key}")
 
 
 def tell(tc: TaintEvictionController, key: str, reason: str) -> None:
-    """Put into the trace why a pod goes or stays."""
+    """Record in the trace why a pod is or is not evicted."""
     if tc.trace is not None and tc.trace.detail:
         tc.trace.write(Decision(tc.clock.time(), NAME, key, "eviction", key, reason))
 
 
-# ---- start
+# ---- startup
 
 
 def new_taint_eviction_controller(
@@ -225,7 +225,7 @@ def new_taint_eviction_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> TaintEvictionController:
-    """Build the controller and subscribe it; ``run`` starts it."""
+    """Build the controller and add its event handlers. ``run`` starts it."""
 
     def queue(name: str) -> RateLimitingQueue[str]:
         told = queue_metrics(metrics, name, clock)
@@ -249,19 +249,19 @@ def new_taint_eviction_controller(
 
 
 def on_node(tc: TaintEvictionController, old: Node | None, node: Node) -> None:
-    """A node is new or has changed; that matters if its NoExecute taints have."""
+    """Enqueue a new or updated node if its NoExecute taints changed."""
     if no_execute_taints(old) != no_execute_taints(node):
         tc.queue.add(node.metadata.name)
 
 
 def on_gone(tc: TaintEvictionController, gone: Node | Tombstone[Node]) -> None:
-    """A node is gone; what was to happen to its pods happens."""
+    """Handle a deleted node. Evictions that are already scheduled still take place."""
     if (name := key_of(gone)) in tc.tainted:
         tc.queue.add(name)
 
 
 def on_pod(tc: TaintEvictionController, old: Pod | None, pod: Pod) -> None:
-    """A pod is new or has changed; that matters on a tainted node."""
+    """Enqueue a pod on a tainted node if it is newly bound or its tolerations changed."""
     spec = pod.spec
     if spec.node_name in tc.tainted and (
         old is None
@@ -271,13 +271,13 @@ def on_pod(tc: TaintEvictionController, old: Pod | None, pod: Pod) -> None:
 
 
 def on_pod_gone(tc: TaintEvictionController, key: str) -> None:
-    """A pod is gone; perhaps it was to be evicted."""
+    """Enqueue a deleted pod if it has a scheduled eviction to cancel."""
     if key in tc.evictions.workers:
         tc.pod_queue.add(key)
 
 
 async def run(tc: TaintEvictionController) -> None:
-    """Start the workers once the caches hold their first lists."""
+    """Start the workers once the caches have synced."""
     await tc.nodes.processor.synced.wait()
     await tc.pods.processor.synced.wait()
     start = partial(start_workers, clock=tc.clock, trace=tc.trace, controller=NAME)

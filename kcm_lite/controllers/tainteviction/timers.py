@@ -1,4 +1,4 @@
-"""Evictions that are to happen, each at its time, unless they are cancelled before.
+"""Cancellable timers for scheduled evictions.
 
 See: upstream ``pkg/controller/tainteviction/timed_workers.go``.
 """
@@ -14,11 +14,11 @@ from kcm_lite.clock import Clock
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TimedWorker:
-    """An eviction that waits.
+    """A scheduled eviction.
 
     Attributes:
-        created_at: The second from which its time counts.
-        fire_at: The second at which it happens.
+        created_at: The start of the toleration period, in seconds.
+        fire_at: The time of the eviction, in seconds.
     """
 
     created_at: float
@@ -27,14 +27,14 @@ class TimedWorker:
 
 
 class TimedWorkerQueue:
-    """At most one eviction a pod.
+    """Schedules at most one eviction per pod.
 
     Args:
-        work: Evicts the pod with a key.
-        clock: Its time.
+        work: Evicts the pod with the given key.
+        clock: The clock for the timers.
 
     Attributes:
-        workers: By key; None: it began at once.
+        workers: The evictions by pod key. None represents an eviction that started immediately.
     """
 
     def __init__(self, work: Callable[[str], Awaitable[None]], clock: Clock) -> None:
@@ -42,7 +42,7 @@ class TimedWorkerQueue:
         self.workers: dict[str, TimedWorker | None] = {}
 
     def add(self, key: str, created_at: float, fire_at: float) -> None:
-        """Plan an eviction, or begin it if it is due; nothing happens if there is one already."""
+        """Schedule an eviction, or start it if it is due. Do nothing if the pod already has one."""
         if key in self.workers:
             return
         if fire_at <= created_at:
@@ -53,7 +53,7 @@ class TimedWorkerQueue:
         self.workers[key] = TimedWorker(created_at, fire_at, timer)
 
     def cancel(self, key: str) -> bool:
-        """Forget an eviction and return whether it had to wait; what has begun is done."""
+        """Cancel an eviction and return whether it had a timer. A running eviction continues."""
         worker = self.workers.pop(key, None)
         if worker is not None:
             worker.timer.cancel()

@@ -1,4 +1,4 @@
-"""How the taint eviction controller joins."""
+"""Register the taint eviction controller."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""TTL after finished: deletes Jobs some time after their end.
+"""The TTL-after-finished controller deletes finished Jobs after ``ttlSecondsAfterFinished``.
 
-All of it is in ``sync``.
+The implementation is in ``sync``.
 """
 
 from kcm_lite._moved import names_of

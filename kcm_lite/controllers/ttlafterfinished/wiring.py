@@ -1,4 +1,4 @@
-"""How the controller that deletes finished Jobs joins."""
+"""Register the controller that deletes finished Jobs."""
 
 from __future__ import annotations
 
