@@ -109,9 +109,9 @@ def test_the_picture_has_a_panel_for_each_run_and_ends_where_it_is_told() -> Non
     figure = notes({"one": trace, "two": trace}, KEY, 4.0)
     assert [a.text for a in figure.layout.annotations] == ["one", "two"]
     assert tuple(figure.layout.xaxis.range) == (0, 4.0)
-    wanted = [line for line in figure.data if line.name == "wanted"]
+    wanted = [line for line in figure.data if line.name == "desired"]
     assert [tuple(line.x) for line in wanted] == [(0.0, 1.0, 4.0)] * 2
-    assert {line.name for line in figure.data} == {"wanted"}  # nothing is expected before the end
+    assert {line.name for line in figure.data} == {"desired"}  # nothing is expected before the end
 
 
 def test_a_count_below_zero_expects_nothing() -> None:

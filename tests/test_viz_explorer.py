@@ -208,7 +208,7 @@ def test_an_error_in_a_static_point_is_raised_where_the_cell_fails(
         (lambda: Explorer(build, {"n": []}), "n: no values"),
         (
             lambda: Explorer(build, {"n": [1]}, start={"n": 2}),
-            "n: the start 2 is none of its values",
+            "n: the start value 2 is not one of the choices",
         ),
         (lambda: Explorer(build, {"n": [1]}, start={"m": 1}), "start: no parameter named m"),
         (lambda: Explorer(None, {"n": [1]}), "needs a figure or a readout"),

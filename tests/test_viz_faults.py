@@ -137,7 +137,7 @@ def test_a_run_against_itself_has_lost_nothing() -> None:
     same = healing(CALM, CALM, WEB)
     assert (same.broke, same.missing, same.lost, same.more, same.other) == ((), 0, 0, 0, ())
     assert same.whole == same.whole_without is not None
-    assert "broke   nothing" in str(same) and "never fewer" in str(same)
+    assert "fault   none" in str(same) and "never fewer" in str(same)
 
 
 def test_what_was_lost_and_when_it_was_whole_again() -> None:
@@ -163,7 +163,7 @@ def test_what_does_not_heal_is_told() -> None:
     )
     assert found.whole is None and found.other  # all ready, of the old image
     assert found.more < 0
-    assert "healed  not by the end" in str(found)
+    assert "did not converge" in str(found)
     assert all(len(line) <= WIDTH for line in str(found).splitlines())
 
 
@@ -175,13 +175,13 @@ def test_a_broken_promise_is_named() -> None:
     )
     found = healing(hurt(*faults, **raw), hurt(**raw), WEB)
     assert found.broken.keys() >= {"size"}
-    assert "promise size" in str(found)
+    assert "safety  size" in str(found)
 
 
 def test_a_readout_quotes_few_notes_and_counts_the_rest() -> None:
     chaos = PodChaos(every=2.0, at=2, until=19, effect="delete")
     lines = str(healing(hurt(chaos), CALM, WEB)).splitlines()
-    assert len([line for line in lines if line.startswith("broke")]) == SHOWN
+    assert len([line for line in lines if line.startswith("fault")]) == SHOWN
     assert lines[SHOWN].strip().startswith("and ")
 
 

@@ -174,7 +174,7 @@ def test_a_film_of_what_it_cannot_show_is_refused() -> None:
     cluster = Cluster(nodes=4)
     cluster.apply(SHOP)
     cluster.run_for(10)
-    with pytest.raises(ValueError, match="the picture has no node-4"):
+    with pytest.raises(ValueError, match="the diagram has no node-4"):
         whole_cluster(cluster.trace)
 
 

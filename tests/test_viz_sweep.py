@@ -177,7 +177,7 @@ def test_a_grid_that_makes_no_sense_is_refused_before_any_call(grid: Any, told: 
 def test_what_is_no_function_or_executor_is_refused() -> None:
     with pytest.raises(BadInput, match="fn: got 3, want a function"):
         sweep(3, {"a": [1]})  # type: ignore[arg-type]
-    with pytest.raises(BadInput, match="executor: got 4, want an executor"):
+    with pytest.raises(BadInput, match="executor: got 4, want a concurrent"):
         sweep(product, {"a": [1], "b": [1]}, 4)  # type: ignore[arg-type]
 
 
@@ -224,7 +224,7 @@ def test_a_large_grid_goes_to_processes() -> None:
 
 @pytest.mark.usefixtures("worth")
 def test_what_cannot_be_sent_stays_and_says_so() -> None:
-    with pytest.warns(UserWarning, match="goes on in this process: .* cannot be sent"):
+    with pytest.warns(UserWarning, match="continues in this process: .* cannot be sent"):
         frame = sweep(lambda a: a, {"a": range(3)})
     assert frame["value"].tolist() == [0, 1, 2]
 
@@ -238,14 +238,14 @@ def test_where_no_process_can_start_the_sweep_stays(
         raise error
 
     monkeypatch.setattr("concurrent.futures.process.ProcessPoolExecutor", refuse)
-    with pytest.warns(UserWarning, match=f"no other one can be started .{error}"):
+    with pytest.warns(UserWarning, match=f"no worker process can be started .{error}"):
         assert sweep(both, {"a": range(3)})["pid"].tolist() == [os.getpid()] * 3
 
 
 @pytest.mark.usefixtures("worth")
 def test_a_browser_starts_no_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "emscripten")
-    with pytest.warns(UserWarning, match="a browser starts no processes"):
+    with pytest.warns(UserWarning, match="a browser cannot start processes"):
         assert sweep(both, {"a": range(3)})["pid"].tolist() == [os.getpid()] * 3
 
 
@@ -320,8 +320,8 @@ def test_a_terminal_shows_how_far_it_is_and_is_clean_at_the_end(
     monkeypatch.setattr(sys, "stderr", terminal := Terminal())
     sweep(product, {"a": range(10), "b": [1]})
     shown = terminal.getvalue()
-    assert shown.startswith("\r 10 % of 10\r 20 % of 10")
-    assert shown.endswith("\r100 % of 10\r\x1b[K")
+    assert shown.startswith("\r 10% of 10\r 20% of 10")
+    assert shown.endswith("\r100% of 10\r\x1b[K")
 
 
 def test_without_a_terminal_nothing_is_shown(

@@ -1,4 +1,4 @@
-"""Figures, tables and the Explorer. It needs the extra ``viz``; nothing else in the package does.
+"""Figures, tables and the interactive Explorer. Only this subpackage needs the ``viz`` extra.
 
 The book's chapters and ``kcm-lite simulate --html`` use it.
 """

@@ -1,4 +1,4 @@
-"""The case library in figures and lines: what a scenario's run came to, briefly."""
+"""Figures and short text summaries for the scenarios in the case library."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ STATES = {
 }
 ANSWERS = {True: ("accepted", "#2a78b5"), False: ("refused", COLOURS["failed"])}
 STEPS = 240
-"""A curve has so many steps at most: what happens within one is not told apart."""
+"""The maximum number of steps in a curve. Changes within one step are merged."""
 LINES = 12
-"""Lines of a timeline that a readout shows."""
+"""The number of timeline lines in a readout."""
 
 __getattr__ = tables_of(__name__, CONTROLLER_AGENTS=controller_agents)
 
@@ -41,7 +41,7 @@ Steps = list[tuple[float, int]]
 
 
 def read_cases(folder: str | Path) -> dict[str, Scenario]:
-    """Read every scenario file of a folder, by the file's name without its ending."""
+    """Read all scenario files in a directory, keyed by file name without the extension."""
     return {
         path.stem: parse_scenario(load_documents(path.read_text("utf-8"), path.name)[0])
         for path in sorted(Path(folder).glob("*.yaml"), key=lambda path: path.stem)
@@ -49,7 +49,7 @@ def read_cases(folder: str | Path) -> dict[str, Scenario]:
 
 
 def pods_over_time(run: Run) -> dict[str, Steps]:
-    """Return how many pods were ready, not ready, on their way out, ended, at each change."""
+    """Return the number of ready, unready, terminating and finished pods over time."""
     spans = pod_states(run.cluster.trace, end=run.scenario.until)
     changes: dict[str, list[tuple[float, int]]] = {}
     for state, start, end in zip(spans["state"], spans["start"], spans["end"], strict=True):
@@ -59,7 +59,7 @@ def pods_over_time(run: Run) -> dict[str, Steps]:
 
 
 def writes_over_time(run: Run) -> dict[str, Steps]:
-    """Return how many writes the controllers had made, accepted and refused ones, at each change.
+    """Return the cumulative number of accepted and rejected controller writes over time.
 
     Events and Leases do not count.
     """
@@ -72,7 +72,7 @@ def writes_over_time(run: Run) -> dict[str, Steps]:
 
 
 def summed(changes: Iterable[tuple[float, int]], end: float) -> Steps:
-    """Return a sum at its changes, from 0 to the end, at most `STEPS` of them."""
+    """Return a running total from time 0 to ``end``, at a resolution of `STEPS` steps."""
     total, steps = 0, {0.0: 0}
     width = end / STEPS
     for t, change in changes:
@@ -82,7 +82,7 @@ def summed(changes: Iterable[tuple[float, int]], end: float) -> Steps:
 
 
 def case_figure(run: Run) -> go.Figure:
-    """Draw the pods of a run and what the controllers wrote, over time."""
+    """Plot a run's pod counts and controller writes over time."""
     figure = make_subplots(rows=2, cols=1, shared_xaxes=True, vertical_spacing=0.08)
     rows = [(pods_over_time(run), STATES.values()), (writes_over_time(run), ANSWERS.values())]
     for row, (curves, looks) in enumerate(rows, 1):
@@ -106,23 +106,23 @@ def case_figure(run: Run) -> go.Figure:
     )
     figure.update_xaxes(range=[0, run.scenario.until])
     figure.update_xaxes(title_text="seconds", row=2)
-    for row, title in ((1, "pods"), (2, "writes, in all")):
+    for row, title in ((1, "pods"), (2, "total writes")):
         figure.update_yaxes(title_text=title, rangemode="tozero", row=row)
     return figure
 
 
 def case_readout(run: Run) -> str:
-    """Tell a case in a few lines: what it teaches, what happened, what was expected."""
+    """Summarize a case: its lesson, its timeline and the results of its assertions."""
     case, lines = run.scenario, timeline(run.cluster.trace)
     shown = [clipped(str(line)) for line in lines]
     if len(shown) > LINES:
         half = LINES // 2
         shown[half:-half] = [f"... {len(shown) - LINES} more lines ..."]
-    out = [f"{case.title} (release {case.release})", ""]  # the page wraps it, a phone earlier
+    out = [f"{case.title} (release {case.release})", ""]  # the page wraps long lines
     out += [" ".join(case.lesson.split()), "", *shown, ""]
     return "\n".join([*out, *map(clipped, expectations(run.outcomes, lines))])
 
 
 def clipped(line: str) -> str:
-    """Cut a line that is too long for the page."""
+    """Truncate a line that is too long for the page."""
     return line if len(line) <= WIDTH else f"{line[: WIDTH - 3]}..."

@@ -1,4 +1,4 @@
-"""A controller's note against the world: pods stored, pods in its cache, pods still expected."""
+"""Compare a controller's expectations with the pods on the API server and in its cache."""
 
 from __future__ import annotations
 
@@ -14,25 +14,26 @@ from kcm_lite.trace import ApiWrite, Delivery, ExpectationChange, Trace
 from kcm_lite.viz.plots import stepped
 
 LINES = {
-    "wanted": ("#8d99a8", 2, "dot", "wanted"),
-    "stored": ("#6aa5e3", 5, "solid", "at the server"),
+    "wanted": ("#8d99a8", 2, "dot", "desired"),
+    "stored": ("#6aa5e3", 5, "solid", "on the API server"),
     "cached": ("#2f9e62", 2.5, "solid", "in the cache"),
     "adds": ("#d9822b", 2, "dash", "creations expected"),
     "dels": ("#9b6bd1", 2, "dash", "deletions expected"),
 }
-"""Column: colour, width, dash and name of its line; wide lines first, so that equal ones show."""
+"""Each column's colour, width, dash and label. Wide lines come first, so overlaps stay visible."""
 
 
 def counters(trace: Trace, key: str) -> pd.DataFrame:
-    """Return the counts of one ReplicaSet each time that one changes.
+    """Return a ReplicaSet's pod counts and expectations, with one row per change.
 
     Args:
-        trace: A run, with detail, in which one cache of pods is filled by watch events.
-        key: The set, namespace/name.
+        trace: A detailed trace in which watch events populate a single pod cache.
+        key: The ReplicaSet, as ``namespace/name``.
 
     Returns:
-        Columns ``t`` (seconds), ``wanted``, ``stored`` and ``cached`` (its pods at the server and
-        in the cache; those being deleted do not count), ``adds`` and ``dels`` (still expected).
+        The columns ``t`` (seconds), ``wanted`` (desired replicas), ``stored`` and ``cached``
+        (non-terminating pods on the API server and in the cache), and ``adds`` and ``dels``
+        (pending expectations).
     """
     now = dict.fromkeys(LINES, 0)
     rows = [{"t": 0.0, **now}]
@@ -73,12 +74,12 @@ def _keep(pods: set[str], pod: str, lives: bool) -> None:
 
 
 def notes(runs: Mapping[str, Trace], key: str, end: float) -> go.Figure:
-    """Plot the `counters` of one ReplicaSet, a panel for each run; what stays 0 is left out.
+    """Plot a ReplicaSet's `counters` with one panel per run, omitting series that stay at 0.
 
     Args:
-        runs: The traces, by the title of their panel.
-        key: The set, namespace/name.
-        end: The last second that is shown.
+        runs: The traces, by panel title.
+        key: The ReplicaSet, as ``namespace/name``.
+        end: The end of the time axis, in seconds.
     """
     tables = [counters(trace, key).assign(workload=title) for title, trace in runs.items()]
     table = pd.concat(tables)

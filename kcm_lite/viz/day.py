@@ -20,7 +20,7 @@ from kcm_lite.viz.plots import AGENTS
 
 HOUR = 3600.0
 ROWS = {"": (0.42, 1.0), "2": (0.2, 0.36), "3": (0.0, 0.14)}
-"""From where to where the rows go, from the bottom; by the number of their axis."""
+"""The vertical extent of each panel, measured from the bottom, by the number of its y axis."""
 
 Steps = dict[str, list[tuple[float, int]]]
 
@@ -29,8 +29,8 @@ def day_figure(trace: Trace, *, end: float) -> go.Figure:
     """Draw a run in three rows: ready pods of each workload, active Jobs, ready nodes.
 
     Args:
-        trace: What happened.
-        end: The last second.
+        trace: The trace of the run.
+        end: The end of the time axis, in seconds.
     """
     data = [*_lines(_ready_pods(trace), end), *_jobs(trace, end)]
     nodes = _lines({"nodes": _ready_nodes(trace)}, end, row="3", colours=("#8d99a8",))
@@ -48,7 +48,7 @@ def day_figure(trace: Trace, *, end: float) -> go.Figure:
     figure = go.Figure(data=[*data, *nodes], layout=layout)
     last, level, highest = -end, 0, 0
     for t, text in _from_outside(trace):
-        # a phone has room for three side by side: neighbours are written above each other
+        # Only three labels fit side by side on a phone, so nearby labels are stacked.
         level = level + 1 if t - last < end / 3 else 0
         last, highest = t, max(level, highest)
         figure.add_vline(x=t / HOUR, line={"dash": "dot", "width": 1, "color": "#d1495b"})
@@ -61,7 +61,7 @@ def day_figure(trace: Trace, *, end: float) -> go.Figure:
 def _lines(
     steps: Steps, end: float, *, row: str = "", colours: tuple[str, ...] = AGENTS
 ) -> Iterator[go.Scatter]:
-    """Yield a line that goes in steps for each series."""
+    """Yield a step line for each series."""
     for i, (name, points) in enumerate(steps.items()):
         hours = [t / HOUR for t, _ in points] + [end / HOUR]
         counts = [n for _, n in points]
@@ -101,7 +101,7 @@ def _step(points: list[tuple[float, int]], t: float, count: int) -> None:
 
 
 def _jobs(trace: Trace, end: float) -> Iterator[go.Bar]:
-    """Yield a bar from the beginning to the end of each Job, in the row of who made it."""
+    """Yield a bar for the duration of each Job, with one row per owner."""
     spans: dict[str, tuple[str, float, float]] = {}
     for w in trace.of(ApiWrite, resource="jobs"):
         job = w.new
@@ -126,7 +126,7 @@ def _jobs(trace: Trace, end: float) -> Iterator[go.Bar]:
 
 
 def _from_outside(trace: Trace) -> Iterator[tuple[float, str]]:
-    """Yield what users and faults did to the run after its start."""
+    """Yield the user actions and faults that occurred after the start of the run."""
     for record in trace.records:
         if isinstance(record, Note) and record.source == "fault":
             yield record.t, record.text.removeprefix("Node/")

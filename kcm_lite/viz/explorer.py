@@ -6,7 +6,7 @@ so the book's build computes the figure for every choice, and a script shows the
     Explorer(
         lambda failures: plot_delays(failures),
         {"failures": range(20)},
-        caption="Twenty failures in a row, and the key waits longer than a work day.",
+        caption="The backoff doubles after each failure until it reaches its maximum.",
     )
 """
 
@@ -30,19 +30,19 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
 MAX_POINTS = 200
-"""Points that a static page may carry: each is a figure in the page."""
+"""The maximum number of parameter combinations. A static page embeds one figure for each."""
 MIME = "application/vnd.kcm-explorer.v1+json"
 
 
 @dataclass(frozen=True)
 class Control:
-    """What the reader can choose for one parameter.
+    """A slider or dropdown for one parameter.
 
     Attributes:
-        values: The choices, in order; a mapping gives each its label.
-        label: The control's name; by default the parameter's.
-        unit: Follows each value.
-        kind: ``slider`` or ``select``; by default numbers slide and everything else is selected.
+        values: The choices in order, or a mapping from labels to choices.
+        label: The control's label. Defaults to the parameter name.
+        unit: A unit to display after each value.
+        kind: ``slider`` or ``select``. Defaults to a slider for numbers and a dropdown otherwise.
     """
 
     values: Sequence[Any] | Mapping[str, Any]
@@ -52,7 +52,7 @@ class Control:
 
     @property
     def options(self) -> list[tuple[str, Any]]:
-        """Each choice as the reader sees it, with its value."""
+        """The displayed label and the value of each choice."""
         if isinstance(self.values, Mapping):
             pairs = [(str(name), value) for name, value in self.values.items()]
         else:
@@ -74,16 +74,18 @@ class Explorer:
     """Show ``build(**params)`` and let the reader change the parameters.
 
     Args:
-        build: The figure for one choice of parameters, or ``None`` if the readout says it all.
+        build: Returns the figure for a set of parameters. Pass ``None`` to show only a readout.
         grid: For each parameter, the values to choose from, or a `Control`.
-        start: The values to begin with; the first of each by default.
-        caption: The finding, in a sentence; a function of the parameters if it differs.
-        alt: What a reader who cannot see the figure should know; the caption by default.
-        readout: Lines of plain text below the figure, for one choice of parameters.
-        question: What the reader can find out with it; it stands above the controls.
+        start: The initial values. Defaults to the first value of each parameter.
+        caption: A sentence that states the result, or a function that builds it from the
+            parameters.
+        alt: Alternative text for the figure. Defaults to the caption.
+        readout: Returns the plain text to show below the figure for a set of parameters.
+        question: A question for the reader to investigate, shown above the controls.
 
     Raises:
-        ValueError: No values, a start that is none of them, or more than `MAX_POINTS` points.
+        ValueError: A parameter has no values, an initial value is not one of the choices, or the
+            grid has more than `MAX_POINTS` points.
     """
 
     def __init__(
@@ -115,16 +117,16 @@ class Explorer:
                 raise ValueError(f"{name}: no values to choose from")
             first = (start or {}).get(name, values[0])
             if first not in values:
-                raise ValueError(f"{name}: the start {first!r} is none of its values")
+                raise ValueError(f"{name}: the start value {first!r} is not one of the choices")
             self._start[name] = values.index(first)
         count = math.prod(len(control.options) for control in self._controls.values())
         if count > MAX_POINTS:
             raise ValueError(f"{count} grid points; at most {MAX_POINTS} fit on a static page")
-        # Now, not when it is shown: an error in a display hook would not fail the book's build.
+        # Render eagerly, because an error in a display hook would not fail the book's build.
         self._static = self.static_spec() if is_static() else None
 
     def _chosen(self, indexes: Iterable[int]) -> dict[str, Any]:
-        """The parameters for one choice: the index of each one's value."""
+        """Return the parameter values for the given choice indexes."""
         return {
             name: control.options[index][1]
             for (name, control), index in zip(self._controls.items(), indexes, strict=True)
@@ -196,10 +198,10 @@ class Explorer:
         return ipywidgets.VBox(parts)
 
     def static_spec(self) -> dict[str, Any]:
-        """The static form, as the book's page script reads it.
+        """Return the precomputed data that the static site's script reads.
 
-        ``points`` has one entry for each choice, the last parameter changing fastest. Traces and
-        layouts that several points have in common are listed once, and the template once for all.
+        ``points`` has one entry per parameter combination, with the last parameter varying fastest.
+        Shared traces and layouts are stored only once, as is the template.
         """
         traces: dict[str, int] = {}
         layouts: dict[str, int] = {}
@@ -252,7 +254,7 @@ class Explorer:
 
 
 def _number(seen: dict[str, int], part: object) -> int:
-    """The number of a figure's part among all different ones."""
+    """Return the index of a trace or layout in a deduplicated collection."""
     return seen.setdefault(json.dumps(part, separators=(",", ":")), len(seen))
 
 

@@ -1,4 +1,4 @@
-"""Runs with faults: the pods over time with the faults marked, and what it took to heal."""
+"""Plot pod counts with injected faults marked, and summarize how the cluster recovered."""
 
 from __future__ import annotations
 
@@ -30,24 +30,24 @@ LINES = {
     "good": ("#2f9e62", 2.5, "solid"),
     "said": ("#9b6bd1", 1.5, "dash"),
 }
-"""Column: colour, width and dash of its line; wide lines first, so that equal ones show."""
-NAMES = {"wanted": "wanted", "pods": "pods", "good": "ready", "said": "available, says the status"}
+"""Each column's colour, width and dash. Wide lines come first, so overlaps stay visible."""
+NAMES = {"wanted": "desired", "pods": "pods", "good": "ready", "said": "available (in status)"}
 JOB_NAMES = {
-    "wanted": "completions wanted",
+    "wanted": "desired completions",
     "pods": "active pods",
     "good": "succeeded",
-    "said": "succeeded, says the status",
+    "said": "succeeded (in status)",
 }
 AWAY = frozenset({"terminating", "succeeded", "failed"})
 MOMENTS = frozenset({"callError", "dropWatch"})
-"""Faults that last for a moment only, unless a note reports their end; all others last."""
+"""Faults that are instantaneous unless the trace records their end. All others have a duration."""
 Drawn = dict[str, Any]
 SHOWN = 4
-"""Kinds of notes that a readout quotes."""
+"""The maximum number of distinct fault messages in a readout."""
 
 
 class Span(NamedTuple):
-    """A time at which something was wrong; a moment if it ends where it begins."""
+    """The interval during which a fault was active. It has zero length for an instant fault."""
 
     fault: str
     begin: float
@@ -55,7 +55,7 @@ class Span(NamedTuple):
 
 
 def fault_spans(trace: Trace, end: float) -> list[Span]:
-    """Return when which fault was at work, read from its notes; what never ended, to the end."""
+    """Return the intervals during which faults were active. Open intervals extend to ``end``."""
     spans: list[Span] = []
     since: dict[tuple[str, int], float] = {}
     for note in trace.of(Note, source="fault"):
@@ -72,19 +72,20 @@ def fault_spans(trace: Trace, end: float) -> list[Span]:
 
 
 def pod_counts(run: Run, subject: str) -> pd.DataFrame:
-    """Return the counts of a run's pods, and what a workload says of them, at each change.
+    """Return the actual and reported pod counts of a workload, with one row per change.
 
     Args:
-        run: Its pods are those of one workload.
-        subject: The workload, ``Kind/name``.
+        run: A run whose pods all belong to one workload.
+        subject: The workload, as ``Kind/name``.
 
     Returns:
-        Columns ``t`` (seconds); ``wanted``; ``pods``: active ones; ``good``: those that are ready,
-        or of a Job that have succeeded, pods that are gone since then included; ``said``: likewise,
-        as the status says; ``done``: whether the status says that all is as the spec wants it.
+        The columns ``t`` (seconds), ``wanted`` (desired replicas or completions), ``pods`` (active
+        pods), ``good`` (ready pods, or a Job's succeeded pods including deleted ones), ``said``
+        (available or succeeded pods according to the status) and ``done`` (whether the status
+        reports that the desired state is reached).
 
     Raises:
-        BadInput: No such workload was there.
+        BadInput: The workload never existed.
     """
     now: dict[str, Any] = {**dict.fromkeys(LINES, 0), "done": False}
     rows = [{"t": 0.0, **now}]
@@ -130,22 +131,22 @@ def _said(obj: Any) -> int:
     return int(obj.status.succeeded if isinstance(obj, Job) else obj.status.available_replicas)
 
 
-# ---- the picture
+# ---- plotting
 
 
 def fault_figure(
     runs: Mapping[str, Run], subject: str, *, end: float | None = None, columns: int = 1
 ) -> go.Figure:
-    """Draw the pods of runs over time, a panel each, with bands and lines where faults were.
+    """Plot pod counts over time with one panel per run, marking faults with bands and lines.
 
     Args:
-        runs: By the title of their panel; a single one goes without.
-        subject: Which workload's numbers are shown, ``Kind/name``.
-        end: The last second; by default that of the longest run.
-        columns: How many panels stand side by side.
+        runs: The runs, by panel title. A single panel is drawn without its title.
+        subject: The workload to plot, as ``Kind/name``.
+        end: The end of the time axis, in seconds. Defaults to the end of the longest run.
+        columns: The number of panels per row.
 
     Raises:
-        BadInput: No runs, or the workload was not there.
+        BadInput: ``runs`` is empty, or the workload never existed.
     """
     if not runs:
         raise BadInput([Problem("runs", "got none, want at least one")])
@@ -166,7 +167,7 @@ def fault_figure(
     for number, (title, run) in enumerate(runs.items()):
         row, column = divmod(number, columns)
         axis, top, left = f"{number + 1}" if number else "", 1 - row * tall, column * wide
-        under = f"{column + 1}" if column else ""  # a column has one axis of time
+        under = f"{column + 1}" if column else ""  # the panels in a column share a time axis
         data += _lines(tables[number], (under, axis), names, end)
         marks += _marks(fault_spans(run.cluster.trace, end), (under, axis), end)
         layout[f"yaxis{axis}"] = {
@@ -225,7 +226,7 @@ def _lines(
 
 
 def _marks(spans: list[Span], axes: tuple[str, str], end: float) -> Iterator[Drawn]:
-    """Draw a band where a fault lasted, a line where it was a moment; of close moments one."""
+    """Draw bands for lasting faults and lines for instant ones, merging nearby lines."""
     drawn: set[float] = set()
     for _, begin, stop in spans:
         x0, x1 = round(begin, 2), round(min(stop, end), 2)
@@ -239,25 +240,26 @@ def _marks(spans: list[Span], axes: tuple[str, str], end: float) -> Iterator[Dra
         yield {"x0": x0, "x1": x1, "y0": 0, "y1": 1, **refs, **look}
 
 
-# ---- in words
+# ---- text summary
 
 
 @dataclass(frozen=True)
 class Healing:
-    """What a fault did to a run, against the same run without it.
+    """The effect of a fault, compared with a baseline run without the fault.
 
     Attributes:
-        broke: What the faults did: second, text, how often.
-        missing: The most pods that were good without the fault, and were not with it, at a time.
-        missing_at: The second at which that began.
-        lost: Those that were missing, times the seconds.
-        whole: From which second on it was as wanted, with a status that says so; None: it is not.
-        whole_without: The same without the fault.
-        writes: What the manager has written, Events aside.
-        refused: Writes that were refused.
-        more: How many more than without the fault; less than 0: fewer.
-        broken: The promises that were broken, how often: see `kcm_lite.sim.checks.invariants`.
-        other: In what the end differs from that without the fault.
+        broke: The time of first occurrence, message and count of each fault effect.
+        missing: The largest shortfall of ready (or succeeded) pods relative to the baseline.
+        missing_at: The time at which that shortfall began, in seconds.
+        lost: The total shortfall, in pod-seconds.
+        whole: The time from which both the pods and the status stayed in the desired state, or None
+            if the workload did not converge.
+        whole_without: The same time for the baseline.
+        writes: The number of writes by the controller manager, excluding Events.
+        refused: The number of rejected writes.
+        more: The number of extra writes relative to the baseline, which may be negative.
+        broken: The number of violations of each invariant; see `kcm_lite.sim.checks.invariants`.
+        other: How the final state differs from the baseline.
     """
 
     broke: tuple[tuple[float, str, int], ...]
@@ -277,28 +279,28 @@ class Healing:
 
     def _lines(self) -> Iterator[str]:
         for t, text, count in self.broke[:SHOWN]:
-            yield f"broke   {stamp(t)}  {text}{f' (x{count})' if count > 1 else ''}"
+            yield f"fault   {stamp(t)}  {text}{f' (x{count})' if count > 1 else ''}"
         if len(self.broke) > SHOWN:
             yield f"        and {len(self.broke) - SHOWN} more"
         if not self.broke:
-            yield "broke   nothing"
+            yield "fault   none"
         if self.missing:
-            behind = f"{self.missing} pods fewer" if self.missing > 1 else "1 pod fewer"
-            cost = f"{self.lost:g} pod seconds in all"
-            yield f"worst   {behind} than without the fault, at {stamp(self.missing_at)}; {cost}"
+            behind = f"{self.missing} fewer pods" if self.missing > 1 else "1 fewer pod"
+            cost = f"{self.lost:g} pod-seconds lost"
+            yield f"impact  {behind} than without the fault, at {stamp(self.missing_at)}; {cost}"
         else:
-            yield "worst   never fewer pods than without the fault"
+            yield "impact  never fewer pods than without the fault"
         if self.whole is None:
-            yield "healed  not by the end"
+            yield "result  did not converge by the end of the run"
         else:
             before = self.whole_without
             than = "" if before is None else f"; without the fault at {stamp(before)}"
-            yield f"healed  whole at {stamp(self.whole)}{than}"
-        yield f"end     {'; '.join(self.other) or 'the same as without the fault'}"
+            yield f"result  converged at {stamp(self.whole)}{than}"
+        yield f"end     {'; '.join(self.other) or 'same final state as without the fault'}"
         rules = (f"{rule} (x{n})" if n > 1 else rule for rule, n in self.broken.items())
-        yield f"promise {', '.join(rules) + ' broken' if self.broken else 'all kept'}"
-        refused = f"; {self.refused} refused" if self.refused else ""
-        yield f"writes  {self.writes}, {self.more:+d} against the run without the fault{refused}"
+        yield f"safety  {', '.join(rules) + ' violated' if self.broken else 'all invariants held'}"
+        refused = f"; {self.refused} rejected" if self.refused else ""
+        yield f"writes  {self.writes}, {self.more:+d} relative to a run without the fault{refused}"
 
 
 def healing(run: Run, calm: Run, subject: str) -> Healing:
@@ -306,11 +308,11 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
 
     Args:
         run: The run with faults.
-        calm: The run without.
-        subject: The workload that matters, ``Kind/name``.
+        calm: The baseline run without faults.
+        subject: The workload to compare, as ``Kind/name``.
 
     Raises:
-        BadInput: The workload was not there.
+        BadInput: The workload never existed.
     """
     hurt, still = pod_counts(run, subject), pod_counts(calm, subject)
     behind = _behind(hurt, still)
@@ -336,21 +338,21 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
 
 
 def _behind(hurt: pd.DataFrame, calm: pd.DataFrame) -> pd.Series[Any]:
-    """Return by how many good pods a run is behind, from each second on at which that changes."""
+    """Return the shortfall of ready or succeeded pods relative to the baseline, over time."""
     ends = {i: table.groupby("t")["good"].last() for i, table in enumerate((hurt, calm))}
     both = pd.DataFrame(ends).sort_index().ffill()
     return (both[1] - both[0]).astype(int)
 
 
 def _lost(behind: pd.Series[Any], end: float) -> float:
-    """Return the sum of pods times seconds."""
+    """Return the total shortfall in pod-seconds."""
     moments = [*behind.index, end]
     spans = zip(behind, moments, moments[1:], strict=False)
     return float(sum(max(n, 0) * (stop - begin) for n, begin, stop in spans))
 
 
 def _whole(table: pd.DataFrame, subject: str) -> float | None:
-    """Return from when on to the end everything is as wanted."""
+    """Return the time from which the workload stayed in its desired state, or None."""
     whole = table["done"]
     if not subject.startswith("Job/"):
         whole &= (table["good"] == table["wanted"]) & (table["pods"] == table["wanted"])

@@ -1,7 +1,7 @@
-"""The figures of a run, from the rows of `kcm_lite.viz.rows`, as the JSON that plotly.js draws.
+"""Build a run's figures as plotly.js JSON from the rows of `kcm_lite.viz.rows`.
 
-They are made without the Python package plotly, which a browser does not have.
-`kcm_lite.viz.plots` has the same as plotly's own objects.
+This module does not use the plotly Python package, which is unavailable in the browser.
+`kcm_lite.viz.plots` returns the same figures as plotly objects.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 from kcm_lite.viz.rows import STATES, Row
 
 Figure = dict[str, Any]
-"""``data`` and ``layout``."""
+"""A plotly.js figure, with the keys ``data`` and ``layout``."""
 
 COLOURS = {
     "unscheduled": "#8d99a8",
@@ -29,7 +29,7 @@ LINES = {
     "available": ("#b58be6", 2, "solid", "available"),
     "wanted": ("#8d99a8", 2, "dot", "desired"),
 }
-"""Column: colour, width, dash and name of its line. Wide ones first, so that equal ones show."""
+"""Each column's colour, width, dash and label. Wide lines come first, so overlaps stay visible."""
 ROLLOUT = {
     "pods": ("#6aa5e3", 2.5, "solid", "pods"),
     "ceiling": ("#6aa5e3", 1.5, "dot", "maximum pods"),
@@ -48,19 +48,19 @@ SETS = ("#8d99a8", "#2a78b5", "#c2571a", "#9b6bd1")
 """Colours of ReplicaSets by age. The oldest is grey, like the naive version in a comparison."""
 MOST_PODS = 120  # rows in the plot of pod states
 MOST_WORKLOADS = 6
-TITLE = 22  # pixels that the title of a panel takes
+TITLE = 22  # the height of a panel title in pixels
 STEPS = (
     *(60 * minutes for minutes in (5, 10, 15, 30, 60, 120, 180, 360, 720)),
     *(86400 * days * ten for ten in (1, 10, 100, 1000) for days in (1, 2, 5)),
 )
-"""Seconds between two marks of a long axis."""
+"""The possible tick intervals for a long time axis, in seconds."""
 UNITS = ((86400, "days", "d"), (3600, "hours", "h"), (60, "minutes", "min"), (1, "seconds", "s"))
 
 
 def time_axis(end: float) -> dict[str, Any]:
-    """Return the title and the marks of an axis of seconds, in the unit that fits its end.
+    """Return the title and ticks of a time axis, in a unit that suits its length.
 
-    Up to twenty minutes that is seconds, and the browser sets the marks.
+    Up to twenty minutes, the unit is seconds and plotly.js chooses the ticks.
     """
     return _time_axis(0, end)
 
@@ -155,7 +155,7 @@ def lives_caption(spans: Sequence[Row]) -> str:
 
 
 def writes(made: Sequence[Row], end: float) -> Figure:
-    """Plot `kcm_lite.viz.rows.writes`: how many in each sixtieth of the run."""
+    """Plot `kcm_lite.viz.rows.writes` as a histogram with 60 bins."""
     return _writes(made, 0, end)
 
 
@@ -264,7 +264,7 @@ def _axes(panel: int) -> dict[str, str]:
 def _panels(
     data: list[dict[str, Any]], names: Sequence[str], end: float, values: Iterable[int | None]
 ) -> Figure:
-    """Put traces into panels above each other, one for each name; they share the axis of time."""
+    """Arrange traces in stacked panels, one per name, with a shared time axis."""
     count = len(names)
     height = 130 + 190 * count
     layout = laid_out(end, height=height, narrow=40, title="pods", panels=count)

@@ -1,4 +1,4 @@
-"""The trace as data frames, one row per thing that happened. Times are seconds of the run."""
+"""Convert a trace to pandas data frames. Times are seconds since the start of the run."""
 
 from __future__ import annotations
 
@@ -31,30 +31,30 @@ def _frame(made: Rows) -> pd.DataFrame:
 
 
 def writes(trace: Trace) -> pd.DataFrame:
-    """Return every write request: who, what, and how the server answered."""
+    """Return every write request, with its client, verb, object and response code."""
     return _frame(rows.writes(trace))
 
 
 def deliveries(trace: Trace) -> pd.DataFrame:
-    """Return every watch event that reached a cache, and how late."""
+    """Return every watch event that reached a cache, with its lag."""
     what = ["t", "client", "type", "resource", "key"]
     return _frame(rows.records(trace, Delivery, [*what, "resource_version", "lag"]))
 
 
 def queues(trace: Trace) -> pd.DataFrame:
-    """Return every step of the work queues, with the depth after it."""
+    """Return every work queue operation, with the resulting queue depth."""
     table = _frame(rows.queues(trace))
     return table.assign(key=[str(key) for key in table["key"]])
 
 
 def decisions(trace: Trace) -> pd.DataFrame:
-    """Return every choice that a controller made, with its reason."""
+    """Return every controller decision, with its reason."""
     columns = ["t", "controller", "key", "what", "subject", "reason"]
     return _frame(rows.records(trace, Decision, columns))
 
 
 def syncs(trace: Trace) -> pd.DataFrame:
-    """Return every sync of a key: by which worker, from when to when, with which error."""
+    """Return every sync, with its worker, key, start time, end time and error."""
     columns = ["controller", "worker", "key", "start", "end", "error"]
     open_syncs: dict[tuple[str, int], float] = {}
     found: list[list[Any]] = []
@@ -69,17 +69,17 @@ def syncs(trace: Trace) -> pd.DataFrame:
 
 
 def replicas(trace: Trace) -> pd.DataFrame:
-    """Return the counts of every workload each time that one changes; none when it is gone."""
+    """Return each workload's replica counts at every change. They are null after deletion."""
     return _frame(rows.replicas(trace))
 
 
 def jobs(trace: Trace) -> pd.DataFrame:
-    """Return the counts of every Job each time that one changes; none when it is gone."""
+    """Return each Job's pod counts at every change. They are null after deletion."""
     return _frame(rows.jobs(trace))
 
 
 def rollouts(trace: Trace, *, end: float) -> pd.DataFrame:
-    """Return the pods of every Deployment over time, against what it promised.
+    """Return each Deployment's pod counts over time, with the limits of its strategy.
 
     The columns are those of `kcm_lite.sim.report.deployments.Point`, and ``workload``.
     """
@@ -87,15 +87,15 @@ def rollouts(trace: Trace, *, end: float) -> pd.DataFrame:
 
 
 def set_sizes(trace: Trace, *, end: float) -> pd.DataFrame:
-    """Return how many pods each replica set of a Deployment should have, each time it changes."""
+    """Return the desired replicas of each Deployment's ReplicaSets, whenever they change."""
     return _frame(rows.set_sizes(trace, end=end))
 
 
 def pod_states(trace: Trace, *, end: float) -> pd.DataFrame:
-    """Return each pod's life as spans: in which of `STATES` from when to when.
+    """Return the intervals that each pod spent in each of the `STATES`.
 
     Args:
-        trace: What happened.
-        end: Second at which the spans that are still open end.
+        trace: The trace of the run.
+        end: The end time for intervals that are still open, in seconds.
     """
     return _frame(rows.pod_states(trace, end=end))

@@ -1,4 +1,4 @@
-"""The ownership graph as a picture: owners above, dependents below, an arrow to each owner."""
+"""Draw the ownership graph, with an arrow from each dependent up to its owners."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import plotly.graph_objects as go
 from kcm_lite.controllers.garbagecollector.graph import Node
 
 LIVE, GOING, VIRTUAL = "#2a78b5", "#c2571a", "#999999"
-FITS = 6  # letters inside a marker; longer names stand beside it
+FITS = 6  # characters that fit inside a marker; longer names are placed beside it
 
 
 def ownership(nodes: Iterable[Node]) -> go.Figure:
-    """Draw the nodes that own or are owned, and single ones of the same kinds and namespaces.
+    """Draw all owners and dependents, plus unconnected objects of the same kind and namespace.
 
     Nodes of other kinds and namespaces (a cluster has many) are left out.
     """
@@ -64,21 +64,21 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
 
 
 def colour(node: Node) -> str:
-    """Return a node's colour: there, on its way out, or known only from a reference."""
+    """Return a node's colour: live, being deleted, or virtual (known only from a reference)."""
     if node.virtual:
         return VIRTUAL
     return GOING if node.being_deleted or node.deleting_dependents else LIVE
 
 
 def beside(node: Node) -> str:
-    """Return where a node's name is in no arrow's way."""
+    """Return a label position that does not overlap the node's arrows."""
     if node.dependents:
         return "middle right" if node.owners else "top center"
     return "bottom center"
 
 
 def generation(node: Node, by_uid: dict[str, Node]) -> int:
-    """Return how many owners lie above ``node`` on the longest way up; a circle counts once."""
+    """Return the length of the longest owner chain above ``node``. A cycle counts once."""
     return _above(node, by_uid, ())
 
 

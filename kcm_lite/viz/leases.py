@@ -1,4 +1,4 @@
-"""The lease over time: who holds it, who acts under it, and when nobody or two do."""
+"""Plot leader election over time, including periods with no leader or with split brain."""
 
 from __future__ import annotations
 
@@ -19,26 +19,26 @@ def lease_figure(
     end: float | None = None,
     marks: Sequence[tuple[float, str]] = (),
 ) -> go.Figure:
-    """Draw a row for each manager: its life, when it acts, and each write of the lease by it.
+    """Draw one row per controller manager: its lifetime, leadership and Lease updates.
 
     Args:
-        start, end: Seconds of the run; by default up to now.
-        marks: What was done to them, and when.
+        start, end: The time range in seconds. Defaults to the whole run so far.
+        marks: Events to annotate, as pairs of time and label.
     """
     end = replicas.cluster.now if end is None else end
     names = list(reversed(replicas.processes))
     spans = [s for s in replicas.spans if s.lease == MAIN_LEASE]
     figure = go.Figure()
     lives = [(n, start, min(end, replicas.ended.get(n, end))) for n in names]
-    _bars(figure, lives, "runs", LIVES, 3)
+    _bars(figure, lives, "running", LIVES, 3)
     acts = [(s.replica, max(start, s.start), min(end, s.end or end)) for s in spans]
-    _bars(figure, [bar for bar in acts if bar[1] < bar[2]], "acts", ACTS, 16)
+    _bars(figure, [bar for bar in acts if bar[1] < bar[2]], "leading", ACTS, 16)
     written = [c for c in replicas.changes() if start <= c.t <= end and c.holder]
     figure.add_scatter(
         x=[round(c.t, 2) for c in written],
         y=[c.holder for c in written],
         mode="markers",
-        name="writes the lease",
+        name="Lease update",
         marker={"size": 6, "color": RENEWS, "symbol": "line-ns", "line": {"width": 2}},
     )
     for spots, colour in ((replicas.gaps(), NOBODY), (replicas.overlaps(), TWO)):
@@ -69,7 +69,7 @@ def lease_figure(
 def _bars(
     figure: go.Figure, bars: Iterable[tuple[str, float, float]], name: str, colour: str, width: int
 ) -> None:
-    """Add horizontal bars as one trace of broken lines."""
+    """Add horizontal bars as a single trace of line segments."""
     x: list[float | None] = []
     y: list[str | None] = []
     for row, begin, end in bars:

@@ -1,4 +1,4 @@
-"""A bar that says how far a long computation is: in a notebook, on a terminal, else nowhere."""
+"""A progress bar for long computations, shown only in notebooks and terminals."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from kcm_lite.viz.show import is_static
 
 @contextmanager
 def meter(total: int, *, after: float) -> Iterator[Callable[[], None]]:
-    """Show how many of ``total`` steps are done; the bar is gone at the end.
+    """Show progress toward ``total`` steps, and remove the bar afterwards.
 
     Args:
-        total: How many there are.
-        after: Seconds that pass before anything is shown: what is over by then needs no bar.
+        total: The number of steps.
+        after: Seconds to wait before showing the bar, so that short computations do not get one.
 
     Yields:
         A function to call after each step.
@@ -41,13 +41,13 @@ def meter(total: int, *, after: float) -> Iterator[Callable[[], None]]:
 
 
 class _Line:
-    """A line on a terminal that rewrites itself; without a terminal, nothing."""
+    """A progress line that is updated in place, and only if stderr is a terminal."""
 
     def __init__(self, total: int) -> None:
         self.total, self.text = total, ""
 
     def show(self, done: int) -> None:
-        text = f"\r{100 * done // self.total:3} % of {self.total}"
+        text = f"\r{100 * done // self.total:3}% of {self.total}"
         if text != self.text and sys.stderr.isatty():
             self.text = text
             sys.stderr.write(text)
@@ -60,7 +60,7 @@ class _Line:
 
 
 class _Widget:
-    """A bar in a notebook."""
+    """A progress bar widget for notebooks."""
 
     def __init__(self, total: int) -> None:
         import ipywidgets
@@ -81,7 +81,7 @@ def _bar(total: int) -> _Widget | _Line:
 
 
 def _has_kernel() -> bool:
-    """Whether a notebook shows what is displayed."""
+    """Whether the code is running in a Jupyter kernel."""
     ipython = sys.modules.get("IPython")
     shell = ipython.get_ipython() if ipython is not None else None
     return hasattr(shell, "kernel")

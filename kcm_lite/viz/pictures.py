@@ -9,17 +9,17 @@ from kcm_lite.sim.scenario.run import Run
 from kcm_lite.viz import figures, rows
 from kcm_lite.viz.figures import Figure
 
-QUIET = ("cluster", "kube-apiserver")  # agents whose writes are not part of the story
+QUIET = ("cluster", "kube-apiserver")  # agents whose writes are not plotted
 
 
 class Picture(NamedTuple):
     """A figure with its heading and caption.
 
     Attributes:
-        key: A short name.
-        heading: What it is about.
-        caption: What it shows, in a sentence.
-        figure: What plotly.js draws.
+        key: A short identifier.
+        heading: The section heading.
+        caption: A one-sentence description.
+        figure: The figure as plotly.js JSON.
     """
 
     key: str

@@ -1,6 +1,6 @@
-"""The figures of a run's page, from the frames of `kcm_lite.viz.frames`. Times are seconds.
+"""Plot the data frames from `kcm_lite.viz.frames`. Times are in seconds.
 
-`kcm_lite.viz.figures` draws them; here they take and return the objects of pandas and plotly.
+These functions wrap `kcm_lite.viz.figures` to accept pandas data frames and return plotly figures.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ __all__ = [
 
 
 def _rows(table: pd.DataFrame) -> list[Row]:
-    """Return the rows of a frame, with None for what is missing."""
+    """Return the rows of a data frame, with None for missing values."""
     plain = table.astype(object).where(table.notna(), None)
     return [{str(name): value for name, value in row.items()} for row in plain.to_dict("records")]
 
@@ -55,7 +55,7 @@ def _drawn(figure: Figure) -> go.Figure:
 
 
 def layout(figure: go.Figure, end: float, *, height: int, narrow: int, title: str) -> go.Figure:
-    """Give a figure its axes, its margins and its legend."""
+    """Set a figure's axes, margins and legend."""
     panels = max(1, sum(1 for _ in figure.select_yaxes()))
     made = figures.laid_out(end, height=height, narrow=narrow, title=title, panels=panels)
     return figure.update_layout(made, template="none")
@@ -77,7 +77,7 @@ def replicas(counts: pd.DataFrame, end: float) -> go.Figure:
 
 
 def writes(writes: pd.DataFrame, end: float) -> go.Figure:
-    """Plot `frames.writes`: how many in each sixtieth of the run."""
+    """Plot `frames.writes` as a histogram with 60 bins."""
     return _drawn(figures.writes(_rows(writes), end))
 
 

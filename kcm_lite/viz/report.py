@@ -1,6 +1,6 @@
-"""One page about a run: verdict, plots, final state, timeline, decisions. It needs no other file.
+"""A self-contained HTML report of a run: verdict, plots, final state, timeline and decisions.
 
-The script that draws is inside the page, so it opens anywhere, without a network.
+The report embeds plotly.js, so it works offline.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from kcm_lite.viz.pictures import QUIET, Picture, pictures
 
 __all__ = ["MOST_ROWS", "QUIET", "page"]
 
-MOST_ROWS = 2000  # rows of a table of the page
+MOST_ROWS = 2000  # the maximum number of rows per table
 
 
 def page(run: Run) -> str:
-    """Return the page of a run as HTML."""
+    """Return the HTML report for a run."""
     title = run.scenario.title or run.scenario.id
     shown = list(pictures(run))
     data = _script_json({picture.key: picture.figure for picture in shown})
@@ -62,7 +62,7 @@ def _asset(name: str) -> str:
 
 
 def _script_json(data: Any) -> str:
-    """Return JSON that cannot end the script element that it stands in."""
+    """Return JSON that is safe to embed in a script element."""
     return json.dumps(data).replace("<", "\\u003c")
 
 
@@ -87,7 +87,7 @@ def _head(run: Run, title: str) -> list[str]:
     ]
     if run.outcomes:
         held = sum(o.ok for o in run.outcomes)
-        tiles.append((f"{held} of {len(run.outcomes)}", "expectations held"))
+        tiles.append((f"{held} of {len(run.outcomes)}", "assertions passed"))
     sub = conditions(scenario)
     inert = ", ".join(dict.fromkeys(map(str, run.cluster.inert)))
     return [
@@ -101,7 +101,7 @@ def _head(run: Run, title: str) -> list[str]:
 def _expectations(run: Run) -> list[str]:
     if not run.outcomes:
         return []
-    out = ['<h2>Expectations</h2><ul class="expect">']
+    out = ['<h2>Assertions</h2><ul class="expect">']
     for o in run.outcomes:
         mark, kind = ("✓", "good") if o.ok else ("✗", "bad")
         note = "" if o.ok else f" <b>at {stamp(o.t)} found {escape(repr(o.found))}</b>"
@@ -157,5 +157,5 @@ def _decisions(run: Run) -> list[str]:
     rows = [(stamp(d.t), d.what, d.subject, d.reason) for d in made]
     if not rows:
         return []
-    head = ("TIME", "DECISION", "ABOUT", "REASON")
+    head = ("TIME", "DECISION", "SUBJECT", "REASON")
     return ["<h2>Decisions</h2>", _html_table(head, rows, last="text")]

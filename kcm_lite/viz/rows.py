@@ -1,7 +1,7 @@
-"""The trace as plain rows, one per thing that happened. Times are seconds of the run.
+"""Convert a trace to plain rows. Times are seconds since the start of the run.
 
-It needs no other package, so it also works where the package runs in a browser.
-`kcm_lite.viz.frames` has the same as data frames.
+This module needs no additional packages, so it also works in the browser. `kcm_lite.viz.frames`
+returns the same data as data frames.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, QueueOp, Trace
 
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")
-"""The states of a pod's life, in order."""
+"""The states in a pod's lifecycle, in order."""
 
 Row = dict[str, Any]
 
 
 class Rows(NamedTuple):
-    """Rows and the names of their values, which an empty table has too."""
+    """Table rows with their column names, which are available even if the table is empty."""
 
     columns: Sequence[str]
     values: list[Sequence[Any]]
@@ -35,18 +35,18 @@ class Rows(NamedTuple):
 
 
 def records(trace: Trace, kind: type[Any], columns: Sequence[str]) -> Rows:
-    """Return the records of a kind, a row each, with these of their fields."""
+    """Return one row per trace record of a type, with the given fields as columns."""
     return Rows(columns, [[getattr(r, c) for c in columns] for r in trace.of(kind)])
 
 
 def writes(trace: Trace) -> Rows:
-    """Return every write request: who, what, and how the server answered."""
+    """Return every write request, with its client, verb, object and response code."""
     who = ["t", "agent", "verb"]
     return records(trace, ApiWrite, [*who, "resource", "subresource", "namespace", "name", "code"])
 
 
 def queues(trace: Trace) -> Rows:
-    """Return every step of the work queues, with the depth after it."""
+    """Return every work queue operation, with the resulting queue depth."""
     return records(trace, QueueOp, ["t", "queue", "op", "key", "delay", "depth"])
 
 
@@ -56,7 +56,7 @@ def _counts(
     columns: list[str],
     read: Callable[[Any], list[int | None]],
 ) -> Rows:
-    """Return what ``read`` counts of each workload, each time that it changes."""
+    """Return the counts that ``read`` extracts from each workload, whenever they change."""
     rows: list[Sequence[Any]] = []
     last: dict[str, list[int | None]] = {}
     for w in trace.of(ApiWrite):
@@ -73,7 +73,7 @@ def _counts(
 
 
 def replicas(trace: Trace) -> Rows:
-    """Return the counts of every workload each time that one changes; none when it is gone."""
+    """Return each workload's replica counts at every change. They are None after deletion."""
 
     def read(obj: Any) -> list[int | None]:
         wanted, status = 1 if obj.spec.replicas is None else obj.spec.replicas, obj.status
@@ -84,7 +84,7 @@ def replicas(trace: Trace) -> Rows:
 
 
 def jobs(trace: Trace) -> Rows:
-    """Return the counts of every Job each time that one changes; none when it is gone."""
+    """Return each Job's pod counts at every change. They are None after deletion."""
 
     def read(job: Any) -> list[int | None]:
         status = job.status
@@ -117,11 +117,11 @@ def set_sizes(trace: Trace, *, end: float) -> Rows:
 
 
 def pod_states(trace: Trace, *, end: float) -> Rows:
-    """Return each pod's life as spans: in which of `STATES` from when to when.
+    """Return the intervals that each pod spent in each of the `STATES`.
 
     Args:
-        trace: What happened.
-        end: Second at which the spans that are still open end.
+        trace: The trace of the run.
+        end: The end time for intervals that are still open, in seconds.
     """
     rows: list[Sequence[Any]] = []
     current: dict[str, list[Any]] = {}  # by uid, in order of creation

@@ -1,4 +1,4 @@
-"""Small helpers of the notebooks: an error that is expected, a table, a figure with a caption."""
+"""Notebook helpers that display expected errors, tables and captioned figures."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
 WIDTH = 80
-"""Columns that an output may have; more does not fit on a phone."""
+"""The maximum output width in columns. Wider output does not fit on a phone."""
 
 
 def is_static() -> bool:
-    """Whether the code runs for the static book, where no kernel answers the reader."""
+    """Whether the code is running to build the static site, which has no live kernel."""
     return bool(os.environ.get("KCM_STATIC_BOOK"))
 
 
@@ -29,7 +29,7 @@ def expect_error(*types: type[BaseException]) -> Iterator[None]:
     """Expect the block to raise one of ``types``; print it as ``Type: message``.
 
     Raises:
-        AssertionError: The block raised nothing. An error of another type passes through.
+        AssertionError: The block did not raise. Exceptions of other types propagate.
     """
     if not types:
         raise TypeError("expect_error needs the type of error to expect")
@@ -43,13 +43,13 @@ def expect_error(*types: type[BaseException]) -> Iterator[None]:
 
 
 def table(rows: Iterable[Mapping[str, object]], columns: Sequence[str] = ()) -> None:
-    """Print rows as aligned text, numbers to the right.
+    """Print rows as a text table, with numbers right-aligned.
 
     Args:
-        rows: Each row's values by column; a missing value prints as ``-``.
-        columns: Which columns, in this order; by default those of the rows as they first appear.
+        rows: Each row's values by column. A missing value prints as ``-``.
+        columns: The columns to print. Defaults to all columns, in order of first appearance.
     """
-    # at once: a page shows two prints with a gap if time passes between
+    # Use a single print, because the page may show a gap between separate outputs.
     print(_aligned(list(rows), columns))
 
 
@@ -73,10 +73,10 @@ def _aligned(rows: Sequence[Mapping[str, object]], columns: Sequence[str]) -> st
 
 
 def coloured(figure: go.Figure) -> go.Figure:
-    """Give traces without a colour of their own the book's colours, and return the figure.
+    """Apply the book's palette to traces that have no explicit colour, and return the figure.
 
-    Of several traces the first one is grey: it shows the old or the naive way. A template that
-    brings other colours keeps them.
+    If there are several traces, the first is grey, because it represents the old or naive version.
+    A template with a custom palette is left unchanged.
     """
     import plotly.io as pio
 
@@ -89,12 +89,12 @@ def coloured(figure: go.Figure) -> go.Figure:
 
 
 def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
-    """Show a figure with the caption that states its finding.
+    """Show a figure with a caption.
 
     Args:
         figure: Any plotly figure.
-        caption: What the figure shows to be true, in a sentence.
-        alt: What a reader who cannot see it should know; the caption by default.
+        caption: A sentence that states what the figure shows.
+        alt: Alternative text for the figure. Defaults to the caption.
     """
     import plotly.graph_objects as go
     from IPython.display import Markdown, display
@@ -108,7 +108,7 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
 
 
 class Lookup:
-    """A table to look things up in, whose text wraps: HTML on a page, aligned text elsewhere.
+    """A reference table, rendered as HTML with wrapping cells or else as aligned text.
 
     Args:
         rows: Each row's values by column; a missing value stays empty.

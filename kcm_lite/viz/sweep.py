@@ -1,4 +1,4 @@
-"""One function at every point of a grid, on all cores, into a data frame.
+"""Parameter sweeps: evaluate a function over a grid, in parallel, and return a data frame.
 
 >>> sweep(lambda a, b: a * b, {"a": [1, 2], "b": [10, 20]})
    a   b  value
@@ -7,18 +7,17 @@
 2  2  10     20
 3  2  20     40
 
-Where it runs, unless an executor says so: the first points in this process, one after the other,
-with a clock beside them. As soon as what is left looks longer than starting processes is worth, the
-rest goes to a process a core. So a small grid never waits for processes, and a large one loses less
-than a second. `LOOK`, `LEAST` and `WORTH` are the limits.
+Without an executor, the sweep evaluates and times the first points in the current process. Once the
+estimated remaining work justifies the startup cost, it moves the rest to a pool with one process
+per core. A small grid therefore never waits for a pool, and a large one loses less than a second.
+`LOOK`, `LEAST` and `WORTH` are the thresholds.
 
-A function that is handed to processes must be importable there. One that a notebook defines is not,
-except by a process that is a copy of the notebook's (``fork``, on Linux). Where no process can take
-it, or none can be started, as in a browser, the sweep goes on in this process and a warning says
-why.
+Worker processes must be able to import the function. A function defined in a notebook is available
+only to forked workers (on Linux). If workers cannot load the function or cannot be started, as in a
+browser, the sweep continues in the current process and issues a warning.
 
-What runs elsewhere must depend on its point alone: a generator of random numbers is made inside,
-from a seed of the point.
+The function's result must depend only on its arguments. If it needs random numbers, pass a seed in
+the grid and create the generator inside the function.
 """
 
 from __future__ import annotations
@@ -47,19 +46,19 @@ Point = Mapping[str, Any]
 Grid = Mapping[str, Any] | Iterable[Point]
 
 LOOK = 0.5
-"""Seconds of work in this process before anybody thinks of others."""
+"""Seconds to run in the current process before considering a process pool."""
 LEAST = 0.002
-"""Seconds that a point must take to be worth a message to another process."""
+"""The minimum seconds per point that justify the overhead of sending it to a worker."""
 WORTH = 2.0
-"""Seconds that must be left to be worth starting processes: each needs up to a second to import."""
+"""The minimum remaining seconds that justify a pool. Each worker takes up to a second to start."""
 
 
 class PointFailed(RuntimeError):
-    """A point of a sweep raised an error, which is the cause of this one.
+    """The function raised an exception at a grid point. That exception is chained as the cause.
 
     Attributes:
-        point: Which.
-        why: Type and message of its error.
+        point: The point that failed.
+        why: The type and message of the original exception.
     """
 
     def __init__(self, point: Point, why: str) -> None:
@@ -75,22 +74,24 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
     """Call ``fn(**point)`` for every point of a grid.
 
     Args:
-        fn: The function; a mapping that it returns becomes columns, all else the column ``value``.
-        grid: The values of each parameter, which are combined, the last one changing fastest; or a
-            list of points.
-        executor: Where to run it: any executor of the kind of `concurrent.futures`, which stays
-            open. Without one, see the module.
+        fn: The function. If it returns a mapping, each key becomes a column. Any other result is
+            stored in the column ``value``.
+        grid: A list of points, or a mapping from parameters to their values. A mapping is expanded
+            to all combinations, with the last parameter varying fastest.
+        executor: A `concurrent.futures` executor, which is not shut down afterwards. The module
+            documentation describes the default.
 
     Returns:
-        One row a point, in the order of the grid; first the point's columns, then the results'.
+        One row per point, in grid order, with the parameter columns before the result columns.
 
     Raises:
-        BadInput: The grid is empty, or does not fit the function; nothing has been called.
-        PointFailed: A point raised an error: of several, the first in the grid that is known. What
-            has not begun is cancelled.
+        BadInput: The grid is empty or does not match the function's signature. This is checked
+            before the first call.
+        PointFailed: A point raised an exception. The first known failure in grid order is reported,
+            and pending points are cancelled.
     """
     if not (executor is None or isinstance(executor, Executor)):
-        got = f"got {show(executor)}, want an executor of concurrent.futures, or None"
+        got = f"got {show(executor)}, want a concurrent.futures executor or None"
         raise BadInput([Problem("executor", got)])
     points = points_of(grid)
     check_points(fn, points)
@@ -111,18 +112,18 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
 def sweep_scenario(
     text: str, grid: Grid, executor: Executor | None = None, *, target: str = ""
 ) -> pd.DataFrame:
-    """Run a scenario with all combinations of some settings, and sum up each run in a row.
+    """Run a scenario with every combination of settings, and summarize each run in a row.
 
     Args:
         text: The scenario, in YAML.
-        grid: The values of each setting, such as ``maxSurge``, ``readyAfter``, ``seed``; see
-            `kcm_lite.sim.scenario.sweep` for all of them, and for the columns of the result.
+        grid: The values of each setting, such as ``maxSurge``, ``readyAfter`` or ``seed``.
+            `kcm_lite.sim.scenario.sweep` lists all settings and result columns.
         executor: As in `sweep`.
-        target: ``Kind/name`` of the workload that matters, if there are several.
+        target: The workload to measure, as ``Kind/name``, if there are several.
 
     Raises:
-        BadInput: The scenario or the grid makes no sense; nothing has been run.
-        PointFailed: A value does not fit its setting, or a run failed.
+        BadInput: The scenario or grid is invalid. This is checked before the first run.
+        PointFailed: A setting has an invalid value, or a run failed.
     """
     points = points_of(grid)
     check_names(dict.fromkeys(name for point in points for name in point))
@@ -136,7 +137,7 @@ def points_of(grid: Grid) -> list[Point]:
     """Return the points of a grid.
 
     Raises:
-        BadInput: There is none, or what is given is not a grid.
+        BadInput: The grid is empty or malformed.
     """
     if isinstance(grid, Mapping):
         return _combined(grid)
@@ -174,17 +175,17 @@ def _combined(grid: Mapping[str, Any]) -> list[Point]:
 
 
 def check_points(fn: Callable[..., Any], points: Iterable[Point]) -> None:
-    """Make sure that a function takes the names of all points.
+    """Check that every point matches a function's signature.
 
     Raises:
-        BadInput: It does not take one, or it needs one more.
+        BadInput: A point has an unknown parameter or lacks a required one.
     """
     if not callable(fn):
         raise BadInput([Problem("fn", f"got {show(fn)}, want a function")])
     try:
         signature = inspect.signature(fn)
     except ValueError:
-        return  # some functions written in C do not tell
+        return  # some C functions have no signature
     known = dict.fromkeys(tuple(point) for point in points)
     for names in known:
         try:
@@ -214,7 +215,7 @@ def _takes_any(signature: inspect.Signature) -> bool:
 
 
 def _by_measure(fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]) -> list[Any]:
-    """Call a function here, and elsewhere too when that turns out to be worth it."""
+    """Evaluate points in this process, and switch to a process pool if that would be faster."""
     values: list[Any] = []
     start, looking = time.perf_counter(), True
     for i, point in enumerate(points):
@@ -225,7 +226,7 @@ def _by_measure(fn: Callable[..., Any], points: list[Point], tell: Callable[[], 
             try:
                 pool = _started(fn, rest[0])
             except _StayError as why:
-                warnings.warn(f"the sweep goes on in this process: {why}", stacklevel=3)
+                warnings.warn(f"the sweep continues in this process: {why}", stacklevel=3)
                 looking = False
                 continue
             try:
@@ -236,12 +237,12 @@ def _by_measure(fn: Callable[..., Any], points: list[Point], tell: Callable[[], 
 
 
 def is_worth(spent: float, done: int, left: int) -> bool:
-    """Whether the points that are left should go to other processes.
+    """Whether the remaining points justify starting a process pool.
 
     Args:
-        spent: Seconds that the first points took.
-        done: How many they were.
-        left: How many are left.
+        spent: The seconds spent so far.
+        done: The number of completed points.
+        left: The number of remaining points.
     """
     each = spent / done
     return spent >= LOOK and each >= LEAST and each * left >= WORTH and left > 1 and cores() > 1
@@ -264,7 +265,7 @@ def _here(fn: Callable[..., Any], point: Point) -> Any:
 def _on(
     executor: Executor, fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]
 ) -> list[Any]:
-    """Call a function on an executor; cancel what has not begun when a point fails."""
+    """Evaluate points on an executor, and cancel the pending ones if a point fails."""
     futures: list[Future[Any]] = []
     try:
         futures += (executor.submit(partial(fn, **point)) for point in points)
@@ -282,36 +283,36 @@ def _on(
     for point, future in zip(points, futures, strict=True):
         if not future.cancelled() and (error := future.exception()) is not None:
             raise _failure(point, error) from error
-    raise AssertionError("a future has failed and none tells how")  # pragma: no cover
+    raise AssertionError("a future failed without an exception")  # pragma: no cover
 
 
 def _failure(point: Point, error: BaseException) -> PointFailed:
     why = f"{type(error).__name__}: {error}"
     if isinstance(error, BrokenExecutor):
-        why += " (or at a later point: a worker that dies takes the others with it)"
+        why += " (or at a later point: a worker that dies breaks the whole pool)"
     return PointFailed(point, why)
 
 
-# ---- processes
+# ---- worker processes
 
 
 class _StayError(Exception):
-    """Why no other process can do the work."""
+    """A process pool cannot be used. The message gives the reason."""
 
 
 def _started(fn: Callable[..., Any], point: Point) -> Executor:
-    """Start a process a core, and wait for the first one.
+    """Start one worker process per core, and wait for the first to respond.
 
     Raises:
-        _StayError: There can be none, or none that knows the function.
+        _StayError: Workers cannot be started or cannot load the function.
     """
     if sys.platform in ("emscripten", "wasi"):
-        raise _StayError("a browser starts no processes")
+        raise _StayError("a browser cannot start processes")
     try:
         pickled = pickle.dumps((fn, point))
     except Exception as error:  # pickle raises whatever an object's own methods raise
         raise _StayError(
-            f"the function or its point cannot be sent to another one ({error})"
+            f"the function or its arguments cannot be sent to a worker ({error})"
         ) from None
     method = _start_method(needs_main=b"__main__" in pickled)
     # On Windows, ProcessPoolExecutor rejects more than 61 workers.
@@ -322,15 +323,15 @@ def _started(fn: Callable[..., Any], point: Point) -> Executor:
         pool = ProcessPoolExecutor(workers, multiprocessing.get_context(method))
         pool.submit(os.getpid).result()
     except BrokenExecutor:
-        hint = 'a script that is started anew needs if __name__ == "__main__":'
-        raise _StayError(f"the other ones ended at once ({method}: {hint})") from None
+        hint = 'workers import the script, so it needs if __name__ == "__main__":'
+        raise _StayError(f"the workers exited immediately ({method}: {hint})") from None
     except (AssertionError, ImportError, NotImplementedError, OSError) as error:
-        raise _StayError(f"no other one can be started ({error})") from None
+        raise _StayError(f"no worker process can be started ({error})") from None
     return pool
 
 
 def _start_method(*, needs_main: bool) -> str:
-    """Choose how processes are started: as Python does, or by fork for what a notebook defines."""
+    """Choose the start method: Python's default, or fork for code defined in a notebook."""
     every = multiprocessing.get_all_start_methods()
     method = multiprocessing.get_start_method(allow_none=True) or every[0]
     main = sys.modules["__main__"]
@@ -342,8 +343,8 @@ def _start_method(*, needs_main: bool) -> str:
     if _edits.EDITED_MODULES:
         raise _StayError(f"a new process ({method}) would not have your edits to exported cells")
     raise _StayError(
-        f"a new one ({method}) cannot import what a notebook or prompt defines; "
-        "put the function into a module, or give an executor that sends functions whole, as Dask's"
+        f"a new process ({method}) cannot import code defined in a notebook or REPL; "
+        "put the function into a module, or use an executor that serializes functions, like Dask's"
     )
 
 
@@ -351,7 +352,7 @@ def _start_method(*, needs_main: bool) -> str:
 
 
 def _checked(point: Point, value: Any) -> Any:
-    """Return a result if its columns are not the point's.
+    """Return a result after checking that its columns do not clash with the parameters.
 
     Raises:
         BadInput: Two columns would have the same name.

@@ -1,8 +1,8 @@
-"""What a film is made of: places, chips that lie in them, and beats that change them.
+"""The data model of an animation: places, chips and beats.
 
-A place is a part of the picture with a name, such as ``node-1``. A chip is something that lies in
-a place: a pod, a key, a line of text. A chip can be a place, too: a row has its values in it. A
-beat is one message on its way, and what it changes.
+A *place* is a named area of the diagram, such as ``node-1``. A *chip* is an item shown in a place,
+such as a pod, a key or a line of text. A chip can contain other chips, as a row contains its
+values. A *beat* is one animation step: a message in transit and the changes that it causes.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ Change = tuple[str, ...]
 """``("put", place, chip, text, tone)``, ``("drop", chip)`` or ``("mark", place, tone)``."""
 
 Way = tuple[str, ...]
-"""The places on a message's way, sender first."""
+"""The places that a message passes through, starting with the sender."""
 
 
 class Flight(msgspec.Struct, frozen=True, array_like=True):
-    """A message: its way, what is written on it, and its colour."""
+    """An animated message, with its route, label and colour."""
 
     way: Way
     label: str
@@ -29,14 +29,14 @@ class Flight(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Beat(msgspec.Struct, omit_defaults=True):
-    """One step of a film.
+    """One step of an animation.
 
     Attributes:
-        t: When it happened, in seconds since the film began.
-        hold: For how many seconds of the film it stays.
-        say: A sentence about it; empty: the last one still holds.
-        flights: The messages on their way, all at once.
-        changes: What is different once they have arrived.
+        t: The simulated time of the step, in seconds since the start of the animation.
+        hold: The step's playback duration, in seconds.
+        say: The narration. If empty, the previous narration remains.
+        flights: The messages to animate concurrently.
+        changes: The changes to apply after the messages arrive.
     """
 
     t: float
@@ -47,7 +47,7 @@ class Beat(msgspec.Struct, omit_defaults=True):
 
 
 class Run(msgspec.Struct, omit_defaults=True):
-    """A film: how the picture looks at first, and what happens then."""
+    """An animation's initial state and steps."""
 
     id: str
     title: str
@@ -56,42 +56,42 @@ class Run(msgspec.Struct, omit_defaults=True):
 
 
 def put(place: str, chip: str, text: str = "", tone: str = "") -> Change:
-    """Put a chip into a place, or change it; it leaves the place where it was."""
+    """Add or update a chip, moving it from its previous place if necessary."""
     return ("put", place, chip, text, tone)
 
 
 def drop(chip: str) -> Change:
-    """Take a chip away."""
+    """Remove a chip."""
     return ("drop", chip)
 
 
 def mark(place: str, tone: str = "") -> Change:
-    """Mark a place, such as ``down``; without a tone it is as usual again."""
+    """Apply a style such as ``down`` to a place. An empty ``tone`` resets the style."""
     return ("mark", place, tone)
 
 
 def chip_of(change: Change) -> str:
-    """Return the chip, or the place, that a change is about."""
+    """Return the chip or place that a change applies to."""
     return change[2] if change[0] == "put" else change[1]
 
 
 def fold(changes: Iterable[Change]) -> list[Change]:
-    """Return the last change of each chip: together they lead to the same picture."""
+    """Keep only the last change to each chip, which produces the same final state."""
     return list({chip_of(change): change for change in changes}.values())
 
 
 @dataclass
 class Draft:
-    """Things of one kind that happen so close together that a film shows them as one.
+    """Similar events that occur close enough together to be animated as one step.
 
     Attributes:
-        t: When the first of them happened.
-        kind: What happened, such as ``create``; empty: it changes the picture, silently.
-        about: To what; other objects get a beat of their own.
-        ways: The way of each message.
-        changes: What they change, in order.
-        facts: What a sentence can tell of the first of them.
-        size: How many pods are wanted after the last.
+        t: The time of the first event.
+        kind: The event type, such as ``create``. If empty, the changes are not narrated.
+        about: The affected object. Events for other objects get separate steps.
+        ways: The route of each message.
+        changes: The resulting changes, in order.
+        facts: Values from the first event, for use in the narration.
+        size: The desired replica count after the last event.
     """
 
     t: float
@@ -104,10 +104,11 @@ class Draft:
 
 
 def gather(drafts: Iterable[Draft], within: float) -> list[Draft]:
-    """Join drafts of one kind about one object that begin within so many seconds.
+    """Merge drafts with the same kind and object that start at most ``within`` seconds apart.
 
-    The joined one stands where the first of them stood. What is in between is later by
-    milliseconds, which no eye could follow; it never changes the same chip, or they stay apart.
+    The merged draft takes the position of the first one. This reorders any intervening events by
+    milliseconds, which is not noticeable. Drafts are not merged if an intervening event changes the
+    same chip.
     """
     joined: list[Draft] = []
     latest: dict[tuple[str, str], int] = {}
@@ -131,7 +132,7 @@ def gather(drafts: Iterable[Draft], within: float) -> list[Draft]:
 
 
 def absorb(drafts: Iterable[Draft]) -> list[Draft]:
-    """Let silent drafts happen together with the beat before them, or else with the first."""
+    """Merge each unnarrated draft into the preceding step, or else into the first step."""
     told: list[Draft] = []
     early: list[Change] = []
     for draft in drafts:

@@ -20,9 +20,9 @@ from kcm_lite.viz.film.beats import Change, Draft, Way, absorb, drop, fold, gath
 from kcm_lite.viz.frames import pod_state
 
 WITHIN = 0.25
-"""Seconds in which alike messages are shown as one."""
+"""Similar messages within this many seconds are shown as one."""
 SOON = 0.01
-"""Seconds after which a sync has another cause than the latest news."""
+"""A sync that starts within this many seconds of a watch event is attributed to that event."""
 
 LANES = {
     "deployment-controller": "deployment",
@@ -30,25 +30,25 @@ LANES = {
     "node-lifecycle-controller": "nodes",
     "taint-eviction-controller": "nodes",
 }
-"""Controller: its lane in the picture."""
+"""Maps each controller to its lane in the diagram."""
 WHO = {"replicaset-controller": "ReplicaSet", "job-controller": "Job"}
-"""Controller: the kind that it works for."""
+"""Maps each controller to the kind that it reconciles."""
 WORDS = {"pods": "pod", "replicasets": "ReplicaSet", "deployments": "Deployment", "nodes": "node"}
 ACTIVE = ("unscheduled", "pending", "running", "ready")
-"""States in which a pod counts for its set."""
+"""The states in which a pod counts toward its ReplicaSet's replicas."""
 NEWS = {"ADDED": "created", "MODIFIED": "updated", "DELETED": "deleted"}
 
 
 @dataclass
 class Reading:
-    """What is known while a trace is read.
+    """The state accumulated while reading a trace.
 
     Attributes:
-        pods: How many pods each set has, by the set's name.
-        sizes: How many it should have.
-        cached: How many objects of each resource are in the manager's cache.
-        news: When the cache heard the latest, and what.
-        awake: Lanes whose worker has taken a key and has not asked for anything yet.
+        pods: The number of active pods, by ReplicaSet name.
+        sizes: The desired replica count, by ReplicaSet name.
+        cached: The number of objects in the informer cache, by resource.
+        news: The time and description of the latest watch event.
+        awake: The lanes whose worker has taken a key but has not sent a request yet.
     """
 
     pods: Counter[str] = field(default_factory=Counter)
@@ -59,7 +59,7 @@ class Reading:
 
 
 def drafts_of(trace: Trace, start: float) -> tuple[list[Change], list[Draft]]:
-    """Return the picture ``start`` seconds into the run, and what happens from then on."""
+    """Return the diagram's state at ``start`` seconds, and the steps that follow."""
     reading = Reading()
     before: list[Change] = []
     after: list[Draft] = []
@@ -91,7 +91,7 @@ def _drafts(reading: Reading, record: Record) -> Iterator[Draft]:
         lane = LANES.get(record.agent, "")
         sender = f"{lane}.worker" if lane else record.agent
         if not lane and sender not in ("user", "scheduler"):
-            sender = "manager"  # a controller without a lane; a kubelet speaks from its node
+            sender = "manager"  # a controller without a lane; kubelet messages start at the node
         for draft in _written(reading, record, sender):
             if draft.kind and lane in reading.awake:
                 yield reading.awake.pop(lane)
@@ -99,7 +99,7 @@ def _drafts(reading: Reading, record: Record) -> Iterator[Draft]:
 
 
 def _heard(reading: Reading, d: Delivery) -> Iterator[Draft]:
-    """News for the cache."""
+    """Handle a watch event that reached the cache."""
     if d.resource not in WORDS:
         return
     reading.news = d.t, f"{WORDS[d.resource]} {NEWS.get(d.type, '')}"
@@ -112,7 +112,7 @@ def _cache(reading: Reading) -> Change:
 
 
 def _broken(reading: Reading, note: Note) -> Iterator[Draft]:
-    """A fault begins or ends."""
+    """Handle the start or end of a fault."""
     over = note.data.get("over", False)
     if note.data.get("fault") == "nodeDeath":
         which = note.data["node"]
@@ -129,7 +129,7 @@ def _broken(reading: Reading, note: Note) -> Iterator[Draft]:
 
 
 def _written(reading: Reading, w: ApiWrite, sender: str) -> Iterator[Draft]:
-    """A request that the API server granted."""
+    """Handle a write that the API server accepted."""
     obj = w.new if w.new is not None else w.old
     if isinstance(obj, Pod):
         yield from _pod(reading, w, obj, sender)
@@ -144,7 +144,7 @@ def _written(reading: Reading, w: ApiWrite, sender: str) -> Iterator[Draft]:
 
 
 def _pod(reading: Reading, w: ApiWrite, pod: Pod, sender: str) -> Iterator[Draft]:
-    """A pod is created, placed, in another state, or gone."""
+    """Handle a pod's creation, binding, state change or deletion."""
     before = state_of(w.old) if isinstance(w.old, Pod) else ""
     state = state_of(pod) if w.new is not None else "gone"
     if before == state:
@@ -156,7 +156,7 @@ def _pod(reading: Reading, w: ApiWrite, pod: Pod, sender: str) -> Iterator[Draft
     name, node = pod.metadata.name, pod.spec.node_name
     kind, way = _step(w.agent, before, state, sender, node)
     if kind == "create" and family not in reading.sizes:
-        kind = "spawn"  # there is no number to compare with
+        kind = "spawn"  # there is no desired count to compare with
     new = put(node or "waiting", name, tag_of(pod), state)
     about = family if kind in ("create", "delete") else ""
     change = drop(name) if state == "gone" else new
@@ -165,12 +165,12 @@ def _pod(reading: Reading, w: ApiWrite, pod: Pod, sender: str) -> Iterator[Draft
 
 
 def state_of(pod: Pod) -> str:
-    """Return a pod's state; a failure after it was told to end does not count."""
+    """Return a pod's state. A terminating pod stays terminating even if it fails."""
     return "terminating" if pod.metadata.deletion_timestamp is not None else pod_state(pod)
 
 
 def _step(agent: str, before: str, state: str, sender: str, node: str) -> tuple[str, Way]:
-    """Return what kind of step of a pod's life this is, and the way of its message."""
+    """Return the kind of a pod lifecycle step and the route of its message."""
     if not before:
         return "create", (sender, "api")
     if state == "terminating":
@@ -179,12 +179,12 @@ def _step(agent: str, before: str, state: str, sender: str, node: str) -> tuple[
     if before == "unscheduled" and node:
         return "bind", (sender, "api", node)
     if sender.startswith("nodes."):
-        return "", ()  # that its node is lost says it all
+        return "", ()  # already covered by the step that marks the node not ready
     return state, (node or sender, "api")
 
 
 def _replica_set(w: ApiWrite, rs: ReplicaSet, sender: str) -> Iterator[Draft]:
-    """A set is created, gets another size, reports, or is gone."""
+    """Handle a ReplicaSet's creation, scaling, status update or deletion."""
     name, size, ready = rs.metadata.name, rs.spec.replicas or 0, rs.status.ready_replicas
     old = w.old if isinstance(w.old, ReplicaSet) else None
     facts, user = {"tag": tag_of(rs)}, "user" if w.agent == "user" else ""
@@ -205,7 +205,7 @@ def _replica_set(w: ApiWrite, rs: ReplicaSet, sender: str) -> Iterator[Draft]:
 
 
 def _deployment(w: ApiWrite, d: Deployment, sender: str) -> Iterator[Draft]:
-    """A user wants something else, or the controller reports."""
+    """Handle a change to a Deployment's spec or status."""
     name, ready = f"deployment/{d.metadata.name}", d.status.ready_replicas
     old = w.old if isinstance(w.old, Deployment) else None
     row = put("objects", name, f"Deployment {d.metadata.name}", "row")
@@ -224,11 +224,11 @@ def _deployment(w: ApiWrite, d: Deployment, sender: str) -> Iterator[Draft]:
 
 
 def is_stuck(d: Deployment) -> bool:
-    """Report whether a rollout has made no progress for too long."""
+    """Whether a rollout has exceeded its progress deadline."""
     return any(c.type == "Progressing" and c.status == "False" for c in d.status.conditions)
 
 
 def tag_of(obj: Pod | ReplicaSet | Deployment) -> str:
-    """Return the tag of the first container's image: ``2`` of ``shop:2``."""
+    """Return the first container's image tag, such as ``2`` for ``shop:2``."""
     spec = obj.spec if isinstance(obj, Pod) else obj.spec.template.spec
     return spec.containers[0].image.rpartition(":")[2]

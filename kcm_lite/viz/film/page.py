@@ -1,4 +1,4 @@
-"""A film as HTML: it moves by itself, in a notebook's output and on a static page alike."""
+"""Render an animation as self-contained HTML that plays in notebooks and on static pages."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ STATES = ("pending", "running", "ready", "terminating", "failed")
 
 
 class Film:
-    """One or more runs in a picture; a notebook shows it as the value of a cell.
+    """An animation of one or more runs. A notebook displays it as a cell's output.
 
     Args:
-        runs: What can be played; with more than one, each has a button.
-        scene: The picture: ``cluster`` or ``queue``.
-        label: What it shows, for readers who cannot see it.
-        invite: What it says before anything happens; by default the first step's sentence.
-        linked: Whether it begins by itself, and the page's address leads to a moment of it. For
-            one film of a page.
+        runs: The runs to play. If there are several, each gets a button.
+        scene: The diagram: ``cluster`` or ``queue``.
+        label: A description for screen readers.
+        invite: The text shown before playback. Defaults to the first step's narration.
+        linked: Whether the animation plays automatically and the page URL can link to a step.
+            Enable this for only one animation per page.
 
     Raises:
-        ValueError: Nothing happens, or something happens in a place that the picture does not have.
+        ValueError: A run has no steps, or refers to a place that is not in the diagram.
     """
 
     def __init__(
@@ -45,7 +45,7 @@ class Film:
         self.runs = tuple(runs)
         _check(self.runs, scene)
         data = {"runs": runs, "invite": invite or runs[0].beats[0].say, "linked": linked}
-        # Now, not when it is shown: an error in a display hook would not fail the book's build.
+        # Render eagerly, because an error in a display hook would not fail the book's build.
         self._html = _page(_buttons(runs) + _stage(scene), scene, label, data)
 
     def __repr__(self) -> str:
@@ -60,12 +60,12 @@ def _check(runs: Sequence[Run], scene: str) -> None:
     places = set(re.findall(r'data-place="([^"]+)"', _asset(f"{scene}.html")))
     for run in runs:
         if not run.beats:
-            raise ValueError(f"{run.title}: nothing happens in this run, so there is no film of it")
+            raise ValueError(f"{run.title}: nothing happens in this run, so it cannot be animated")
         changes = [*run.start, *(change for beat in run.beats for change in beat.changes)]
         used = {place for beat in run.beats for flight in beat.flights for place in flight.way}
         used |= {change[1] for change in changes if change[0] != "drop"}
         if unknown := used - places - {change[2] for change in changes if change[0] == "put"}:
-            raise ValueError(f"{run.title}: the picture has no {', '.join(sorted(unknown))}")
+            raise ValueError(f"{run.title}: the diagram has no {', '.join(sorted(unknown))}")
 
 
 def _page(picture: str, scene: str, label: str, data: dict[str, Any]) -> str:
@@ -89,7 +89,7 @@ def _buttons(runs: Sequence[Run]) -> str:
 
 
 def _stage(scene: str) -> str:
-    """Return the picture's parts; in a notebook their links lead to the notebooks."""
+    """Return the diagram's HTML. In Jupyter, its links point to notebooks instead of pages."""
     html = _asset(f"{scene}.html")
     return html if is_static() else re.sub(r'(href="\w+)\.html"', r'\1.ipynb"', html)
 

@@ -26,20 +26,20 @@ spec:
     spec: {{containers: [{{name: shop, image: "shop:v1"}}]}}
 """
 PROFILE = {"overrides": [{"match": {"image": "shop:bad"}, "neverStart": True}]}
-SETTLED = 20.0  # by then all six are ready, and nothing happens any more
+SETTLED = 20.0  # by then all six pods are ready and the cluster is idle
 
 
 class Poke(NamedTuple):
-    """Something that a visitor can do.
+    """An action that a visitor can trigger.
 
     Attributes:
-        id: Its name in a link.
-        title: On its button.
-        command: What a user would type.
-        first: The film's first sentence.
-        last: Its last: what is to be learnt.
-        act: Does it.
-        seconds: How long to watch.
+        id: The action's identifier in URLs.
+        title: The button label.
+        command: The equivalent shell command.
+        first: The opening narration.
+        last: The closing narration, which states the lesson.
+        act: Performs the action on a cluster.
+        seconds: How long to simulate after the action.
     """
 
     id: str
@@ -120,7 +120,7 @@ POKES = (
 
 
 def record(poke: Poke, seed: int = 4) -> Run:
-    """Play a poke on a fresh cluster; the same seed gives the same film."""
+    """Record an action on a new cluster. The same seed produces the same animation."""
     cluster = Cluster(nodes=3, seed=seed, profile=PROFILE)
     cluster.apply(SHOP)
     cluster.run_for(SETTLED)

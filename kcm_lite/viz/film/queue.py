@@ -74,7 +74,7 @@ def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:
 
 
 def _moves(kind: str, key: str) -> tuple[list[Way], list[Change]]:
-    """Return the ways that a step's messages take, and what it changes."""
+    """Return the routes of a step's messages and the changes that it makes."""
     queue, dirty, processing = (
         put(place, f"{place}/{key}", key, "key") for place in ("queue", "dirty", "processing")
     )

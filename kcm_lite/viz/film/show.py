@@ -38,10 +38,10 @@ def whole_cluster(
     """Animate the requests and watch events in a cluster.
 
     Args:
-        trace: What happened in a cluster of at most three nodes.
-        start: The second of the run at which the film begins.
-        title: What it is about.
-        first: What it says when a user does something.
+        trace: The trace of a cluster with at most three nodes.
+        start: The time at which the animation starts, in seconds.
+        title: The animation's title.
+        first: The narration for a user's action.
     """
     picture, drafts = drafts_of(trace, start)
     return Film(
@@ -50,11 +50,11 @@ def whole_cluster(
 
 
 def work_queue(trace: Trace, name: str = "") -> Film:
-    """Return how keys move between the three collections of a work queue.
+    """Animate the keys that move between a work queue's three collections.
 
     Args:
         trace: The queue's recorded operations.
-        name: Which queue, if the trace has several.
+        name: The queue's name, if the trace contains several queues.
     """
     steps = [step for step in trace.of(QueueOp) if not name or step.queue == name]
     label = "A work queue: keys that are dirty, queued or being processed"

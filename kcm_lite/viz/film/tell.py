@@ -12,19 +12,19 @@ from typing import NamedTuple
 from kcm_lite.viz.film.beats import Beat, Change, Draft, Flight, drop, fold, put
 
 LONG = 20.0
-"""Seconds without any message after which a film says that time passes."""
+"""The narration mentions gaps between messages that are longer than this many seconds."""
 SHORTEST = 1.2
 WORDS_A_SECOND = 4.5
 
 
 class Words(NamedTuple):
-    """How a kind of step is told.
+    """The label and narration for one kind of step.
 
     Attributes:
-        label: On the message.
-        first: The sentence when it happens for the first time.
-        later: The sentence from then on; the same if empty.
-        tone: The colour of the message.
+        label: The message's label.
+        first: The narration for the first occurrence.
+        later: The narration for later occurrences. Defaults to ``first``.
+        tone: The message's colour.
     """
 
     label: str
@@ -121,11 +121,11 @@ def pods(n: int) -> str:
 
 
 def tell(drafts: Iterable[Draft], command: Words) -> list[Beat]:
-    """Return the beats of a film.
+    """Convert drafts to narrated animation steps.
 
     Args:
-        drafts: What happens.
-        command: How the user's part in it is told.
+        drafts: The events to narrate.
+        command: The narration for the user's action.
     """
     kinds = {**KINDS, "user": command}
     beats: list[Beat] = []
@@ -152,13 +152,13 @@ def _beat(draft: Draft, words: Words, *, new: bool) -> Beat:
 
 
 def hold(say: str, legs: int, *, new: bool) -> float:
-    """Return for how long a step stays: until its messages have arrived, and a new one is read."""
+    """Return a step's duration, allowing for message travel and for reading new narration."""
     reading = len(say.split()) / WORDS_A_SECOND + 0.6 if new else 0.0
     return round(max(SHORTEST, 0.45 * legs + 0.5, reading), 1)
 
 
 def _keys(draft: Draft) -> list[Change]:
-    """Return what becomes of the key: a worker takes it, and puts it down after its request."""
+    """Return the changes that show a worker taking a key, or releasing it after a request."""
     if draft.kind == "wake":
         key = draft.facts["key"].rpartition("/")[2]
         return [put(f"{draft.about}.worker", f"{draft.about}.key", key, "key")]
