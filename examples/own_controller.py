@@ -1,4 +1,4 @@
-"""A kind and a controller of your own: a Task gets one pod, and its status says how that went.
+"""An example custom resource and controller: each Task runs one pod and reports its phase.
 
 python examples/own_controller.py
 """
@@ -42,7 +42,7 @@ register(
 
 
 def pod_for(task: Task) -> Pod:
-    """Return the pod of a task: it has the task's name, and is deleted with the task."""
+    """Build a Task's pod, which has the Task's name and is garbage collected with it."""
     meta, owner = task.metadata, new_controller_ref(task)
     meta = ObjectMeta(name=meta.name, namespace=meta.namespace, owner_references=(owner,))
     container = Container(name="main", image=task.spec.image)
@@ -50,13 +50,13 @@ def pod_for(task: Task) -> Pod:
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the controller: what it reads, its queue, and what wakes it."""
+    """Build the controller: its informers, work queue, event handlers and sync function."""
     client, clock = new_client(context, "task-controller"), context.clock
     tasks, pods = context.informers.informer(Task), context.informers.informer(Pod)
     queue = RateLimitingQueue[str]("task", clock=clock, trace=context.trace)
 
     def see(obj: Object, is_initial: bool = False) -> None:
-        queue.add(object_key(obj))  # a pod wakes the task of its name
+        queue.add(object_key(obj))  # a pod has the same key as its Task
 
     tasks.add_event_handler(see, lambda old, new: see(new))
     pods.add_event_handler(see, lambda old, new: see(new))

@@ -1,4 +1,4 @@
-# A hook for .pre-commit-config.yaml: what is committed is compared with HEAD.
+# A hook for .pre-commit-config.yaml that simulates the rollout from HEAD to your changes.
 # kcm-lite is not on PyPI, so the hook uses your own environment. Install it there from a checkout:
 #   pip install ./third_party/kcm-lite pytest
 repos:

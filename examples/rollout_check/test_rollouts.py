@@ -1,7 +1,7 @@
 """Fail a change whose rollout would leave too few pods available.
 
-Copy this file into your repository, and one of its two companions: `rollouts.yml` into
-`.github/workflows`, or the hook in `pre-commit-config.yaml`. By hand:
+Copy this file into your repository. To run it automatically, also copy `rollouts.yml` into
+`.github/workflows`, or add the hook from `pre-commit-config.yaml`. To run it manually:
 
 MANIFESTS=deploy BASE=origin/main pytest test_rollouts.py
 """
@@ -20,14 +20,14 @@ from kcm_lite.api.yaml import read_path
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.assertions import assert_converges, assert_never_fewer
 
-MANIFESTS = os.environ.get("MANIFESTS", "deploy")  # a folder of this repository
-BASE = os.environ.get("BASE", "HEAD")  # the commit that runs now
-LEAST = 0.75  # of a Deployment's pods, which must always be available
+MANIFESTS = os.environ.get("MANIFESTS", "deploy")  # a directory in this repository
+BASE = os.environ.get("BASE", "HEAD")  # the currently deployed commit
+LEAST = 0.75  # the fraction of a Deployment's pods that must stay available
 
 
 @pytest.fixture
 def running(tmp_path: Path) -> Path:
-    """Return a copy of the manifests that run now."""
+    """Return a copy of the currently deployed manifests."""
     command = ["git", "archive", "--format=tar", BASE, MANIFESTS]
     archive = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
@@ -37,7 +37,7 @@ def running(tmp_path: Path) -> Path:
 
 
 def apply(cluster: Cluster, folder: Path) -> dict[tuple[str, str], int]:
-    """Apply a folder, wait for the end, and return how many pods each Deployment wants."""
+    """Apply a directory, wait for convergence and return each Deployment's desired replicas."""
     cluster.apply(document.raw for document in read_path(str(folder)))
     assert_converges(cluster, within=900)
     found = cluster.objects(Deployment, namespace="")
