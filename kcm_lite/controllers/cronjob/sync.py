@@ -86,7 +86,7 @@ def usable_schedule(cc: CronJobController, view: View) -> Schedule | None:
         warn(cc, view, "UnknownTimeZone", message)
         return None
     if spec.suspend:
-        decide(cc, view.cron_job, "suspended", "no run until suspend is false")
+        decide(cc, view.cron_job, "suspended", "no Jobs are created while spec.suspend is true")
         return None
     if "TZ" in spec.schedule:
         where = "https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/"

@@ -69,7 +69,7 @@ async def construct_history(
     if kept.revision < number:
         meta = kept.metadata
         subject = f"{ControllerRevision.KIND}/{meta.namespace}/{meta.name}"
-        text = f"was revision {kept.revision}, is {number} now: the template is back"
+        text = f"was revision {kept.revision}, now {number}: its template is in use again"
         decide(dsc, ds, "rollback", subject, text)
         kept = await renumber(dsc.client, kept, number)
     return kept, old
@@ -117,6 +117,6 @@ async def cleanup_history(
         if meta.labels.get(REVISION_LABEL) in live:
             continue
         subject = f"{ControllerRevision.KIND}/{meta.namespace}/{meta.name}"
-        decide(dsc, ds, "clean up", subject, f"{len(old)} old revisions, {limit} are kept")
+        decide(dsc, ds, "clean up", subject, f"{len(old)} old revisions, limit {limit}")
         await dsc.client.delete(ControllerRevision, meta.namespace, meta.name)
         surplus -= 1

@@ -114,12 +114,12 @@ def may_replace(
         return True
     key = f"{ds.metadata.uid}/{ds.status.observed_generation}/{name}"
     if delay := dsc.backoff.waiting(key, now):
-        why = f"it stays: the last one went less than {delay:g} s ago"
+        why = f"the previous failed pod was deleted less than {delay:g} s ago"
         decide(dsc, ds, "back-off", subject, why)
         dsc.queue.add_after(object_key(ds), delay)
         return False
     delay = dsc.backoff.next(key, now)
-    decide(dsc, ds, "delete", subject, f"it failed; the next one on {name} stays {delay:g} s")
+    decide(dsc, ds, "delete", subject, f"it failed; the backoff on {name} is now {delay:g} s")
     text = f"Found failed daemon pod {object_key(pod)} on node {name}, will try to kill it"
     dsc.recorder.event(ds, "Warning", "FailedDaemonPod", text)
     return True

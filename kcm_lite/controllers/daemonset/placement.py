@@ -74,9 +74,9 @@ def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
     """Decide whether a node should run a DaemonSet's pod."""
     spec, meta = ds.spec.template.spec, node.metadata
     if spec.node_name not in ("", meta.name):
-        return Verdict(False, False, f"the pods are for {spec.node_name}")
+        return Verdict(False, False, f"the pod template sets nodeName to {spec.node_name}")
     if not matches_node(spec, meta.name, meta.labels):
-        return Verdict(False, False, "its labels or its name are not what the pods ask for")
+        return Verdict(False, False, "it does not match the node selector or node affinity")
     taints = node.spec.taints
     if not taints:
         return FITS

@@ -93,9 +93,9 @@ def without_surge(
             candidates.append(place.old.metadata.name)
     room = max(0, limit - away)
     for name in broken:
-        tell(dsc, view, name, "it is old and unavailable anyway")
+        tell(dsc, view, name, "it is outdated and already unavailable")
     for name in candidates[:room]:
-        tell(dsc, view, name, f"it is old; {away} nodes are without a pod, {limit} may be")
+        tell(dsc, view, name, f"it is outdated; {away} unavailable, maxUnavailable is {limit}")
     return broken + candidates[:room]
 
 

@@ -163,7 +163,10 @@ async def update_status(
     if status == pdb.status:
         return
     if dc.trace is not None and dc.trace.detail:
-        key, reason = object_key(pdb), f"{healthy} healthy pods, {desired} needed: {allowed} may go"
+        key, reason = (
+            object_key(pdb),
+            f"{healthy} healthy pods, {desired} needed: {allowed} can be evicted",
+        )
         dc.trace.write(Decision(dc.clock.time(), AGENT, key, "budget", key, reason))
     await dc.client.update_status(replace(pdb, status=status))
 

@@ -85,7 +85,7 @@ async def delete_all_of(
     left.seconds = max(left.seconds, seconds or (FINALIZER_SECONDS if finalizers else 0))
     told = f"{len(items)} {kind.plural} remain"
     if finalizers:
-        told += f", with {', '.join(finalizers)}"
+        told += f", with finalizers {', '.join(finalizers)}"
     if nc.trace is not None and nc.trace.detail:
         nc.trace.write(Decision(nc.clock.time(), AGENT, name, "wait", name, told))
     if not (seconds or finalizers):

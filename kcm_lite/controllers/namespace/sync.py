@@ -74,7 +74,7 @@ async def finalize(nc: NamespaceController, namespace: Namespace) -> None:
             namespace = await nc.client.get(Namespace, "", name)
             continue
         if nc.trace is not None and nc.trace.detail:
-            what = f"it is empty; {', '.join(others) or 'nothing else'} keeps it"
+            what = f"it is empty; remaining finalizers: {', '.join(others) or 'none'}"
             nc.trace.write(Decision(nc.clock.time(), AGENT, name, "finalizer", name, what))
         return
 

@@ -193,7 +193,7 @@ def record_status_change(nc: NodeLifecycleController, node: Node, status: str) -
     nc.recorder.event(_reference(node), "Normal", status, f"Node {name} status is now: {status}")
     if nc.trace is not None and nc.trace.detail:
         silence = nc.clock.time() - nc.health[name].probe
-        reason = f"no sign of life for {silence:.0f} s"
+        reason = f"no heartbeat for {silence:.0f} s"
         nc.trace.write(Decision(nc.clock.time(), AGENT, name, "unknown", name, reason))
 
 

@@ -78,7 +78,7 @@ async def handle_disruption(
     if all_are and all_were:
         return
     if all_are:
-        _tell(nc, nodes, "no node answers: nothing is evicted any more")
+        _tell(nc, nodes, "no node is ready: evictions are suspended")
         for node in nodes:
             with suppress(StatusError, OSError):
                 await mark_node_as_reachable(nc, node)
@@ -87,7 +87,7 @@ async def handle_disruption(
             nc.zones[zone] = FULL_DISRUPTION
         return
     if all_were:
-        _tell(nc, nodes, "nodes answer again: all get their grace period once more")
+        _tell(nc, nodes, "some nodes are ready again: all grace periods restart")
         now = nc.clock.time()
         for node in nodes:
             nc.health[node.metadata.name].probe = now
@@ -104,8 +104,12 @@ async def handle_disruption(
 
 def _pace(ready: Sequence[Condition | None], rate: float) -> str:
     bad = sum(c is None or c.status != "True" for c in ready)
-    pace = f"one is emptied every {1 / rate:g} s" if rate > 0 else "none is emptied"
-    return f"{bad} of {len(ready)} nodes of its zone are not ready: {pace}"
+    pace = (
+        f"evicting pods from one node every {1 / rate:g} s"
+        if rate > 0
+        else "evictions are suspended"
+    )
+    return f"{bad} of {len(ready)} nodes in its zone are not ready: {pace}"
 
 
 def _tell(nc: NodeLifecycleController, nodes: Iterable[Node], reason: str) -> None:

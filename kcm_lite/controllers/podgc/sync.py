@@ -71,7 +71,7 @@ async def gc_terminated(gcc: PodGCController, pods: Iterable[Pod]) -> None:
     """Delete terminated pods above the threshold: evicted pods first, then the oldest."""
     ended = [pod for pod in pods if has_ended(pod)]
     if (surplus := len(ended) - gcc.threshold) > 0:
-        why = f"{len(ended)} finished pods, {gcc.threshold} may stay"
+        why = f"{len(ended)} finished pods, threshold {gcc.threshold}"
         await delete_all(gcc, sorted(ended, key=by_eviction_and_creation)[:surplus], why)
 
 

@@ -162,8 +162,8 @@ async def set_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
         if changed is claim:
             continue
         owner = wanted_owner(sts, pod)
-        whom = "nobody: it stays" if owner is None else f"{owner.KIND}/{owner.metadata.name}"
-        decide(ssc, sts, "claim", claim, f"goes with {whom}")
+        fate = "retained" if owner is None else f"deleted with {owner.KIND}/{owner.metadata.name}"
+        decide(ssc, sts, "claim", claim, f"will be {fate}")
         try:
             wrote(ssc, sts, "persistentvolumeclaims", await ssc.client.update(changed))
         except (StatusError, OSError) as error:

@@ -47,7 +47,7 @@ async def adopt_orphan_revisions(
     for orphan in orphans:
         meta = orphan.metadata
         patch = adoption_patch(sts, meta.uid)
-        decide(ssc, sts, "adopt", orphan, "has the set's labels and no owner")
+        decide(ssc, sts, "adopt", orphan, "has matching labels and no owner")
         await ssc.client.patch(
             ControllerRevision, meta.namespace, meta.name, patch, patch_type="strategic"
         )
@@ -63,7 +63,7 @@ async def get_revisions(
     if equal and equal[-1] is revisions[-1]:
         update = equal[-1]
     elif equal:
-        text = f"was revision {equal[-1].revision}, is {number} now: the template is back"
+        text = f"was revision {equal[-1].revision}, now {number}: its template is in use again"
         decide(ssc, sts, "rollback", equal[-1], text)
         update = await renumber(ssc.client, equal[-1], number)
     elif ssc.gates.semantic_revisions and revisions and _same_after_defaults(revisions[-1], sts):
@@ -98,7 +98,13 @@ async def create_revision(
         new = new_revision(sts, number, revision_hash(data, collisions), HASH_LABEL)
         if (found := await create_or_find(ssc.client, new)) is not None:
             return found, collisions
-        decide(ssc, sts, "collision", new, f"the name is taken, try {collisions + 1}")
+        decide(
+            ssc,
+            sts,
+            "collision",
+            new,
+            f"the name is taken; retrying with collisionCount {collisions + 1}",
+        )
         collisions += 1
 
 
@@ -112,7 +118,7 @@ async def truncate_history(
     if limit is None or limit < 0 or len(old) <= limit:
         return
     for revision in old[: len(old) - limit]:
-        why = f"{len(old)} old revisions, {limit} are kept"
+        why = f"{len(old)} old revisions, limit {limit}"
         decide(ssc, sts, "clean up", revision, why)
         meta = revision.metadata
         await ssc.client.delete(ControllerRevision, meta.namespace, meta.name)

@@ -149,15 +149,15 @@ async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> b
     sts, ordered = view.sts, is_ordered(view.sts)
     if pod.status.phase in TERMINAL:
         if pod.metadata.deletion_timestamp is None:
-            why = f"its phase is {pod.status.phase}; a new one takes its name"
+            why = f"its phase is {pod.status.phase}; it will be recreated"
             decide(ssc, sts, "delete", pod, why)
             await delete_pod(ssc, sts, pod)
         return True
     if not is_created(pod):
         if has_stale_claim(ssc, sts, pod):
-            decide(ssc, sts, "wait", pod, "its old claim is still to be deleted")
+            decide(ssc, sts, "wait", pod, "its old PVC has not been deleted yet")
             return True
-        decide(ssc, sts, "create", pod, f"it is missing; of revision {revision_of(pod)}")
+        decide(ssc, sts, "create", pod, f"it is missing; using revision {revision_of(pod)}")
         await create_pod(ssc, sts, pod)
         if ordered:
             return True
@@ -165,7 +165,7 @@ async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> b
         await create_claims(ssc, sts, pod)
         await update_owners(ssc, sts, pod)
     if ordered and (why := holds_up(view, pod)):
-        decide(ssc, sts, "wait", pod, f"{why}: the next step comes after that")
+        decide(ssc, sts, "wait", pod, f"{why}, which blocks the next pod")
         return True
     if not (
         identity_matches(sts, pod) and storage_matches(sts, pod) and owners_match(ssc, sts, pod)
@@ -181,12 +181,12 @@ async def process_condemned(
     sts, ordered = view.sts, is_ordered(view.sts)
     if pod.metadata.deletion_timestamp is not None:
         if ordered:
-            decide(ssc, sts, "wait", pod, "it is being deleted: the next one goes after that")
+            decide(ssc, sts, "wait", pod, "it is being deleted, which blocks the next deletion")
         return ordered
     if ordered and pod is not first_unwell and (why := holds_up(view, pod)):
-        decide(ssc, sts, "wait", pod, f"{why}, and another pod is in trouble before it")
+        decide(ssc, sts, "wait", pod, f"{why}, and a pod with a lower ordinal is also unhealthy")
         return True
-    decide(ssc, sts, "delete", pod, f"the set has {sts.spec.replicas} pods now")
+    decide(ssc, sts, "delete", pod, f"the desired replica count is {sts.spec.replicas}")
     await delete_pod(ssc, sts, pod)
     return True
 
@@ -220,7 +220,7 @@ async def update_replicas(
             room -= 1
         elif not ssc.gates.max_unavailable and is_unavailable(view, pod):
             why = holds_up(view, pod)
-            decide(ssc, sts, "wait", pod, f"{why}: the update goes on after that")
+            decide(ssc, sts, "wait", pod, f"{why}, which blocks the rolling update")
             break
     return status, None
 

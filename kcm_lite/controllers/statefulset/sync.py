@@ -120,7 +120,11 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
         what = "adopt" if controller_of(pod) is None else "release"
         why = "matches" if what == "adopt" else "no longer matches"
         await ssc.pod_control.patch_pod(pod.metadata.namespace, pod.metadata.name, body)
-        why = "its name does not fit" if pod in others else f"{why} the selector {selector}"
+        why = (
+            "its name does not match the StatefulSet"
+            if pod in others
+            else f"{why} the selector {selector}"
+        )
         decide(ssc, sts, what, pod, why)
 
     async def can_adopt() -> None:

@@ -116,15 +116,15 @@ def process_pod_on_node(
         return
     seconds = min_toleration_time(used)
     if seconds is None:
-        cancel(tc, key, "it tolerates the taints for ever")
+        cancel(tc, key, "it tolerates the taints indefinitely")
         return
     start = now
     if (planned := tc.evictions.workers.get(key)) is not None:
         start = planned.created_at
         if start < now:  # changing tolerationSeconds does not reschedule a pending eviction
             return
-        cancel(tc, key, "it is planned anew")
-    tell(tc, key, f"may stay for {seconds:g} s, as long as it tolerates the taints")
+        cancel(tc, key, "its eviction is rescheduled")
+    tell(tc, key, f"scheduled in {seconds:g} s, when its toleration expires")
     tc.evictions.add(key, start, now + seconds)
 
 
