@@ -121,7 +121,7 @@ def test_times_of_one_rank_are_decided_by_uid_with_the_words_to_say_it() -> None
     a, b = pair(pod("a", ready=20, uid="2"), pod("b", ready=25, uid="1"))
     assert compare(b, a) < 0
     assert reason(b, a, NOW).text == (
-        "ready for 25 s; a for 20 s: same log2 bucket, so the lower UID is first"
+        "ready for 25 s; a for 20 s: same log2 bucket, lower UID first"
     )
     exact = VictimRules(NOW, logarithmic_scale_down=False)
     a, b = pair(pod("a", ready=20, uid="2"), pod("b", ready=25, uid="1"), exact)

@@ -287,5 +287,5 @@ def _times(
     if a is None or b is None:
         return f"{what} since an unknown time; {other} has a timestamp"
     mine, its = ((now - t).total_seconds() for t in (a, b))
-    rest = ": same log2 bucket, so the lower UID is first" if tie else ""
+    rest = ": same log2 bucket, lower UID first" if tie else ""
     return f"{what} for {mine:.0f} s; {other} for {its:.0f} s{rest}"
