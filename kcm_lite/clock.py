@@ -120,7 +120,9 @@ class Driven(Loop):
 
     def _advance(self, end: int, *, settle: bool = False) -> bool:
         if end < self._ns:
-            raise ValueError(f"t={end / SECOND} s is past: it is t={self.time()} s")
+            raise ValueError(
+                f"t={end / SECOND} s is in the past; the clock is at t={self.time()} s"
+            )
         with entered(self):
             return spin(self, end, self._allowance, settle=settle)
 
@@ -160,7 +162,7 @@ def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
     end = clock._ns + clock._limit_ns
     try:
         if clock._advance(end):
-            raise Deadlock(f"t={clock.time()} s, and nothing can happen; {_waiting(clock)}")
+            raise Deadlock(f"t={clock.time()} s, and no task can run; {_waiting(clock)}")
         raise RunLimit(f"not done after {clock._limit_ns / SECOND} s; {_waiting(clock)}")
     except _Left:
         return main.result()

@@ -155,7 +155,7 @@ def test_other_mistakes_are_refused() -> None:
         lambda: registry.counter("c", "other", ("x",)),
         lambda: registry.histogram("b", "h", bounds=(2.0,)),
     ):
-        with pytest.raises(ValueError, match="registered already, as something else"):
+        with pytest.raises(ValueError, match="already registered as a different metric"):
             wrong()
     for values in ((), ("a", "b")):
         with pytest.raises(ValueError, match="has the labels"):

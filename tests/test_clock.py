@@ -345,7 +345,7 @@ class TestRun:
     )
     def test_the_past_is_refused(self, clock: VirtualClock, use: Action) -> None:
         clock.run_until(10)
-        with pytest.raises(ValueError, match=r"is past: it is t=10\.0 s"):
+        with pytest.raises(ValueError, match=r"is in the past; the clock is at t=10\.0 s"):
             use(clock)
         assert clock.time() == 10
 
@@ -367,7 +367,7 @@ class TestDeadlock:
         with pytest.raises(Deadlock) as caught:
             clock.run(main())
         assert str(caught.value) == (
-            "t=3.0 s, and nothing can happen; 2 waiting: main in Event.wait, worker-0 in Queue.get"
+            "t=3.0 s, and no task can run; 2 waiting: main in Event.wait, worker-0 in Queue.get"
         )
 
     def test_names_ten_at_most(self, clock: VirtualClock) -> None:

@@ -208,7 +208,7 @@ class Registry:
     def _register(self, family: Family[M]) -> Family[M]:
         known = self._families.setdefault(family.name, family)
         if known.definition() != family.definition():
-            raise ValueError(f"{family.name} is registered already, as something else")
+            raise ValueError(f"{family.name} is already registered as a different metric")
         return known
 
     def expose(self) -> str:

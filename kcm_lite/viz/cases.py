@@ -30,6 +30,8 @@ STATES = {
     "failed": ("ended", COLOURS["succeeded"]),
 }
 ANSWERS = {True: ("accepted", "#2a78b5"), False: ("refused", COLOURS["failed"])}
+# Public functions return the names above as keys, so only the legend can change.
+_LEGEND = {"on their way out": "terminating", "ended": "finished", "refused": "rejected"}
 STEPS = 240
 """The maximum number of steps in a curve. Changes within one step are merged."""
 LINES = 12
@@ -91,7 +93,7 @@ def case_figure(run: Run) -> go.Figure:
             figure.add_scatter(
                 x=[t for t, _ in steps],
                 y=[count for _, count in steps],
-                name=name,
+                name=_LEGEND.get(name, name),
                 mode="lines",
                 line={"shape": "hv", "color": colour, "width": 2},
                 row=row,
