@@ -47,7 +47,7 @@ class ControlleeExpectations:
 
 # %% book/10_expectations.ipynb#17f74e31
 class ExpectationStore:
-    """Expectations by the key of the owning object. Changes are recorded in the trace."""
+    """Stores expectations under the owning object's key, and records changes in the trace."""
 
     __slots__ = ("_clock", "_controller", "_counts", "_trace")
 
@@ -110,7 +110,7 @@ class CreationExpectations(ExpectationStore):
     def satisfied_expectations(self, key: str) -> bool:
         """Return whether a sync of ``key`` may create and delete pods.
 
-        It may if the expectations are absent, fulfilled, or more than `EXPECTATIONS_TIMEOUT`
+        This is true if the expectations are absent, fulfilled, or more than `EXPECTATIONS_TIMEOUT`
         seconds old. Expiry does not trigger a sync; the next sync detects it.
         """
         counts = self._counts.get(key)

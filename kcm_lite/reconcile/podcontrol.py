@@ -101,7 +101,7 @@ class PodControl(Protocol):
 # %% book/91_pods.ipynb#1c20f893
 @dataclass(frozen=True, slots=True)
 class RealPodControl:
-    """Changes pods through the API, with an event on the owner for each creation and deletion.
+    """Modifies pods through the API, and records creations and deletions as events on the owner.
 
     Attributes:
         client: The API client, which determines the identity and rate limit of the requests.

@@ -57,7 +57,7 @@ def state_of(pod: Pod) -> PodState:
 
 # %% book/91_pods.ipynb#a15a866e
 class PodTally:
-    """Counts the pods of every owner of one ``kind``, and each namespace's orphans, by state."""
+    """Counts pods by state for each owner of this ``kind``. Orphans are counted by namespace."""
 
     __slots__ = ("_counts", "_facts", "_kind", "_place", "_pods")
 

@@ -152,7 +152,7 @@ def deployment_progressing(d: Deployment, status: DeploymentStatus) -> bool:
 def resolve_fenceposts(
     max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
 ) -> tuple[int, int]:
-    """Convert maxSurge and maxUnavailable to numbers of pods, never both zero.
+    """Convert maxSurge and maxUnavailable to numbers of pods, at least one of which is nonzero.
 
     Raises:
         ValueError: A limit is a string but not a percentage.
