@@ -1,4 +1,4 @@
-"""``python -m kcm_lite`` is the command ``kcm-lite``."""
+"""The entry point for ``python -m kcm_lite``, which is equivalent to the ``kcm-lite`` command."""
 
 import sys
 

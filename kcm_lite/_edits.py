@@ -1,4 +1,7 @@
-"""Tells lower layers that the loaded package differs from the files that a new process imports."""
+"""Track the modules that have been edited in memory.
+
+Lower layers use this to detect that a new process would import different code from disk.
+"""
 
 EDITED_MODULES: set[str] = set()
 """Names of the modules that live cells have changed. `kcm_lite.notebook` maintains it."""

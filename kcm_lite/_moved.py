@@ -107,7 +107,7 @@ MOVED = {
 
 
 def names_of(package: str) -> Callable[[str], Any]:
-    """Return a ``__getattr__`` that finds a split module's names in their new modules."""
+    """Return a ``__getattr__`` for a module that was split, to find names in their new modules."""
 
     def find(name: str) -> Any:
         if not name.startswith("_") and not _is_module(package, name):

@@ -24,7 +24,10 @@ class Record(msgspec.Struct, frozen=True, gc=False):
 
 
 class ApiWrite(Record, frozen=True, gc=False):
-    """A write request that reached the API server, even if rejected. Recorded in commit order."""
+    """A write request that reached the API server, whether it was accepted or rejected.
+
+    Writes are recorded in commit order.
+    """
 
     agent: str  # the caller: "replicaset-controller", "kubelet", "user"
     verb: str  # create, update, patch, delete

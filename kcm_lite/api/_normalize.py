@@ -1,4 +1,6 @@
-"""Normalize the parts of a built-in object that are kept as JSON, as decoding into Go types does.
+"""Normalize the parts of a built-in object that are stored as raw JSON.
+
+The result is the same as if those parts had been decoded into Go types.
 
 A null item of a list or map becomes the zero value of its type, a null field is omitted, and
 ``80.0`` becomes ``80``. Code that reads those parts can then rely on their types.

@@ -80,7 +80,7 @@ class Clock:
         """Return the first matching time later than ``after``.
 
         A local time that is skipped when daylight saving time starts has no run that day. A time
-        that repeats when it ends has two runs.
+        that repeats when daylight saving time ends has two runs.
         """
         at = after.astimezone(UTC).replace(microsecond=0) + SECOND
         last_year = at.astimezone(self.zone).year + YEARS_AHEAD
@@ -163,7 +163,10 @@ class Step(NamedTuple):
     first: int = 0
 
     def seek(self, clock: Clock, at: datetime, moved: bool) -> tuple[datetime, bool, bool]:
-        """Advance to a match. Return (time, whether it has advanced, whether to restart)."""
+        """Advance a time until this unit matches the schedule or wraps around.
+
+        Return the new time, whether the search has advanced so far, and whether it must restart.
+        """
         local = at.astimezone(clock.zone)
         while not self.fits(clock, local):
             at = self.move(at if moved else self.start(at, clock.zone), clock.zone)

@@ -72,7 +72,10 @@ def _begin(obj: OpenObject) -> OpenObject:
 def rules_of(
     check: Callable[[OpenObject], list[Cause]], *, namespaced: bool, **more: Any
 ) -> Rules[OpenObject]:
-    """Return rules that validate metadata as for custom resources, allowing any finalizer."""
+    """Return rules that apply the metadata validation used for custom resources.
+
+    That validation does not restrict finalizers to the standard names.
+    """
 
     def validate(obj: OpenObject) -> list[Cause]:
         return validate_generic_meta(obj.metadata, namespaced, is_dns1123_subdomain) + check(obj)

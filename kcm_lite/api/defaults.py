@@ -298,7 +298,10 @@ _MAX_INT32 = 2**31 - 1
 
 
 def default_job(job: Job) -> Job:
-    """Set defaults for completions (1), parallelism (1), limits and labels (the template's)."""
+    """Set the defaults for a Job's completions, parallelism, limits and labels.
+
+    Completions and parallelism default to 1, and the labels default to those of the pod template.
+    """
     spec, template = job.spec, default_pod_template(job.spec.template)
     completions = 1 if spec.parallelism is None else None
     limit = 6 if spec.backoff_limit_per_index is None else _MAX_INT32
@@ -331,7 +334,9 @@ def _default_rule(rule: PodFailurePolicyRule) -> PodFailurePolicyRule:
 
 
 def default_cron_job(cron_job: CronJob) -> CronJob:
-    """Default to the Allow concurrency policy and a history of 3 successful Jobs and 1 failed.
+    """Set the defaults for a CronJob's concurrency policy and history limits.
+
+    By default, the policy is Allow, and 3 successful Jobs and 1 failed Job are kept.
 
     Most Job fields stay unset in the template and are defaulted when each Job is created.
     """

@@ -12,7 +12,10 @@ MARKS = (
 
 
 class NotText(ValueError):
-    """The data is binary or in an unsupported encoding. The message gives a position and fix."""
+    """The data is binary or uses an unsupported encoding.
+
+    The message gives the position of the problem and suggests a fix.
+    """
 
 
 def text_of(data: bytes) -> str:

@@ -6,7 +6,7 @@ This module checks the fields of unmodelled kinds and the parts of a pod that ar
 Each row lists the fields of one type, for example
 ``env:[]EnvVar name* type:Cluster|Local restartPolicy@1.28``. An asterisk marks a required field.
 The type follows a colon and defaults to string; ``[]`` is a list, ``{}`` is a map, and ``|``
-separates enum values. The releases that support the field follow ``@``.
+separates enum values. An ``@`` suffix gives the releases that support the field.
 """
 
 from __future__ import annotations

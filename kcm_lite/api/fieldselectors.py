@@ -16,7 +16,11 @@ from kcm_lite.api.selectors import SelectorError
 
 
 class FieldSelector(Struct, frozen=True, kw_only=True):
-    """Terms that must all match. Each is (field, True for ``=`` or False for ``!=``, value)."""
+    """A field selector, which matches an object only if all of its terms match.
+
+    Each term is a tuple of a field, a boolean and a value. The boolean is True for the ``=``
+    operator and False for ``!=``.
+    """
 
     terms: tuple[tuple[str, bool, str], ...] = ()
 

@@ -38,7 +38,10 @@ COUNTED = frozenset(
 
 
 def plain(api_version: str, kind: str) -> Resource | None:
-    """Return the resource for an untyped built-in kind, or None if registered or unknown."""
+    """Return the resource for a built-in kind that has no typed class.
+
+    Return None if the kind is unknown or is already registered in the scheme.
+    """
     if (api_version, kind) in BY_KIND:
         return None
     return _plain_kinds().get((api_version, kind))

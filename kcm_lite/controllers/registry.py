@@ -52,7 +52,7 @@ DebugHandler = Callable[[str, Mapping[str, Sequence[str]]], tuple[str, str] | No
 
 
 class Switches(Protocol):
-    """The feature gates that select a Kubernetes version's behavior."""
+    """The feature gates that determine which Kubernetes version the controllers emulate."""
 
     def of(self, switches: type[T], /) -> T:
         """Return the feature gates of the given type. The defaults match v1.36."""

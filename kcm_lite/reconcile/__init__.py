@@ -1,4 +1,5 @@
 """Helpers shared by controllers: expectations, owner references, pod control and workers.
 
-Start with ``worker`` and ``expectations``. Your own controllers can use any of these modules.
+Start reading at the ``worker`` and ``expectations`` modules. Your own controllers can use any of
+these modules.
 """

@@ -1,4 +1,7 @@
-"""The kubeconfig file of ``kcm-lite serve``: only our own is ever replaced or removed."""
+"""Manage the kubeconfig file of ``kcm-lite serve``.
+
+An existing file is replaced or removed only if ``kcm-lite serve`` wrote it.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +81,7 @@ def check_path(path: Path) -> None:
     """Check that the kubeconfig can be written to a path without losing the user's data.
 
     Raises:
-        OSError: It cannot.
+        OSError: The path is not writable, or writing to it would overwrite the user's data.
     """
     check_target(str(path))
     what = "a kubeconfig that holds only what kcm-lite serve wrote"

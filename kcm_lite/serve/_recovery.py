@@ -1,4 +1,4 @@
-"""Report unexpected exceptions, so that a bug costs one request or one sync, not the server."""
+"""Report unexpected exceptions, so that a bug fails one request or sync but not the server."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ log = logging.getLogger("kcm_lite.serve")
 
 
 class ErrorLog:
-    """Logs every unexpected exception, with a traceback only for the first from each place."""
+    """Logs every unexpected exception.
+
+    Only the first exception raised at each source line is logged with a traceback.
+    """
 
     def __init__(self) -> None:
         self._seen: set[tuple[str, int | None]] = set()

@@ -97,7 +97,7 @@ def own_service() -> Service:
 
 
 def held_lease(now: datetime) -> Lease:
-    """Return the built-in controller manager's Lease, which keeps a second one from starting.
+    """Return the built-in controller manager's Lease, which keeps other managers from starting.
 
     There is no election, so the Lease lasts for years instead of being renewed every two seconds.
     """
@@ -112,7 +112,7 @@ def held_lease(now: datetime) -> Lease:
 
 
 def make_room() -> None:
-    """Support 10,000 idle connections: use 16 kB read buffers and raise the open file limit."""
+    """Use 16 kB read buffers and raise the open file limit, to support 10,000 idle connections."""
     sslproto.SSLProtocol.max_size = 1 << 14  # one TLS record; asyncio's default is 16 times this
     if sys.platform != "win32":
         import resource

@@ -93,7 +93,7 @@ class Live:
         return self.wire.server
 
     def catch_up(self) -> None:
-        """Run what is due by now, for at most one time slice."""
+        """Advance the simulation toward the current time, running for at most one time slice."""
         passed = (time.monotonic() - self._zero) * (self.speed or 1.0)
         self._behind = not self._run_slice(max(self.clock.time(), self._start + passed))
 

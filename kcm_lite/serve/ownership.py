@@ -147,7 +147,7 @@ def _without_dots(node: dict[str, Any]) -> dict[str, Any]:
 
 
 def from_fields(fields: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:
-    """Yield the paths of ``fieldsV1``."""
+    """Yield the field paths that are encoded in a ``fieldsV1`` value."""
     for step, inner in fields.items():
         if step == ".":
             yield at

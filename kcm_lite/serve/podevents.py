@@ -1,8 +1,8 @@
 """Events from the scheduler and the kubelets, as ``kubectl describe pod`` shows them.
 
-The events are derived from pod changes, and only in a served cluster, so they do not slow down
-other simulations. Upstream: ``pkg/scheduler/schedule_one.go``, ``pkg/kubelet/kuberuntime`` and
-``pkg/kubelet/images``.
+The events are derived from pod changes. They are recorded only in a served cluster, so they do not
+slow down other simulations. Upstream: ``pkg/scheduler/schedule_one.go``,
+``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Known(msgspec.Struct, eq=False):
 
 
 class Happening(NamedTuple):
-    """An event that is still to be written."""
+    """An event that has not been written to the API server yet."""
 
     pod: Pod
     reason: str

@@ -57,7 +57,11 @@ OWN_GROUPS = frozenset({"", "apps", "autoscaling", "batch", "extensions", "polic
 
 
 class Applied(list[Object]):
-    """The stored objects. Prints like ``kubectl apply``, including kinds that are not simulated."""
+    """The objects that an apply operation stored.
+
+    Printing the result gives output like that of ``kubectl apply``. The output also lists objects
+    whose kinds are not simulated.
+    """
 
     def __init__(self, lines: list[str], objects: Iterable[Object]) -> None:
         super().__init__(objects)

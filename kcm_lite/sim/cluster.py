@@ -246,7 +246,7 @@ class Cluster:
         self.clock.run_until(when)
 
     def settle(self, *, until: float) -> float:
-        """Run until the cluster is idle or time ``until`` is reached."""
+        """Run the simulation until the cluster is idle or the time limit (``until``) is reached."""
         return self.clock.settle(until=until)
 
     def close(self) -> None:
@@ -383,12 +383,16 @@ class Cluster:
         return self.server.get(resource.type, where, name)
 
     def objects(self, kind: type[T], *, namespace: str | None = None) -> tuple[T, ...]:
-        """Return all objects of a type in a namespace (by default the cluster's; "" means all)."""
+        """Return all objects of a type in a namespace.
+
+        If you omit the namespace, the cluster's default namespace is used. Pass an empty string to
+        list the objects in all namespaces.
+        """
         where = self.namespace if namespace is None else namespace
         return self.server.list(kind, where if resource_of(kind).namespaced else "").items
 
     def get(self, kind: str, *, namespace: str | None = None, wide: bool = False) -> Table:
-        """Return the table of a kind's objects, as ``kubectl get`` prints it."""
+        """Return a table of the objects of one kind, as ``kubectl get`` prints it."""
         resource = resource_named(kind)
         objects = self.objects(resource.type, namespace=namespace)
         return table(resource, objects, self.clock.now(), wide=wide)

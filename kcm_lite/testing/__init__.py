@@ -1,5 +1,5 @@
 """A pytest plugin and assertions for testing your own manifests, controllers and operators.
 
-``plugin`` defines the fixtures, which pytest discovers automatically. ``assertions`` works with any
-test runner.
+The ``plugin`` module defines the fixtures, which pytest discovers automatically. The ``assertions``
+module works with any test runner.
 """

@@ -39,9 +39,9 @@ class ClientPatcher:
     """Patches the modules in `MODULES`. Names that a client version lacks are skipped.
 
     Attributes:
-        patch: Records the changes, to undo them.
+        patch: Records the changes, so that they can be undone.
         kubeconfig: The file that clients load by default.
-        own_kubeconfig: The file that they would load without us.
+        own_kubeconfig: The file that clients would load if they were not patched.
         access: The served cluster, if one is running.
         ca_file: Its CA bundle.
         on_use: Called when a kubeconfig is loaded, a client is created, or a request is sent.

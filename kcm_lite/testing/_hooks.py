@@ -52,7 +52,10 @@ class ServedHooks:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
-        """Note whether the test needs a cluster. It may still be skipped, so start none yet."""
+        """Record whether the test needs a cluster.
+
+        The cluster is not started yet, because the test may still be skipped.
+        """
         self._pending = item if _uses_our_fixture(item) else None
 
     @pytest.hookimpl(hookwrapper=True)
@@ -76,7 +79,7 @@ class ServedHooks:
 
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_call(self) -> None:
-        """Fail a test that passed although its server died."""
+        """Fail a test if its server died, even if the test itself passed."""
         if self._test is not None:
             self._test.raise_if_died()
 

@@ -1,4 +1,4 @@
-"""Patch modules whether they are imported already or only later."""
+"""Patch modules, regardless of whether they have already been imported or are imported later."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Point the Kubernetes clients of this process and its children at a served cluster, or at none."""
+"""Restrict the Kubernetes clients in this process and its subprocesses to a served cluster.
+
+If no cluster is being served, the clients cannot reach any cluster.
+"""
 
 from __future__ import annotations
 

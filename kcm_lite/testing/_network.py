@@ -23,7 +23,7 @@ def check_url(url: str) -> None:
 
 
 def block_configured_servers(patch: pytest.MonkeyPatch) -> None:
-    """Block new connections to the API servers that the current environment names.
+    """Block new connections to the API servers that are configured in the current environment.
 
     This covers the client libraries that we do not patch. Other connections are left alone.
     """

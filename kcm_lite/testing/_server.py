@@ -76,7 +76,7 @@ class ServerProcess(subprocess.Popen[str]):
         super().terminate()
 
     def raise_if_died(self) -> None:
-        """Raise `RuntimeError`, once, if the server has exited without being asked to."""
+        """Raise `RuntimeError` if the server exited unexpectedly. The exit is reported once."""
         if self._exit_expected or self.poll() in (None, 0, -signal.SIGINT, -signal.SIGTERM):
             return
         self._exit_expected = True
@@ -86,7 +86,7 @@ class ServerProcess(subprocess.Popen[str]):
         )
 
     def warn_of_internal_errors(self) -> None:
-        """Warn if the stopped server survived an exception, which may have affected the test."""
+        """Warn if the server logged internal errors, because they may have affected the test."""
         if self._internal_errors:
             message = f"kcm-lite serve had {self._internal_errors} internal error(s)."
             warnings.warn(f"{message} Its last output:\n{self._final_output()}", stacklevel=1)

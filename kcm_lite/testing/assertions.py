@@ -67,7 +67,7 @@ def assert_never_fewer(
     start: float | None = None,
     namespace: str = "",
 ) -> None:
-    """Check that a workload never had fewer available pods than ``least``.
+    """Check that a workload's available pod count never fell below a minimum (``least``).
 
     Args:
         ref: ``kind/name``, such as ``deployment/web``.
@@ -97,7 +97,9 @@ def assert_never_fewer(
 def assert_never_more(
     cluster: Cluster, ref: str, most: int, *, start: float = 0.0, namespace: str = ""
 ) -> None:
-    """Check that a workload never had more pods than ``most``, excluding terminating pods.
+    """Check that a workload's pod count never exceeded a maximum (``most``).
+
+    Terminating pods are not counted.
 
     Args:
         ref: ``kind/name``, such as ``job/report``.

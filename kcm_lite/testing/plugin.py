@@ -34,9 +34,9 @@ A test that uses ``kcm_served`` is isolated from your own clusters, starting wit
 - Other Python code cannot open a connection to a server that your kubeconfig names.
 - A wider-scoped fixture that uses one of those two clients during its setup, or changes one of
   those variables, is torn down with the test and set up again for the next one. The test's other
-  wider-scoped fixtures stay cached, and their teardown can reach no cluster. If such a fixture runs
-  kubectl or reads ``KUBECONFIG``, it sees only the first test's cluster, so do not share it with
-  tests that need a real one.
+  wider-scoped fixtures stay cached, and their teardown cannot reach any cluster. If such a fixture
+  runs kubectl or reads ``KUBECONFIG``, it sees only the first test's cluster, so do not share it
+  with tests that need a real one.
 
 The plugin cannot guard against:
 
@@ -47,7 +47,7 @@ The plugin cannot guard against:
   you set or unset yourself;
 - a program that ignores ``KUBECONFIG``;
 - a client of another library that was configured for another cluster, if it is already connected,
-  uses a proxy, bypasses Python's ``socket`` module, or that cluster is not in your kubeconfig.
+  uses a proxy or bypasses Python's ``socket`` module, or if that cluster is not in your kubeconfig.
 """
 
 from __future__ import annotations

@@ -54,7 +54,7 @@ class PodWatch:
         return frozenset(pod.metadata.name for pod in self._pods)
 
     def wait(self, *, ready: int, without: Collection[str] = (), seconds: float = 60.0) -> None:
-        """Wait until exactly ``ready`` pods are active and all of them are ready.
+        """Wait until the number of active pods equals ``ready`` and all of those pods are ready.
 
         Args:
             without: Names of pods that must be gone.

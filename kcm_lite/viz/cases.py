@@ -74,7 +74,7 @@ def writes_over_time(run: Run) -> dict[str, Steps]:
 
 
 def summed(changes: Iterable[tuple[float, int]], end: float) -> Steps:
-    """Return a running total from time 0 to ``end``, at a resolution of `STEPS` steps."""
+    """Return a running total from time 0 to ``end``, with time divided into `STEPS` intervals."""
     total, steps = 0, {0.0: 0}
     width = end / STEPS
     for t, change in changes:

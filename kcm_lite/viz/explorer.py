@@ -166,7 +166,7 @@ class Explorer:
 
     @cached_property
     def widget(self) -> ipywidgets.VBox:
-        """Live controls over a figure that Python recomputes."""
+        """A Jupyter widget that recomputes the figure in Python whenever a control changes."""
         import ipywidgets
 
         inputs = [self._input(name) for name in self._controls]

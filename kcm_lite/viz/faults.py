@@ -47,7 +47,10 @@ SHOWN = 4
 
 
 class Span(NamedTuple):
-    """The interval during which a fault was active. It has zero length for an instant fault."""
+    """The interval during which a fault was active.
+
+    The interval has zero length if the fault was instantaneous.
+    """
 
     fault: str
     begin: float
@@ -254,7 +257,7 @@ class Healing:
         lost: The total shortfall, in pod-seconds.
         whole: The time from which both the pods and the status stayed in the desired state, or None
             if the workload did not converge.
-        whole_without: The same time for the baseline.
+        whole_without: The value of ``whole`` for the baseline run.
         writes: The number of writes by the controller manager, excluding Events.
         refused: The number of rejected writes.
         more: The number of extra writes relative to the baseline, which may be negative.
@@ -304,7 +307,7 @@ class Healing:
 
 
 def healing(run: Run, calm: Run, subject: str) -> Healing:
-    """Compare a run with the same run without faults.
+    """Compare a run that has injected faults with a baseline run that has none.
 
     Args:
         run: The run with faults.

@@ -60,7 +60,7 @@ UNITS = ((86400, "days", "d"), (3600, "hours", "h"), (60, "minutes", "min"), (1,
 def time_axis(end: float) -> dict[str, Any]:
     """Return the title and ticks of a time axis, in a unit that suits its length.
 
-    Up to twenty minutes, the unit is seconds and plotly.js chooses the ticks.
+    If the axis spans twenty minutes or less, the unit is seconds and plotly.js chooses the ticks.
     """
     return _time_axis(0, end)
 
@@ -114,7 +114,7 @@ def _single(data: list[dict[str, Any]], layout: dict[str, Any], **more: Any) -> 
 
 
 def lives(spans: Sequence[Row], end: float) -> Figure:
-    """Plot `kcm_lite.viz.rows.pod_states`: a bar for each pod."""
+    """Plot `kcm_lite.viz.rows.pod_states` as a timeline with one bar per pod."""
     shown = _names(spans, "pod")[:MOST_PODS]
     seen = set(shown)
     data = []
@@ -202,7 +202,7 @@ def queues(steps: Sequence[Row], end: float) -> Figure:
 def stepped(
     table: Sequence[Row], lines: Mapping[str, tuple[str, float, str, str]], end: float
 ) -> Figure:
-    """Plot columns as stepped lines, a panel for each workload."""
+    """Plot the given columns as step lines, with one panel per workload."""
     names, data = _names(table, "workload")[:MOST_WORKLOADS], []
     for panel, name in enumerate(names):
         part = [row for row in table if row["workload"] == name]

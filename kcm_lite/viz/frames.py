@@ -69,12 +69,18 @@ def syncs(trace: Trace) -> pd.DataFrame:
 
 
 def replicas(trace: Trace) -> pd.DataFrame:
-    """Return each workload's replica counts at every change. They are null after deletion."""
+    """Return each workload's replica counts, with one row per change.
+
+    The counts are null after the workload is deleted.
+    """
     return _frame(rows.replicas(trace))
 
 
 def jobs(trace: Trace) -> pd.DataFrame:
-    """Return each Job's pod counts at every change. They are null after deletion."""
+    """Return each Job's pod counts, with one row per change.
+
+    The counts are null after the Job is deleted.
+    """
     return _frame(rows.jobs(trace))
 
 

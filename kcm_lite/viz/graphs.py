@@ -15,7 +15,7 @@ FITS = 6  # characters that fit inside a marker; longer names are placed beside 
 def ownership(nodes: Iterable[Node]) -> go.Figure:
     """Draw all owners and dependents, plus unconnected objects of the same kind and namespace.
 
-    Nodes of other kinds and namespaces (a cluster has many) are left out.
+    All other objects are omitted, because a cluster has many of them.
     """
     every = list(nodes)
     linked = [n for n in every if n.owners or n.dependents]
@@ -64,7 +64,10 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
 
 
 def colour(node: Node) -> str:
-    """Return a node's colour: live, being deleted, or virtual (known only from a reference)."""
+    """Return the colour that shows whether a graph node is live, being deleted or virtual.
+
+    A virtual node represents an object that is known only from an owner reference.
+    """
     if node.virtual:
         return VIRTUAL
     return GOING if node.being_deleted or node.deleting_dependents else LIVE

@@ -62,7 +62,7 @@ def layout(figure: go.Figure, end: float, *, height: int, narrow: int, title: st
 
 
 def lives(spans: pd.DataFrame, end: float) -> go.Figure:
-    """Plot `frames.pod_states`: a bar for each pod."""
+    """Plot `frames.pod_states` as a timeline with one bar per pod."""
     return _drawn(figures.lives(_rows(spans), end))
 
 
@@ -99,7 +99,7 @@ def jobs(counts: pd.DataFrame, end: float) -> go.Figure:
 def stepped(
     table: pd.DataFrame, lines: dict[str, tuple[str, float, str, str]], end: float
 ) -> go.Figure:
-    """Plot columns as stepped lines, a panel for each workload."""
+    """Plot the given columns as step lines, with one panel per workload."""
     return _drawn(figures.stepped(_rows(table), lines, end))
 
 

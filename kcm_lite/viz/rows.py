@@ -30,7 +30,7 @@ class Rows(NamedTuple):
     values: list[Sequence[Any]]
 
     def named(self) -> list[Row]:
-        """Return each row's values by column."""
+        """Return each row as a mapping from column names to values."""
         return [dict(zip(self.columns, values, strict=True)) for values in self.values]
 
 
@@ -73,7 +73,10 @@ def _counts(
 
 
 def replicas(trace: Trace) -> Rows:
-    """Return each workload's replica counts at every change. They are None after deletion."""
+    """Return each workload's replica counts, with one row per change.
+
+    The counts are None after the workload is deleted.
+    """
 
     def read(obj: Any) -> list[int | None]:
         wanted, status = 1 if obj.spec.replicas is None else obj.spec.replicas, obj.status
@@ -84,7 +87,10 @@ def replicas(trace: Trace) -> Rows:
 
 
 def jobs(trace: Trace) -> Rows:
-    """Return each Job's pod counts at every change. They are None after deletion."""
+    """Return each Job's pod counts, with one row per change.
+
+    The counts are None after the Job is deleted.
+    """
 
     def read(job: Any) -> list[int | None]:
         status = job.status
@@ -94,7 +100,7 @@ def jobs(trace: Trace) -> Rows:
 
 
 def rollouts(trace: Trace, *, end: float) -> Rows:
-    """Return the pods of every Deployment over time, with the limits of its strategy.
+    """Return each Deployment's pod counts over time, with the limits of its strategy.
 
     The columns are those of `kcm_lite.sim.report.deployments.Point`, and ``workload``.
     """

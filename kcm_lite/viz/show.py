@@ -108,7 +108,9 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
 
 
 class Lookup:
-    """A reference table, rendered as HTML with wrapping cells or else as aligned text.
+    """A reference table that is rendered as HTML where possible, and otherwise as aligned text.
+
+    In HTML, long values wrap within their cells.
 
     Args:
         rows: Each row's values by column; a missing value stays empty.

@@ -43,7 +43,7 @@ _STEP_GAP = 10
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One arrow: at ``t`` seconds ``source`` sends a message to ``target``.
+    """An arrow that represents a message from ``source`` to ``target`` at ``t`` seconds.
 
     If both are the same lane, the step is internal to that component and has no arrow.
     """
@@ -55,7 +55,7 @@ class Step:
 
 
 def step_of(record: Record) -> Step | None:
-    """Return the arrow of one record, or None if it is not drawn."""
+    """Convert a trace record to an arrow, or return None if the record is not drawn."""
     match record:
         case ApiWrite():
             what = (
@@ -98,7 +98,10 @@ def steps(
     end: float = float("inf"),
     keep: Callable[[Record], bool] = lambda record: True,
 ) -> list[Step]:
-    """Return the arrows of the records from ``start`` to ``end`` seconds that ``keep`` accepts."""
+    """Convert the trace records between ``start`` and ``end`` seconds to arrows.
+
+    A record is included only if the ``keep`` filter accepts it.
+    """
     wanted = (r for r in records if start <= r.t <= end and keep(r))
     return [step for step in map(step_of, wanted) if step is not None]
 
@@ -221,7 +224,10 @@ def _route(step: Step) -> str:
 
 
 def lane_labels(lanes: Sequence[str]) -> list[str]:
-    """Return the lanes' headings, one word per line, staggered if they would touch on a phone."""
+    """Return the lane headings, with one word per line.
+
+    The headings are staggered if they would otherwise overlap on a narrow screen.
+    """
     words = [lane.replace("-controller", " controller").split(" ") for lane in lanes]
     widths = [_CHARACTER_WIDTH * max(map(len, name)) for name in words]
     crowded = any((a + b) / 2 > _PHONE_WIDTH / len(lanes) for a, b in pairwise(widths))

@@ -9,8 +9,8 @@
 
 Without an executor, the sweep evaluates and times the first points in the current process. Once the
 estimated remaining work justifies the startup cost, it moves the rest to a pool with one process
-per core. A small grid therefore never waits for a pool, and a large one loses less than a second.
-`LOOK`, `LEAST` and `WORTH` are the thresholds.
+per core. A small grid therefore never waits for a pool, and a large one is delayed by less than a
+second. The constants `LOOK`, `LEAST` and `WORTH` determine when the pool is started.
 
 Worker processes must be able to import the function. A function defined in a notebook is available
 only to forked workers (on Linux). If workers cannot load the function or cannot be started, as in a
@@ -71,7 +71,7 @@ class PointFailed(RuntimeError):
 
 
 def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) -> pd.DataFrame:
-    """Call ``fn(**point)`` for every point of a grid.
+    """Call a function with each parameter combination (*point*) in a grid, as ``fn(**point)``.
 
     Args:
         fn: The function. If it returns a mapping, each key becomes a column. Any other result is
@@ -134,7 +134,7 @@ def sweep_scenario(
 
 
 def points_of(grid: Grid) -> list[Point]:
-    """Return the points of a grid.
+    """Expand a parameter grid into the list of parameter combinations to evaluate.
 
     Raises:
         BadInput: The grid is empty or malformed.
@@ -175,7 +175,7 @@ def _combined(grid: Mapping[str, Any]) -> list[Point]:
 
 
 def check_points(fn: Callable[..., Any], points: Iterable[Point]) -> None:
-    """Check that every point matches a function's signature.
+    """Check that every parameter combination matches the function's signature.
 
     Raises:
         BadInput: A point has an unknown parameter or lacks a required one.

@@ -68,7 +68,7 @@ def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
 
 
 def validate_job_update(new: Job, old: Job) -> Causes:
-    """Check a Job update. A few template fields can change, but only while it is suspended."""
+    """Check a Job update. A few template fields can change, but only while the Job is suspended."""
     labels = old.spec.template.metadata.labels
     causes = validate_job(new, prefixed_labels=JOB_NAME in labels and CONTROLLER_UID in labels)
     causes += validate_meta_update(new.metadata, old.metadata)

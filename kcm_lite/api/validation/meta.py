@@ -65,7 +65,7 @@ def validate_labels(labels: Mapping[str, str], path: str) -> Causes:
 
 
 def validate_annotations(annotations: Mapping[str, str], path: str) -> Causes:
-    """Check the keys (case does not matter) and the total size."""
+    """Check the annotation keys, ignoring case, and the total size of the annotations."""
     causes: Causes = []
     size = 0
     for key, value in sorted(annotations.items()):

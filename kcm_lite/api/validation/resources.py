@@ -62,7 +62,10 @@ def is_extended(name: str) -> bool:
 
 
 def validate_amount(name: str, quantity: Quantity, path: str) -> Causes:
-    """Check that a quantity is non-negative, and an integer for counts and extended resources."""
+    """Check that a quantity is non-negative.
+
+    For object counts and extended resources, the quantity must also be an integer.
+    """
     causes: Causes = []
     if quantity.nanos < 0:
         causes.append(invalid(path, str(quantity), NEGATIVE))

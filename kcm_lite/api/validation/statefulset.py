@@ -44,7 +44,7 @@ CHANGEABLE = (
 
 
 def validate_stateful_set(sts: StatefulSet) -> Causes:
-    """Check a new StatefulSet. Its name cannot contain dots, because pod hostnames cannot."""
+    """Check a new StatefulSet. Its name is used in pod hostnames, so it cannot contain dots."""
     spec = sts.spec
     causes = validate_meta(sts.metadata, rule=is_dns1123_label) + _check_policies(spec)
     for i, claim in enumerate(spec.volume_claim_templates):

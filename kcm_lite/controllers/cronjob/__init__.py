@@ -1,5 +1,6 @@
 """The CronJob controller creates Jobs on a repeating schedule.
 
-Start with ``sync``. ``schedule`` finds the runs that are due, and ``jobs`` builds and deletes Jobs.
-`kcm_lite.api.cron` parses schedules.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``schedule`` module
+finds the runs that are due, and ``jobs`` builds and deletes Jobs. `kcm_lite.api.cron` parses
+schedules.
 """

@@ -40,7 +40,10 @@ class Due(NamedTuple):
 
 
 def format_schedule(cron_job: CronJob) -> str:
-    """Return the schedule, prefixed with ``spec.timeZone`` if that is valid and TZ is unset."""
+    """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
+
+    No prefix is added if the time zone is unset or invalid, or if the schedule already has one.
+    """
     spec = cron_job.spec
     if spec.time_zone is None or "TZ" in spec.schedule:
         return spec.schedule

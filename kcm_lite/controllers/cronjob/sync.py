@@ -46,7 +46,8 @@ from kcm_lite.trace import Trace
 async def sync_cron_job(cc: CronJobController, view: View, jobs: list[Job]) -> float | None:
     """Create the Job for the latest due run, and return the seconds until the next run.
 
-    None means that no requeue is needed until the CronJob or one of its Jobs changes.
+    A return value of None means that no requeue is needed until the CronJob or one of its Jobs
+    changes.
 
     Raises:
         StatusError: The API server rejected a request. The next sync retries.

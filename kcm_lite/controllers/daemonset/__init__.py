@@ -1,4 +1,6 @@
-"""The DaemonSet controller runs one pod on every eligible node. Start with `sync`.
+"""The DaemonSet controller runs one pod on every eligible node.
+
+Start reading at the `sync` module.
 
 - `types`: the controller's state and feature gates.
 - `handlers`: event handlers for DaemonSets, revisions, pods and nodes.

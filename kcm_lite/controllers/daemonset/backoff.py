@@ -20,7 +20,7 @@ class Backoff:
         self._entries: dict[str, tuple[float, datetime]] = {}  # oldest first
 
     def waiting(self, key: str, now: datetime) -> float:
-        """Return the delay if it is not over yet, else 0."""
+        """Return the current backoff delay, or 0 if the delay has already elapsed."""
         delay, since = self._entries.get(key, (0.0, now))
         return delay if now - since < timedelta(seconds=delay) else 0.0
 

@@ -111,7 +111,10 @@ def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
 
 
 def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
-    """Enqueue a pod's DaemonSets, and requeue for when a newly ready pod becomes available."""
+    """Enqueue the DaemonSets that a pod update affects.
+
+    If the pod has just become ready, also schedule a sync for the time when it becomes available.
+    """
     if old.metadata.resource_version == cur.metadata.resource_version:
         return  # a resync, not a change
     if cur.metadata.deletion_timestamp is not None:
@@ -138,7 +141,10 @@ def delete_pod(dsc: DaemonSetController, obj: Pod | Tombstone[Pod]) -> None:
 
 
 def add_node(dsc: DaemonSetController, node: Node, initial: bool = False) -> None:
-    """Enqueue a new node if any DaemonSet exists. A later DaemonSet checks all nodes anyway."""
+    """Enqueue a new node if any DaemonSet exists.
+
+    Otherwise there is nothing to do, because a DaemonSet that is created later checks all nodes.
+    """
     if len(dsc.sets.indexer):
         dsc.node_queue.add(node.metadata.name)
 

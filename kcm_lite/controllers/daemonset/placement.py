@@ -1,7 +1,7 @@
 """Decide whether a node should run a DaemonSet pod, using the same rules as the scheduler.
 
-Resource requests are ignored, so a pod is created even for a full node and stays Pending. See:
-upstream ``NodeShouldRunDaemonPod`` and ``pkg/controller/daemon/util``.
+Resource requests are ignored, so the controller creates a pod even for a node that is full. That
+pod stays Pending. See: upstream ``NodeShouldRunDaemonPod`` and ``pkg/controller/daemon/util``.
 """
 
 from __future__ import annotations
@@ -89,7 +89,10 @@ def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
 
 
 def target_node(pod: Pod) -> str:
-    """Return the node that a pod is bound to or targets, or an empty string if ambiguous."""
+    """Return the name of the node that a pod is bound to, or that its node affinity pins it to.
+
+    Return an empty string if the pod is unbound and its affinity does not name exactly one node.
+    """
     if pod.spec.node_name:
         return pod.spec.node_name
     names = named_nodes(pod.spec) or ()

@@ -1,8 +1,8 @@
 """The Deployment controller keeps one ReplicaSet per pod template and rolls out changes.
 
-Start with ``sync``. ``rolling`` implements rolling updates, ``limits`` computes their bounds,
-``scale`` handles scaling, and ``history`` handles old revisions and rollbacks. The simulator also
-uses ``limits``.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``rolling`` module
+implements rolling updates, ``limits`` computes their bounds, ``scale`` handles scaling, and
+``history`` handles old revisions and rollbacks. The simulator also uses ``limits``.
 """
 
 from kcm_lite._moved import names_of

@@ -2,5 +2,6 @@
 
 It exists for clients that do not support EndpointSlices yet.
 
-Start with ``sync``. ``subsets`` groups the addresses by their ports.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``subsets`` module
+groups the addresses by their ports.
 """

@@ -118,7 +118,7 @@ def watch_slices(
     manager: str,
     look_again: Callable[[EndpointSlice], None],
 ) -> None:
-    """Call ``look_again`` when another client modifies a slice that ``manager`` manages."""
+    """Call ``look_again`` when another client modifies a slice that is managed by ``manager``."""
 
     def on_slice(old: EndpointSlice, new: EndpointSlice) -> None:
         was, is_now = is_ours(old, manager), is_ours(new, manager)

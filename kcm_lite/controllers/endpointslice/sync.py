@@ -68,7 +68,10 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
 async def reconcile(
     ec: EndpointSliceController, service: Service, slices: list[EndpointSlice]
 ) -> list[str]:
-    """Write the slices for each of a Service's IP families, delete the rest, return errors."""
+    """Reconcile the EndpointSlices for each of a Service's IP families, and return any errors.
+
+    Slices with any other address type are deleted.
+    """
     key, pods = object_key(service), pods_of(service, ec.pods.indexer)
     changed, families = ec.triggers.of(service, pods), service.spec.ip_families or ("IPv4",)
     plans, errors = [], []
@@ -94,7 +97,7 @@ def slices_of(ec: EndpointSliceController, service: Service) -> list[EndpointSli
 
 
 def slices_kept(slices: Cache[EndpointSlice], key: str, manager: str) -> list[EndpointSlice]:
-    """Return the slices that ``manager`` manages for a Service, excluding those being deleted."""
+    """Return a Service's slices that are managed by ``manager`` and are not being deleted."""
     return [
         found
         for found in slices.indexer.by_index(NAMESPACE_INDEX, split_key(key)[0])

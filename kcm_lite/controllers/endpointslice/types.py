@@ -39,7 +39,7 @@ def service_key(found: EndpointSlice) -> str:
 
 
 def is_ours(found: EndpointSlice, manager: str = MANAGER) -> bool:
-    """Whether ``manager`` manages a slice. Other clients can create slices too."""
+    """Whether a slice is managed by ``manager``. Other clients can also create slices."""
     return found.metadata.labels.get(MANAGED_BY) == manager
 
 

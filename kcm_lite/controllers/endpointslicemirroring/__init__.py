@@ -1,4 +1,5 @@
 """The mirroring controller copies user-managed Endpoints to EndpointSlices for kube-proxy.
 
-Start with ``sync``. ``content`` builds the slices.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``content`` module
+builds the slices.
 """

@@ -50,7 +50,10 @@ class Content:
 
 
 def content_of(endpoints: Endpoints, most: int) -> Content:
-    """Return the desired contents: up to ``most`` addresses per subset, ready ones first."""
+    """Return the desired contents of the mirrored slices.
+
+    The ``most`` argument limits the number of addresses per subset. Ready addresses take priority.
+    """
     out = Content()
     for subset in repacked(endpoints.subsets):
         ports, added = ports_of(subset.ports), 0
@@ -132,7 +135,7 @@ def plan_writes(
 
 
 def new_slice(endpoints: Endpoints, ports: Ports, family: str, wanted: Wanted) -> EndpointSlice:
-    """Return a slice with the labels and annotations of the Endpoints, which own it."""
+    """Return a slice that is owned by an Endpoints object and copies its labels and annotations."""
     meta = endpoints.metadata
     labels = {**meta.labels, SERVICE_NAME: meta.name, MANAGED_BY: MANAGER}
     annotations = {k: v for k, v in meta.annotations.items() if k not in NOT_COPIED}

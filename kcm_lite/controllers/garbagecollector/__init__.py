@@ -1,7 +1,7 @@
 """The garbage collector deletes objects whose owners are gone and handles cascading deletion.
 
-``graph`` tracks the owners of every object, ``attempts`` processes a single object, ``sync`` runs
-the workers, and ``dump`` serves the debug endpoint.
+The ``graph`` module tracks the owners of every object, ``attempts`` processes a single object,
+``sync`` runs the workers, and ``dump`` serves the debug endpoint.
 """
 
 from kcm_lite._moved import names_of

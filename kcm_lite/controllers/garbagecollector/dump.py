@@ -41,7 +41,7 @@ def connected(graph: Graph, uids: Iterable[str]) -> dict[str, Node]:
 
 
 def dot(nodes: Iterable[Node]) -> str:
-    """Return the graph of the nodes that own something or are owned."""
+    """Return a DOT graph of the objects that have owners or dependents."""
     shown = {n.identity.uid: n for n in nodes if n.dependents or n.owners}
     boxes = {uid: vertex(node.identity, node) for uid, node in shown.items()}
     edges = set[tuple[str, str]]()

@@ -94,7 +94,10 @@ def normalize(
 
 
 def remember(samples: list[Sample], sample: Sample, before: float) -> None:
-    """Add a sample, overwriting one older than ``before`` if there is one."""
+    """Add a sample to the history, overwriting an expired sample if there is one.
+
+    A sample has expired if its timestamp is earlier than the ``before`` argument.
+    """
     old = [i for i, known in enumerate(samples) if known.t < before]
     if old:
         samples[old[-1]] = sample
@@ -118,7 +121,11 @@ def stabilize(
     now: float,
     window: float,
 ) -> int:
-    """Scale up at most to the lowest recent recommendation, and down at most to the highest."""
+    """Apply the stabilization windows to the desired replica count.
+
+    A scale-up cannot exceed the lowest recommendation in the scale-up window. A scale-down cannot
+    go below the highest recommendation in the scale-down window.
+    """
     given = down.stabilization_window_seconds
     since_up = now - (up.stabilization_window_seconds or 0)
     since_down = now - (window if given is None else given)

@@ -15,7 +15,7 @@ PERIOD = "namespace-sync-period"
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the namespace controller, with a higher rate limit for its many requests."""
+    """Build the namespace controller. It sends many requests, so it gets a higher rate limit."""
     usual = context.client_for(AGENT)
     client = Client(
         usual.transport,

@@ -1,5 +1,6 @@
 """The node lifecycle controller taints unhealthy nodes and marks their pods as not ready.
 
-Start with ``sync``. ``health`` monitors heartbeats, ``taints`` adds and removes taints, and
-``zones`` limits the eviction rate when many nodes are unhealthy.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``health`` module
+monitors heartbeats, ``taints`` adds and removes taints, and ``zones`` limits the eviction rate when
+many nodes are unhealthy.
 """

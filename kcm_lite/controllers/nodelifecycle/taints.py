@@ -1,4 +1,6 @@
-"""Taint nodes by condition: NoSchedule immediately, and NoExecute at a limited rate.
+"""Taint nodes based on their conditions.
+
+NoSchedule taints are added immediately, whereas NoExecute taints are added at a limited rate.
 
 See: upstream ``doNoScheduleTaintingPass``, ``doNoExecuteTaintingPass`` and
 ``SwapNodeControllerTaint``.
@@ -137,7 +139,7 @@ def mark_node_for_tainting(nc: NodeLifecycleController, node: Node, taint: Taint
 async def swapped(
     nc: NodeLifecycleController, node: Node, add: list[Taint], remove: list[Taint]
 ) -> bool:
-    """Swap taints; return whether that worked."""
+    """Add and remove taints on a node, and return whether the requests succeeded."""
     try:
         await swap_taints(nc, node, add, remove)
     except (StatusError, OSError):

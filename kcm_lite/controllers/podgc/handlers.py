@@ -56,7 +56,7 @@ def on_node(gcc: PodGCController, old: Node, node: Node) -> None:
 
 
 def on_pod(gcc: PodGCController, pod: Pod) -> None:
-    """Schedule a collection if a new or updated pod may need one."""
+    """Schedule a garbage collection pass if a new or updated pod may need to be deleted."""
     if has_ended(pod):
         gcc.finished.add(object_key(pod))
         if 0 < gcc.threshold < len(gcc.finished):

@@ -1,4 +1,4 @@
-"""Delete pods whose node is gone, and finished ones when there are too many.
+"""Delete pods whose node no longer exists, and delete finished pods if there are too many.
 
 Start with `gc`. See: chapter *When a node dies*; upstream ``pkg/controller/podgc``.
 """
@@ -83,7 +83,11 @@ async def gc_terminating(gcc: PodGCController, pods: Iterable[Pod]) -> None:
 
 
 async def gc_orphaned(gcc: PodGCController, pods: Iterable[Pod]) -> None:
-    """Delete pods whose node is gone, after a quarantine and a check with the API server."""
+    """Delete pods whose node no longer exists.
+
+    The controller first waits for a quarantine period, and then confirms with the API server that
+    the node is gone.
+    """
     nodes, now = gcc.nodes.indexer.items, gcc.clock.time()
     due = [name for name, when in gcc.quarantine.items() if when <= now]
     for name in due:
@@ -158,7 +162,9 @@ async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
 async def force(
     gcc: PodGCController, pod: Pod, why: str, condition: Condition | None = None
 ) -> None:
-    """Force-delete a pod. An unfinished pod is first marked Failed, since no kubelet will.
+    """Force-delete a pod.
+
+    If the pod has not finished, it is first marked as Failed, because no kubelet will update it.
 
     Failed requests are retried in the next collection.
     """

@@ -1,7 +1,7 @@
 """The ReplicaSet controller maintains the desired number of pods from one template.
 
-Start with ``sync``. ``manage`` creates and deletes pods. The same code also reconciles
-ReplicationControllers.
+Start reading at the ``sync`` module, which contains the reconcile logic. The ``manage`` module
+creates and deletes pods. The same code also reconciles ReplicationControllers.
 """
 
 from kcm_lite._moved import names_of

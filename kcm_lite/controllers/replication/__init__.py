@@ -1,6 +1,6 @@
 """Reconcile ReplicationControllers, the predecessor of ReplicaSets.
 
-``sync`` adapts the logic in `kcm_lite.controllers.replicaset` to this kind.
+The ``sync`` module adapts the logic in `kcm_lite.controllers.replicaset` to this kind.
 """
 
 from kcm_lite._moved import names_of

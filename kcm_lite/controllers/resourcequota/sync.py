@@ -105,7 +105,10 @@ def watch_kinds(qc: QuotaController) -> None:
 
 
 def stir_by(qc: QuotaController, kind: type[Object]) -> None:
-    """Make any event for a kind enable the next periodic recalculation, if quotas exist."""
+    """Watch a kind, so that the next periodic recalculation is not skipped if its objects change.
+
+    Changes are ignored while no ResourceQuota exists.
+    """
 
     def stir(*_: object) -> None:
         qc.stirred.set()
@@ -115,7 +118,7 @@ def stir_by(qc: QuotaController, kind: type[Object]) -> None:
 
 
 def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
-    """Start watching Secrets, which kcm-lite otherwise only stores, once a quota limits them."""
+    """Start watching Secrets once a quota limits them. Otherwise, kcm-lite only stores Secrets."""
     secret = plain("v1", "Secret")
     if secret is None or secret.type in qc.watched:
         return

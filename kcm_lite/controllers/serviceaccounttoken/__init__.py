@@ -1,4 +1,4 @@
 """The token controller populates token Secrets and deletes them with their ServiceAccount.
 
-The implementation is in ``sync``.
+The implementation is in the ``sync`` module.
 """

@@ -1,7 +1,8 @@
 """Populate service account token Secrets, and delete those whose ServiceAccount is gone.
 
 Pods do not need such Secrets: kubelets request short-lived tokens for them. Programs outside the
-cluster do, and some charts wait for them. See: upstream ``pkg/controller/serviceaccount``.
+cluster do need these Secrets, and some Helm charts wait for them to be populated. See: upstream
+``pkg/controller/serviceaccount``.
 """
 
 from __future__ import annotations

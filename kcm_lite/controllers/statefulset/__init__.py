@@ -1,4 +1,6 @@
-"""The StatefulSet controller manages pods with stable names and storage. Start with `sync`.
+"""The StatefulSet controller manages pods with stable names and storage.
+
+Start reading at the `sync` module.
 
 - `types`: the controller's state and feature gates.
 - `handlers`: event handlers that enqueue StatefulSets.

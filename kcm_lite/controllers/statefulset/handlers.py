@@ -45,7 +45,10 @@ def delete_pod(ssc: StatefulSetController, obj: Pod | Tombstone[Pod]) -> None:
 
 
 def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
-    """Enqueue a pod's StatefulSet, and requeue for when a newly ready pod becomes available."""
+    """Enqueue the StatefulSet of an updated pod.
+
+    If the pod has just become ready, also schedule a sync for the time when it becomes available.
+    """
     before, after = old.metadata, cur.metadata
     if before.resource_version == after.resource_version:
         return  # a resync, not a change

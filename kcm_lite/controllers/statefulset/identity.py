@@ -63,7 +63,10 @@ def revision_of(pod: Pod) -> str:
 
 
 def new_pod(view: View, number: int) -> Pod:
-    """Build the pod for an ordinal, from the old template if the update has not reached it."""
+    """Build the pod for an ordinal.
+
+    The pod uses the old template if the rolling update has not reached that ordinal.
+    """
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     old = first_ordinal(sts)
     if rolling is not None:

@@ -1,8 +1,8 @@
 """Decide which StatefulSet pod to create, wait for, delete or replace next.
 
 With the ``OrderedReady`` policy, the controller changes one pod at a time and waits for it. With
-``Parallel``, it does not wait. A rolling update starts at the highest ordinal and waits under
-either policy. See: upstream ``stateful_set_control.go``.
+``Parallel``, it does not wait. A rolling update starts at the highest ordinal and, under either
+policy, waits for replaced pods before it continues. See: upstream ``stateful_set_control.go``.
 """
 
 from __future__ import annotations
@@ -102,7 +102,11 @@ async def manage_replicas(
 async def run_for_all(
     sts: StatefulSet, pods: Sequence[Pod], step: Step
 ) -> tuple[bool, Exception | None]:
-    """Run a step on each pod in order until it returns True, or in batches for ``Parallel``."""
+    """Call ``step`` for each pod, according to the pod management policy.
+
+    With ``OrderedReady``, pods are processed in order until a call returns True or fails. With
+    ``Parallel``, they are processed in slow-start batches.
+    """
     if is_ordered(sts):
         for pod in pods:
             try:

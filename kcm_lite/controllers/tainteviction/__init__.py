@@ -1,4 +1,6 @@
-"""The taint eviction controller deletes pods that do not, or no longer, tolerate a node's taints.
+"""The taint eviction controller deletes pods that do not tolerate their node's taints.
 
-The logic is in ``sync``, and ``timers`` holds the scheduled evictions.
+It also deletes pods whose tolerations have expired.
+
+The logic is in the ``sync`` module, and ``timers`` holds the scheduled evictions.
 """

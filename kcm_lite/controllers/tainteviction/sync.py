@@ -1,6 +1,6 @@
 """Evict pods from tainted nodes when their tolerations expire.
 
-Only taints with the effect NoExecute count. See: chapter *When a node dies*; upstream
+Only taints with the effect NoExecute cause evictions. See: chapter *When a node dies*; upstream
 ``pkg/controller/tainteviction``.
 """
 

@@ -1,6 +1,6 @@
 """The TTL-after-finished controller deletes finished Jobs after ``ttlSecondsAfterFinished``.
 
-The implementation is in ``sync``.
+The implementation is in the ``sync`` module.
 """
 
 from kcm_lite._moved import names_of

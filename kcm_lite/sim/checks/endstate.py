@@ -1,4 +1,6 @@
-"""Normalize a cluster's final state, without random or timing-dependent fields, for comparison.
+"""Normalize a cluster's final state so that runs can be compared.
+
+Fields that are random or that depend on timing are omitted.
 
 >>> state = end_state(cluster)                        # doctest: +SKIP
 >>> print(state)

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, contextmanager
 
 @contextmanager
 def on_shutdown(callback: Callable[[], object]) -> Iterator[None]:
-    """Call ``callback`` on either signal, and restore the previous handlers afterwards."""
+    """Call ``callback`` on SIGINT or SIGTERM, and restore the previous handlers afterwards."""
     numbers = (signal.SIGINT, signal.SIGTERM)
     previous = [signal.signal(number, lambda *_: callback()) for number in numbers]
     try:
@@ -22,14 +22,17 @@ def on_shutdown(callback: Callable[[], object]) -> Iterator[None]:
 
 @contextmanager
 def shutdown_event() -> Iterator[asyncio.Event]:
-    """Yield an event that either signal sets. ``loop.add_signal_handler`` is Unix-only."""
+    """Yield an event that is set when the process receives SIGINT or SIGTERM.
+
+    This function avoids ``loop.add_signal_handler``, which is available only on Unix.
+    """
     loop, event = asyncio.get_running_loop(), asyncio.Event()
     with on_shutdown(lambda: loop.call_soon_threadsafe(event.set)):
         yield event
 
 
 def interruptible() -> AbstractContextManager[None]:
-    """Let either signal raise `KeyboardInterrupt`, around a call that blocks the event loop."""
+    """Make SIGINT and SIGTERM raise `KeyboardInterrupt` while a call blocks the event loop."""
 
     def interrupt() -> None:
         raise KeyboardInterrupt

@@ -69,7 +69,7 @@ class LiveCluster(ManagedCluster):
 
 @contextmanager
 def signals(stop: threading.Event) -> Iterator[None]:
-    """Set ``stop`` on SIGINT and SIGTERM."""
+    """Set the ``stop`` event when the process receives SIGINT or SIGTERM."""
     with on_shutdown(stop.set):
         yield
 

@@ -190,7 +190,7 @@ class Replicas:
         process.freeze(False)
 
     def cut(self, name: str) -> None:
-        """Cut a manager off from the API server, until `heal`."""
+        """Disconnect a manager from the API server until `heal` is called."""
         self._alive(name).cut_off_network()
         self._note(name, "cut off from the API server")
 

@@ -41,7 +41,10 @@ def is_sidecar(container: Container) -> bool:
 
 
 def helpers(spec: PodSpec) -> tuple[str, ...]:
-    """Return the containers whose name or image suggests a sidecar, unless all of them do."""
+    """Return the containers that look like sidecars, based on their names or images.
+
+    If every container looks like a sidecar, the result is empty.
+    """
     found = tuple(c.name for c in spec.containers if _is_helper(c))
     return found if len(found) < len(spec.containers) else ()
 

@@ -43,7 +43,10 @@ class Heartbeats:
         self.server.subscribe(Node, self.on_node)
 
     def on_node(self, event: WatchEvent) -> None:
-        """Start heartbeats for a new node, or stop tracking a deleted one and leave its Lease."""
+        """Start heartbeats for a new node, or stop tracking a deleted node.
+
+        A deleted node's Lease is left in place.
+        """
         node = event.object
         assert isinstance(node, Node)
         if event.type == "ADDED" and node.metadata.name not in self._since:

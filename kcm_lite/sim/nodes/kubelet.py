@@ -213,12 +213,15 @@ class Kubelets:
             return  # another client changed the pod, and a watch event will follow
 
     def fall_silent(self, node: str, last: float | None = None) -> None:
-        """Stop a node's kubelet. For ``last``, see `Heartbeats.stop`."""
+        """Stop a node's kubelet. `Heartbeats.stop` describes the ``last`` argument."""
         self.machines.set_frozen(node, True)
         self.hearts.stop(node, last)
 
     def resume(self, node: str, *, ready: bool = True) -> None:
-        """Resume a kubelet, which reports its node and pods and runs deferred transitions."""
+        """Resume a stopped kubelet.
+
+        The kubelet reports the status of its node and pods, and runs any deferred pod transitions.
+        """
         now = self.clock.time()
         self.machines.set_frozen(node, False)
         self.hearts.resume(node)
@@ -341,7 +344,10 @@ class Kubelets:
         reason: str = "",
         message: str = "",
     ) -> None:
-        """Terminate a pod's containers. The phase is Succeeded for exit code 0, else Failed."""
+        """Terminate a pod's containers.
+
+        The pod's phase becomes Succeeded if the exit code is 0, and Failed otherwise.
+        """
         now = self.clock.timestamp()
         if seen.ready or seen.ready_since is None:
             seen.ready, seen.ready_since = False, now

@@ -161,7 +161,9 @@ def check_load(value: Any, path: str, problems: list[Problem]) -> tuple[Load, ..
 
 
 def parse_load(value: Iterable[Load | Mapping[str, Any]]) -> tuple[Load, ...]:
-    """Convert mappings in the scenario format to `Load` objects, keeping existing ones.
+    """Convert mappings in the scenario format to `Load` objects.
+
+    Entries that are already `Load` objects are returned unchanged.
 
     Raises:
         BadInput: An entry is invalid.

@@ -20,7 +20,7 @@ NO_DOMAIN = f"{UNEVEN} (missing required label)"
 
 
 class Neighbours(NamedTuple):
-    """The pod counts needed to schedule one pod.
+    """The pod counts per topology domain that the scheduler uses to filter nodes for a pod.
 
     Attributes:
         spread: Each spread constraint, its pod counts and whether it selects this pod.
@@ -38,7 +38,10 @@ class Neighbours(NamedTuple):
 
 
 def neighbours_of(occupancy: Occupancy, pod: Pod, demands: Demands) -> Neighbours | None:
-    """Return the counts to check for a pod, or None if other pods do not constrain it."""
+    """Count the existing pods that affect where a pod can be scheduled.
+
+    Return None if no inter-pod affinity, anti-affinity or topology spread constraint applies.
+    """
     repelling = occupancy.repelling(pod)
     if not demands.neighbours:
         return Neighbours([], [], False, [], repelling) if repelling else None
@@ -87,7 +90,10 @@ def _spread(occupancy: Occupancy, pod: Pod, demands: Demands) -> list[tuple[Spre
 
 
 def objection(found: Neighbours, node: str, labels: Mapping[str, str]) -> tuple[str, bool] | None:
-    """Return why a pod does not fit a node, and whether that also holds if the node is empty."""
+    """Return the reason why a pod does not fit a node, or None if it fits.
+
+    The reason is paired with a flag that is True if removing the node's pods would not help.
+    """
     for spread, tally, own in found.spread:
         if spread.topology_key not in labels:
             return NO_DOMAIN, True

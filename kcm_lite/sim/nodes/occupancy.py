@@ -39,7 +39,7 @@ class Tally:
         self._levels = Counter({0: len(self.counts)})  # number of domains with each pod count
 
     def shift(self, node: str, by: int) -> None:
-        """Add ``by`` to the count of a node's domain."""
+        """Adjust the pod count of a node's topology domain by the given amount."""
         domain = self.domains.get(node)
         if domain is not None:
             before = self.counts[domain]
@@ -52,11 +52,11 @@ class Tally:
 
     @property
     def least(self) -> int:
-        """The lowest count of any domain."""
+        """The lowest pod count in any topology domain."""
         return min(self._levels, default=0)
 
     def near(self, node: str) -> int | None:
-        """Return the count of a node's domain, or None if the node is in no domain."""
+        """Return the pod count of a node's topology domain, or None if the node has no domain."""
         domain = self.domains.get(node)
         return None if domain is None else self.counts[domain]
 

@@ -129,7 +129,7 @@ def _drawn(
 
 
 def matches(match: Match, pod: Pod, index: int) -> bool:
-    """Return whether a pod satisfies every field of a match except ``share``."""
+    """Return whether a pod meets an override's match criteria, ignoring ``share``."""
     meta = pod.metadata
     return (
         (match.index is None or index in match.index)
@@ -177,7 +177,7 @@ EXIT = record(
 
 
 def exits(value: Any, path: str, problems: list[Problem]) -> dict[str, Exit | None]:
-    """Parse per-container exits, which do not allow ranges."""
+    """Parse the exit settings of individual containers. Their run times cannot be ranges."""
     out: dict[str, Exit | None] = {}
     for name, raw in mapping(value, path, problems).items():
         end = optional(EXIT)(raw, f"{path}.{name}", problems)

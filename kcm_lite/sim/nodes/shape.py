@@ -44,7 +44,7 @@ class NodeShape(Struct, frozen=True, kw_only=True):
         return {**CAPACITY, **self.allocatable} if self.allocatable else CAPACITY
 
     def labels_of(self, number: int) -> dict[str, str]:
-        """Return the labels for a node number, starting at 1."""
+        """Return the labels for the node with the given number. Nodes are numbered from 1."""
         return {key: values[(number - 1) % len(values)] for key, values in self.labels.items()}
 
 

@@ -104,7 +104,10 @@ class Draft:
 
 
 def gather(drafts: Iterable[Draft], within: float) -> list[Draft]:
-    """Merge drafts with the same kind and object that start at most ``within`` seconds apart.
+    """Merge similar events that occur close together into a single animation step.
+
+    Two drafts are merged if they have the same kind and object, and their start times differ by no
+    more than the number of seconds given by ``within``.
 
     The merged draft takes the position of the first one. This reorders any intervening events by
     milliseconds, which is not noticeable. Drafts are not merged if an intervening event changes the
@@ -132,7 +135,10 @@ def gather(drafts: Iterable[Draft], within: float) -> list[Draft]:
 
 
 def absorb(drafts: Iterable[Draft]) -> list[Draft]:
-    """Merge each unnarrated draft into the preceding step, or else into the first step."""
+    """Merge each draft that has no narration into the preceding step.
+
+    If there is no preceding step, the draft is merged into the first step.
+    """
     told: list[Draft] = []
     early: list[Change] = []
     for draft in drafts:

@@ -1,8 +1,8 @@
 """Animate a whole cluster from its trace.
 
 The animation shows every request that creates, deletes or schedules an object or changes its spec,
-every pod state, and the watch event that triggers each sync. A controller's status update appears
-without a message of its own. Syncs that change nothing are omitted.
+every pod state, and the watch event that triggers each sync. When a controller updates a status,
+the animation shows the result but not the request. Syncs that change nothing are omitted.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Animate the keys that move between a work queue's three collections, from its trace.
+"""Use a work queue's trace to animate how keys move between the queue's three collections.
 
 A delayed key appears only when its delay expires.
 """
@@ -47,7 +47,7 @@ STEPS = {
 
 
 def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:
-    """Yield a beat for each step of one queue, oldest first."""
+    """Yield an animation step for each operation on a work queue, in chronological order."""
     dirty: set[str] = set()
     held: set[str] = set()
     told: set[str] = set()

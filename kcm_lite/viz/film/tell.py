@@ -1,7 +1,7 @@
 """The narration of an animation: a sentence for each step and a label for each message.
 
-The first step of each kind is explained in full and stays long enough to read. Later steps of that
-kind get a shorter sentence.
+The first step of each kind is explained in full and stays on screen long enough to read. Later
+steps of that kind get a shorter sentence.
 """
 
 from __future__ import annotations
@@ -152,7 +152,7 @@ def _beat(draft: Draft, words: Words, *, new: bool) -> Beat:
 
 
 def hold(say: str, legs: int, *, new: bool) -> float:
-    """Return a step's duration, allowing for message travel and for reading new narration."""
+    """Return how long to show a step, so that its messages arrive and new narration can be read."""
     reading = len(say.split()) / WORDS_A_SECOND + 0.6 if new else 0.0
     return round(max(SHORTEST, 0.45 * legs + 0.5, reading), 1)
 
