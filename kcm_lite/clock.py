@@ -130,7 +130,7 @@ class Driven(Loop):
         return chain(repeat(None, self._limit_steps), _accuse(self, self._limit_steps))
 
     def run_for(self, seconds: float) -> None:
-        """Run for ``seconds`` from now."""
+        """Run the loop for the given number of virtual seconds."""
         end = self._ns + round(seconds * SECOND)
         self._advance(end)
         self._ns = end

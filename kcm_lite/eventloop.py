@@ -2,7 +2,7 @@
 
 """An asyncio event loop whose time advances only when ``spin`` runs.
 
-Each class extends the previous one, and ``kcm_lite.clock`` builds its clock on the last.
+Each class extends the previous one, and ``kcm_lite.clock`` extends the last class.
 Attributes with a leading underscore are private to these two modules.
 
 See: chapter *Virtual time*.
@@ -153,7 +153,7 @@ class NumberedTask(asyncio.Task[T]):
 
 
 class Tasks(Callbacks):
-    """The loop's futures and tasks; the tasks are numbered and kept alive."""
+    """Creates the loop's futures and tasks. It numbers each task and keeps a reference to it."""
 
     def __init__(self, start: datetime) -> None:
         super().__init__(start)
@@ -179,7 +179,7 @@ class Tasks(Callbacks):
 
 # %% book/03_virtual_time.ipynb#a425c62e
 class Loop(Tasks):
-    """A complete event loop, which ``spin`` drives."""
+    """A complete asyncio event loop. Call the ``spin`` function to run it."""
 
     _running = _closed = False
 

@@ -59,7 +59,7 @@ def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
 
 # %% book/04b_admission_and_the_wire.ipynb#3b6689df
 def live_namespace(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Reject creates in a namespace that does not exist or is terminating."""
+    """Reject create requests in a namespace that does not exist or is terminating."""
     name = obj.metadata.namespace
     if not name:
         return obj

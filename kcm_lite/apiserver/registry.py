@@ -103,30 +103,30 @@ MODIFIED = (
 
 
 def kind_name(kind: type[Object]) -> str:
-    """Return a kind with its group: ``Pod``, ``ReplicaSet.apps``."""
+    """Return a kind's name with its API group, such as ``Pod`` or ``ReplicaSet.apps``."""
     group = kind.API_VERSION.rpartition("/")[0]
     return f"{kind.KIND}.{group}" if group else kind.KIND
 
 
 def not_found(resource: Resource, name: str) -> NotFound:
-    """Return the 404 for an object."""
+    """Return the 404 error for an object that does not exist."""
     return NotFound(f"{resource.group_resource} {quote(name)} not found")
 
 
 def conflict(resource: str, name: str, why: str) -> Conflict:
-    """Return the 409 for a conflicting write."""
+    """Return the 409 error for a conflicting write."""
     return Conflict(f"Operation cannot be fulfilled on {resource} {quote(name)}: {why}")
 
 
 def invalid(kind: type[Object], name: str, causes: Iterable[Cause]) -> Invalid:
-    """Return the 422 that lists all validation errors."""
+    """Return a 422 error that lists all validation errors."""
     causes = tuple(causes)
     message = f"{kind_name(kind)} {quote(name)} is invalid: {aggregate(causes)}"
     return Invalid(message, causes=causes)
 
 
 def already_exists(resource: Resource, taken: Object, *, generated: bool) -> AlreadyExists:
-    """Return the 409 for a create whose name is taken."""
+    """Return the 409 error for a create request that uses an existing object's name."""
     message = f"{resource.group_resource} {quote(taken.metadata.name)} already exists"
     if generated:
         message += ", the server was not able to generate a unique name for the object"

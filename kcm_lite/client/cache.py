@@ -255,7 +255,7 @@ class Lister(Generic[T]):
         return found
 
     def list(self, namespace: str = "", selector: Selector | None = None) -> list[T]:
-        """List the objects that match a label selector. An empty namespace means all."""
+        """List the objects that match a label selector. By default, search all namespaces."""
         if not namespace:
             found = self._indexer.list()
         elif NAMESPACE_INDEX in self._indexer.functions:

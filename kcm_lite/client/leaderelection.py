@@ -153,7 +153,7 @@ def observe(elector: LeaderElector, record: LeaderElectionRecord) -> None:
 
 
 def is_lease_valid(elector: LeaderElector, now: float) -> bool:
-    """Whether the last observed change is more recent than the lease duration."""
+    """Whether the time since the last observed change is less than the lease duration."""
     end = elector.observed_time + elector.observed_record.lease_duration_seconds
     return round(end - now, 9) > 0
 
@@ -311,7 +311,7 @@ async def release(elector: LeaderElector) -> bool:
 
 # %% book/01b_leader_election.ipynb#c108282d
 async def run(elector: LeaderElector) -> None:
-    """Acquire the lease and run the work until the lease is lost or the task is cancelled."""
+    """Acquire the lease, then act as leader until the lease is lost or the task is cancelled."""
     config = elector.config
     with ending(config.callbacks.on_stopped_leading):
         await acquire(elector)

@@ -155,7 +155,7 @@ class Audience(Generic[T]):
 
 # %% book/05_informers.ipynb#e0fb2f23
 class InOrder(Generic[T]):
-    """The current FIFO: applies events in order, and a new list atomically."""
+    """The FIFO queue of v1.36, which applies events in order and applies a list atomically."""
 
     def __init__(self, indexer: Indexer[T], processor: SharedProcessor[T]) -> None:
         self.indexer, self.processor = indexer, processor

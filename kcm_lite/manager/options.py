@@ -1,6 +1,6 @@
 # Generated from book/02_options.ipynb by tools/tangle.py; edit it there.
 
-"""Options: groups of settings that point into the component config, for flags to overwrite.
+"""Options, which refer to settings in the component config so that flags can overwrite them.
 
 See: chapter *Options to config*; upstream ``cmd/kube-controller-manager/app/options``.
 """

@@ -62,7 +62,7 @@ def read_row(line: str) -> ControllerDescriptor:
 
 
 def new_controller_descriptors() -> dict[str, ControllerDescriptor]:
-    """Return the descriptors by name: upstream's in their order, then custom controllers."""
+    """Return the descriptors by name, in upstream's order, with custom controllers last."""
     rows = {row.name: row for row in map(read_row, TABLE)}
     own = (name for name in CONTROLLERS if name not in rows)
     return rows | {name: ControllerDescriptor(name, (short_name(name),)) for name in own}

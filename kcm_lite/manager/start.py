@@ -182,7 +182,8 @@ async def shut_down(context: ManagerContext) -> None:
     """Cancel all of the manager's tasks and wait for them to finish.
 
     Raises:
-        RuntimeError: A task outlasted the shutdown timeout. A timeout of 0 waits forever.
+        RuntimeError: A task was still running when the shutdown timeout expired.
+            If the timeout is 0, the function waits indefinitely.
     """
     tasks, seconds = list(context.crew.tasks), context.config.controller_shutdown_timeout
     for task in tasks:
@@ -291,7 +292,8 @@ BEHAVIOURS = {
 def gates_for(gates: FeatureGates) -> Gates:
     """Translate feature gates into the switches that the controllers read.
 
-    A Boolean switch follows its gate. Any other switch takes its 1.22 value if the gate is off.
+    A Boolean switch has the same value as its feature gate. A switch of any other type uses
+    the value from Kubernetes 1.22 if its feature gate is disabled.
     """
 
     def chosen(controller: str) -> Any:

@@ -86,8 +86,8 @@ def refuse(flag: str, wrong: Callable[[Any], object], text: str) -> Check:
     Args:
         flag: The flag's name.
         wrong: Returns a truthy result if the value is invalid.
-        text: The message template. It can use ``flag``, the value ``v``,
-            the value as JSON ``q``, and the result of ``wrong``.
+        text: The message template. Its placeholders are ``flag`` (the flag's name), ``v`` (its
+            value), ``q`` (the value as JSON) and ``wrong`` (the result of calling ``wrong``).
     """
 
     def check(values: Values, names: Names) -> Iterator[Problem]:

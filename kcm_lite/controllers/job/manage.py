@@ -143,7 +143,7 @@ ENV = {
 
 @by_identity
 def pod_template(template: PodTemplateSpec, indexed: bool, tracked: bool) -> PodTemplateSpec:
-    """Return the template with the tracking finalizer and the index variable, as requested.
+    """Return the template, optionally adding the finalizer and the index environment variable.
 
     The result is cached, so that all pods of a Job share its parts in memory.
     """

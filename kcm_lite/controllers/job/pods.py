@@ -126,7 +126,7 @@ def fail_job_message(job: Job, pods: Sequence[Pod]) -> str:
 
 # %% book/08b_job_rules.ipynb#772892ce
 def succeeded_indexes(job: Job, pods: Iterable[Pod]) -> tuple[Intervals, Intervals]:
-    """Return the succeeded indexes, first without and then with newly succeeded pods."""
+    """Return the succeeded indexes before and after counting the newly succeeded pods."""
     before = parse_indexes(job.status.completed_indexes, job.spec.completions or 0)
     new = (
         completion_index(pod)

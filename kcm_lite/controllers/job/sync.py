@@ -78,7 +78,7 @@ from kcm_lite.trace import Trace
 
 # %% book/08_job.ipynb#6d260209
 def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
-    """Build a sync's view from the status and from the pods that it does not cover yet."""
+    """Build a sync's view from the Job's status and the pods that are not yet recorded in it."""
     active, status = filter_active_pods(pods), job.status
     uncounted = status.uncounted_terminated_pods or NOTHING
     if status.uncounted_terminated_pods is None:

@@ -110,7 +110,7 @@ async def remove_tracking_finalizers(
 
 # %% book/08_job.ipynb#793b5525
 def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
-    """Return the status with UIDs moved into the counters, except those in ``waiting``.
+    """Return a status in which the recorded pods are counted, except those in ``waiting``.
 
     Args:
         status: The current status.

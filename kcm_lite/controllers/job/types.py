@@ -184,7 +184,7 @@ class View(PodView):
     Attributes:
         uncounted: ``status.uncountedTerminatedPods`` at the start of the sync.
         succeeded: The number of successes, including those not yet in the status.
-        failed: The same for failures, excluding those that the pod failure policy ignores.
+        failed: The number of failures, excluding those that the pod failure policy ignores.
         record: The consecutive failures, which determine the backoff.
         end: The condition with which the Job finishes, or None if it keeps running.
         indexes_before: The indexes that had succeeded before this sync.

@@ -70,7 +70,7 @@ async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
 
     Raises:
         ConsistencyError: The caches do not contain the last sync's writes; nothing was done.
-        Exception: Claiming, creating or deleting a pod failed, or the status update did.
+        Exception: Claiming, creating or deleting a pod failed, or the status update failed.
     """
     stale = None if rsc.metrics is None else rsc.metrics.stale_syncs
     ensure_ready(rsc.consistency, key, stale)
