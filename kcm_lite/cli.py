@@ -16,7 +16,7 @@ from dataclasses import fields
 from datetime import UTC, datetime
 from io import TextIOWrapper
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from kcm_lite import __version__
 from kcm_lite._extras import install_hint
@@ -28,6 +28,8 @@ from kcm_lite.sim.command.texts import EPILOG, START
 if TYPE_CHECKING:  # slow to import
     from kcm_lite.manager.config import CompletedConfig
     from kcm_lite.sim.command import reading
+
+_PATHS = "FILE|DIR|-"
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -65,9 +67,21 @@ def _forget_output() -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
+class _Parser(EscapingParser):
+    """An argument parser that explains what to pass when the input files are missing."""
+
+    def error(self, message: str) -> NoReturn:
+        if message.endswith(f"required: {_PATHS}"):
+            message = (
+                "no input was specified; pass a manifest or scenario file, a directory, or - for "
+                'standard input. To try a built-in example, run "kcm-lite simulate example:web"'
+            )
+        super().error(message)
+
+
 def parser() -> argparse.ArgumentParser:
     """Return the command-line parser."""
-    top = EscapingParser(
+    top = _Parser(
         prog="kcm-lite",
         description="The Kubernetes controller manager, rebuilt in Python to run in virtual time.",
         epilog=START,
@@ -104,14 +118,12 @@ def parser() -> argparse.ArgumentParser:
         "example:web",
     )
     ready.set_defaults(run=_examples)
-    _add(
-        ready, "--write", "FOLDER", "copy the examples to this directory so that you can edit them"
-    )
+    _add(ready, "--write", "DIR", "copy the examples to this directory so that you can edit them")
     sim.set_defaults(run=_simulate)
     sim.add_argument(
         "paths",
         nargs="+",
-        metavar="FILE|DIR|-",
+        metavar=_PATHS,
         help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
         "scenario; use - for standard input and example:NAME for a built-in example",
     )
@@ -122,8 +134,8 @@ def parser() -> argparse.ArgumentParser:
         "TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
         "(default: the scenario's duration, or 60s). With a what-if option or a Job, the "
-        "default is to run until the cluster is idle, for up to an hour, or longer if the "
-        "durations you specify require it",
+        "default is to run until the cluster is idle. Such a run is limited to one hour. The "
+        "limit is extended if your options or manifests specify long durations",
         arguments.duration,
     )
     _add(
@@ -138,14 +150,16 @@ def parser() -> argparse.ArgumentParser:
     _add(sim, "--release", "X.Y", rules, arguments.release)
     rate = (
         "maximum API requests per second for each controller; 0 disables rate limiting "
-        "(default: 20, as in Kubernetes)"
+        "(default: 20, as in Kubernetes). With a scenario, the default is 1000 unless the "
+        "scenario sets its own limit"
     )
     _add(sim, "--qps", "N", rate, arguments.rate)
     _add(
         sim,
         "--burst",
         "N",
-        "maximum burst of API requests for each controller (default: 30)",
+        "maximum burst of API requests for each controller (default: 30). With a scenario, the "
+        "default is 1000 unless the scenario sets its own limit",
         arguments.burst,
     )
     _add(
@@ -251,7 +265,7 @@ QUESTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
     ),
     (
         "--fail-ready",
-        "SHARE",
+        "PERCENT",
         arguments.share,
         "percentage of pods that never become ready, e.g. 20%%; with --set-image, only pods "
         "with the new image are affected",
@@ -284,7 +298,7 @@ QUESTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
     ),
     (
         "--fail",
-        "SHARE",
+        "PERCENT",
         arguments.share,
         "percentage of Job or CronJob pods that fail, e.g. 30%%",
     ),

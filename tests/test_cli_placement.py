@@ -192,7 +192,7 @@ def test_a_scenario_says_what_nodes_have() -> None:
         ("{labels: {zone: 1}}", "node.labels.zone: got 1, want a string"),
         ("{labels: {zone: [a b]}}", "node.labels.zone: got"),
         ("{size: 3}", "node.size"),
-        ("{taints: [{key: k}]}", "node.taints[0].effect: is missing"),
+        ("{taints: [{key: k}]}", "node.taints[0].effect: the required key"),
     ],
 )
 def test_a_scenario_that_describes_no_node(shape: str, want: str) -> None:

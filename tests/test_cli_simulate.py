@@ -43,7 +43,7 @@ def test_a_manifest_gives_a_timeline_and_the_final_state(tmp_path: Path, capsys:
     path = write(tmp_path / "web.yaml", SECRET, replica_set(3), pod(), WIDGET)
     code, out, err = call(capsys, path)
     assert (code, err) == (0, "")
-    assert "default  (3 nodes, seed 0, client limits 20/30)" in out
+    assert "default  (3 nodes, seed 0, QPS 20, burst 30)" in out
     assert "00:02.0  ReplicaSet/web: 3 pods ready" in out
     assert "stored, not simulated: Secret/web, Widget/api\n" in out
     assert "after 01:00.0" in out
@@ -69,7 +69,7 @@ def test_a_golden_scenario_runs_unchanged(capsys: Capture) -> None:
     code, out, _ = call(capsys, str(OWN / "scenarios" / "rs-down-notready.yaml"))
     assert code == 0
     assert out.startswith("rs-down-notready: victim: the Running pod that is not ready  (3 nodes")
-    assert "client limits 1000/1000" in out
+    assert "QPS 1000, burst 1000" in out
     assert "00:08.0  ReplicaSet/web: 1 pod being deleted (replicaset-controller)" in out
 
 
@@ -92,7 +92,7 @@ def test_a_scenario_goes_with_manifests(tmp_path: Path, capsys: Capture) -> None
     plan = scenario(tmp_path, actions=[scale], nodes=1, seed=3)
     code, out, _ = call(capsys, manifest, "--scenario", plan)
     assert code == 0
-    assert "s  (1 node, seed 3, client limits 1000/1000)" in out
+    assert "s  (1 node, seed 3, QPS 1000, burst 1000)" in out
     assert "user sets spec.replicas 3 -> 1" in out
     code, _, err = call(capsys, plan, "--scenario", manifest)
     assert (
@@ -106,15 +106,15 @@ def test_options_win_over_the_scenario(tmp_path: Path, capsys: Capture) -> None:
     args = ("--until", "2m", "--seed", "9", "--nodes", "5", "--qps", "7", "--burst", "8")
     code, out, _ = call(capsys, plan, *args)
     assert code == 0
-    assert "s  (5 nodes, seed 9, client limits 7/8)" in out and "after 02:00.0" in out
-    assert "client limits none" in call(capsys, plan, "--qps", "0")[1]
+    assert "s  (5 nodes, seed 9, QPS 7, burst 8)" in out and "after 02:00.0" in out
+    assert "no rate limit" in call(capsys, plan, "--qps", "0")[1]
 
 
 def test_an_end_before_what_is_expected_is_refused(tmp_path: Path, capsys: Capture) -> None:
     plan = scenario(tmp_path, expect=[{"at": 8, "pods": {}, "count": 0}])
     assert call(capsys, plan, "--until", "8")[0] == 0
     code, out, err = call(capsys, plan, "--until", "7")
-    assert (code, out) == (2, "") and "expect[0].at: is after the end of the run (until" in err
+    assert (code, out) == (2, "") and "expect[0].at: the assertion starts after the end" in err
 
 
 def test_a_failed_expectation_is_exit_1_with_what_happened_around_it(

@@ -622,11 +622,11 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             "--set-image: found several workloads; set --target to one of deployment/web, "
             "job/batch",
         ),
-        (TWO, ["--scale", "1", "--target", "web"], '--target: got "web", want one of deployment/w'),
+        (TWO, ["--scale", "1", "--target", "web"], '--target: workload "web" was not found'),
         (
             TWO,
             ["--scale", "1", "--target", "deployment/wep"],
-            'want one of deployment/web, deployment/api (did you mean "deployment/web"?)',
+            '(did you mean "deployment/web"?); available: deployment/web, deployment/api',
         ),
         (
             [SECRET],
@@ -637,53 +637,61 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--exit-code", "1"],
-            "--exit-code: cannot be used with deployment/web; supported kinds: Job, CronJob",
+            "--exit-code: this option cannot be used with deployment/web; "
+            "supported kinds: Job, CronJob",
         ),
         (
             [deployment()],
             ["--fail", "1%"],
-            "--fail: cannot be used with deployment/web; supported kinds: Job, CronJob",
+            "--fail: this option cannot be used with deployment/web; supported kinds: Job, CronJob",
         ),
         (
             [deployment()],
             ["--duration", "5s"],
-            "--duration: cannot be used with deployment/web; supported kinds: Job, CronJob",
+            "--duration: this option cannot be used with deployment/web; "
+            "supported kinds: Job, CronJob",
         ),
         (
             [job()],
             ["--set-image", "a:1"],
-            "--set-image: cannot be used with job/batch; supported kinds: Deployment, StatefulSet,",
+            "--set-image: this option cannot be used with job/batch; "
+            "supported kinds: Deployment, StatefulSet,",
         ),
         (
             [job()],
             ["--fail-ready", "1%"],
-            "--fail-ready: cannot be used with job/batch; supported kinds: Deployment, "
+            "--fail-ready: this option cannot be used with job/batch; supported kinds: Deployment, "
             "ReplicaSet, Replication",
         ),
         (
             [job()],
             ["--ready", "5s"],
-            "--ready: cannot be used with job/batch; supported kinds: Deployment, "
+            "--ready: this option cannot be used with job/batch; supported kinds: Deployment, "
             "ReplicaSet, Replication",
         ),
         (
             [job()],
             ["--scale", "3"],
-            "--scale: cannot be used with job/batch; supported kinds: Deployment, "
+            "--scale: this option cannot be used with job/batch; supported kinds: Deployment, "
             "ReplicaSet, Replication",
         ),
         (
             [replica_set()],
             ["--set-image", "a:1"],
-            "--set-image: cannot be used with replicaset/web; supported kinds: Deployment, "
+            "--set-image: this option cannot be used with replicaset/web; "
+            "supported kinds: Deployment, "
             "StatefulSet",
         ),
-        ([deployment()], ["--target", "deployment/web"], "--target: requires one of --set-image,"),
-        ([deployment()], ["--at", "5"], "--at: requires --set-image, --scale or --do"),
+        (
+            [deployment()],
+            ["--target", "deployment/web"],
+            "--target: this option requires one of --set-image,",
+        ),
+        ([deployment()], ["--at", "5"], "--at: this option requires --set-image, --scale or --do"),
         (
             [deployment()],
             ["--scale", "1", "--at", "2m", "--until", "1m"],
-            "--at: is after the end of the run (--until 60)",
+            "--at: this time is after the end of the run (--until 60)",
         ),
         ([deployment()], ["--set-image", "c="], '--set-image: got "c=", want [NAME=]IMAGE'),
         ([deployment()], ["--set-image", ""], '--set-image: got "", want [NAME=]IMAGE'),
@@ -712,7 +720,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--do", "undoo"],
-            '--do undoo.do: unknown value "undoo" (did you mean "undo"?); allowed: addNode, ',
+            '--do undoo.do: unknown value "undoo" (did you mean "undo"?)',
         ),
         (
             [deployment()],
@@ -720,7 +728,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             '--do: got "", want an action followed by its keys, e.g. "undo, at: 60"',
         ),
         ([deployment()], ["--do", "undo, toRevision: x"], '--do undo.toRevision: got "x", want a'),
-        ([deployment()], ["--do", "scale"], "--do scale.replicas: is missing"),
+        ([deployment()], ["--do", "scale"], "--do scale.replicas: the required key"),
         (
             [deployment()],
             ["--do", "pause, at: ["],
@@ -743,7 +751,11 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             "--do pause.at: got -1, want seconds or a dura",
         ),
         ([SECRET], ["--do", "pause"], "--do: the manifests contain no workload"),
-        ([{"id": "s", "until": 9}], ["--do", "undo"], "--do: cannot be used with a scenario; edit"),
+        (
+            [{"id": "s", "until": 9}],
+            ["--do", "undo"],
+            "--do: this option cannot be used with a scenario; edit",
+        ),
         (
             [deployment()],
             ["--release", "1.19"],
@@ -757,9 +769,13 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [{"id": "s", "until": 9}],
             ["--start", "5s"],
-            "--start: cannot be used with a scenario; edit its actions or kubelet section instead",
+            "--start: this option cannot be used with a scenario; edit the scenario's actions",
         ),
-        ([{"id": "s", "until": 9}], ["--at", "5s"], "--at: cannot be used with a scenario"),
+        (
+            [{"id": "s", "until": 9}],
+            ["--at", "5s"],
+            "--at: this option cannot be used with a scenario",
+        ),
         ([deployment()], ["--scale", "-1"], 'argument --scale: got "-1", want a whole number >='),
         ([deployment()], ["--scale", "1.5"], 'argument --scale: got "1.5", want a whole number'),
         ([deployment()], ["--at", "soon"], 'argument --at: got "soon", want seconds or a dura'),

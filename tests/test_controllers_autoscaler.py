@@ -204,7 +204,7 @@ def test_what_the_server_refuses() -> None:
         ({"metric": "cpu", "total": 1}, '"cpu" needs a target'),
         (cpu("much"), 'total: got "much", want a quantity'),
         (cpu({"soon": 1}), 'total.soon: got "soon", want'),
-        (cpu({}), "total: is empty"),
+        (cpu({}), "total: the mapping is empty"),
         (cpu(1, target="web"), 'got "web", want KIND/NAME'),
         (cpu(1, target="job/web"), "Job is not a scalable workload"),
         (cpu(1, object="a/b"), "cannot be combined with object"),

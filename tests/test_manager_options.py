@@ -367,7 +367,7 @@ def test_the_help_names_every_flag_of_the_table(columns: int) -> None:
     table = load(OWN / "options.json.gz")["flags"]
     wanted = [f["flag"] for f in table if not f["hidden"] and not f["openshift_only"]]
     lines = help_lines(flags_of(new_options()), columns)
-    shown = [m[1] for line in lines if (m := re.match(r"\s+(?:-\w, )?(--[\w-]+)", line))]
+    shown = [m[1] for line in lines if (m := re.match(r" {2,6}(?:-\w, )?(--[\w-]+)", line))]
     assert shown == wanted
     sections = [line[:-7].lower() for line in lines if line.endswith(" flags:")]
     assert sections == [s for s in SECTIONS if s != "deprecated"]

@@ -100,7 +100,7 @@ def test_examples_are_written_once(tmp_path: Path, capsys: pytest.CaptureFixture
     for path in folder.glob("[a-v]*"):
         path.unlink()
     assert main(["examples", "--write", str(folder)]) == 2
-    assert "web.yaml: already exists; no files were written" in capsys.readouterr().err
+    assert "web.yaml: the file already exists; no files were written" in capsys.readouterr().err
     assert [path.name for path in folder.iterdir()] == ["web.yaml"]
 
 

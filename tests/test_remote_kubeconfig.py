@@ -81,14 +81,14 @@ def test_everything_else_a_kubeconfig_may_say(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("user", "cluster", "more", "message"),
     [
-        ({}, {}, {"current-context": ""}, "current-context: is missing"),
+        ({}, {}, {"current-context": ""}, "current-context: this key is missing"),
         ({}, {}, {"current-context": "x"}, 'no entry named "x"; available: here, there'),
         ({}, {}, {"users": []}, 'users: no entry named "me"; available: none'),
         ({}, {"server": "one"}, {}, "server: got 'one', want an address"),
         ({}, {"certificate-authority": "none.pem"}, {}, "none.pem: No such file"),
         ({}, {"certificate-authority-data": "?"}, {}, "is not base64"),
         ({"auth-provider": {}}, {}, {}, "use exec"),
-        ({"exec": {"apiVersion": V1}}, {}, {}, "exec.command: is missing"),
+        ({"exec": {"apiVersion": V1}}, {}, {}, "exec.command: this key is missing"),
         ({"exec": {"command": "x", "apiVersion": "v0"}}, {}, {}, 'got "v0", want client.auth'),
         (
             {"exec": {"command": "x", "apiVersion": V1, "interactiveMode": "Always"}},

@@ -148,7 +148,7 @@ def test_apply_does_nothing_if_one_manifest_is_wrong() -> None:
     assert cluster.objects(ReplicaSet) == ()
     with pytest.raises(BadInput, match="unknown field"):
         cluster.apply(replica_set(1, selectr={}))
-    with pytest.raises(BadInput, match=r"metadata\.name: is missing"):
+    with pytest.raises(BadInput, match=r"metadata\.name: the object's name is missing"):
         cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {}})
     with pytest.raises(BadInput, match="kind: got null, want a string"):
         cluster.apply({"apiVersion": "v1", "metadata": {"name": "x"}})
@@ -179,7 +179,7 @@ def test_what_the_server_would_refuse_is_told_before_anything_is_done() -> None:
 
 
 def test_unknown_controllers_are_refused() -> None:
-    with pytest.raises(BadInput, match=r'controllers\[0\]: unknown value "replicasets".*allowed: '):
+    with pytest.raises(BadInput, match=r'controllers\[0\]: unknown value "replicasets" .did you'):
         Cluster(controllers=["replicasets"])
 
 

@@ -189,5 +189,5 @@ def test_exits_are_checked() -> None:
     with pytest.raises(BadInput) as caught:
         parse_profile({"exits": {"a": {"after": "5s..9s"}, "b": {"code": 1}, "c": 3}})
     text = str(caught.value)
-    assert "exits.a.after: must be a duration" in text
+    assert "exits.a.after: the value must be a duration" in text
     assert "exits.b" in text and "exits.c" in text

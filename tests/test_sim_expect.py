@@ -208,16 +208,16 @@ def test_refused_writes_and_failed_syncs_count() -> None:
     ("entry", "message"),
     [
         (3, "expect[0]: got 3, want a mapping"),
-        ({}, "expect[0]: must have exactly one of object, pods, event, writes, syncs"),
+        ({}, "expect[0]: an assertion must have exactly one of object, pods, event, writes, syncs"),
         (
             {"pods": {}, "event": {}, "count": 1},
-            "expect[0]: must have exactly one of object, pods, event",
+            "expect[0]: an assertion must have exactly one of object, pods, event",
         ),
         (
             {"pods": {}, "count": 1, "at": 1, "within": 2},
-            "expect[0]: can have only one of at, within",
+            "expect[0]: an assertion can have only one of at, within",
         ),
-        ({"pods": {}}, "expect[0]: has no comparison; add one of count, equals"),
+        ({"pods": {}}, "expect[0]: the assertion has no comparison; add one of count, equals"),
         ({"pods": {}, "count": -1}, "expect[0].count: got -1, want a whole number >= 0"),
         (
             {"pods": {"fase": "x"}, "count": 1},
@@ -225,17 +225,23 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ),
         ({"pods": {"phase": "Runing"}, "count": 1}, '(did you mean "Running"?)'),
         ({"pods": {}, "count": 1, "within": [5]}, "expect[0].within: got [5], want [from, to]"),
-        ({"pods": {}, "count": 1, "within": [5, 2]}, "want from <= to"),
+        ({"pods": {}, "count": 1, "within": [5, 2]}, "want the earlier time first"),
         ({"pods": {}, "count": 1, "within": True}, "expect[0].within: got true, want seconds"),
         ({"pods": {}, "count": 1, "always": False}, "expect[0].always: got false, want seconds"),
-        ({"pods": {}, "path": "x", "count": 1}, "expect[0].path: can only be used with object"),
+        (
+            {"pods": {}, "path": "x", "count": 1},
+            "expect[0].path: path can only be used with object",
+        ),
         ({"object": "web", "exists": True}, 'expect[0].object: got "web", want Kind/name'),
         ({"object": "Depl/web", "exists": True}, 'expect[0].object: kind "Depl" is not simulated'),
-        ({"object": "rs/web"}, "expect[0]: object requires path, verdict or exists"),
+        (
+            {"object": "rs/web"},
+            "expect[0]: an assertion about an object requires path, verdict or exists",
+        ),
         ({"object": "rs/web", "path": "a..b", "equals": 1}, 'expect[0].path: got "a..b"'),
         (
             {"object": "rs/web", "path": "a", "count": 1},
-            "expect[0].count: cannot be combined with path",
+            "expect[0].count: count cannot be combined with path",
         ),
         (
             {"object": "rs/web", "path": "status.readyReplica", "equals": 0},
@@ -252,7 +258,10 @@ def test_refused_writes_and_failed_syncs_count() -> None:
             {"object": "node/a", "path": "status.conditions[type=Ready].status", "equals": True},
             "expect[0].equals: got true, want a string",
         ),
-        ({"object": "rs/web", "path": "a", "matches": "("}, "expect[0].matches: is not a regular"),
+        (
+            {"object": "rs/web", "path": "a", "matches": "("},
+            "expect[0].matches: the value is not a regular",
+        ),
         (
             {"object": "rs/web", "path": "a", "atLeast": "x"},
             'expect[0].atLeast: got "x", want a num',
@@ -263,9 +272,9 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ),
         (
             {"object": "rs/web", "verdict": "complete", "equals": 1},
-            "equals: cannot be combined with verdict",
+            "equals: equals cannot be combined with verdict",
         ),
-        ({"writes": {}}, "expect[0]: has no comparison; add one of count, equals"),
+        ({"writes": {}}, "expect[0]: the assertion has no comparison; add one of count, equals"),
         (
             {"writes": {"agent": "replicaset"}, "count": 0},
             '(did you mean "replicaset-controller"?)',
@@ -278,14 +287,14 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ),
         ({"writes": {"code": 9}, "count": 0}, "expect[0].writes.code: got 9, want a whole"),
         ({"writes": {"since": -1}, "count": 0}, "expect[0].writes.since: got -1, want seconds"),
-        ({"syncs": {}, "count": 0}, "expect[0].syncs.controller: is missing"),
+        ({"syncs": {}, "count": 0}, "expect[0].syncs.controller: the required key"),
         (
             {"syncs": {"controller": "garbage-collector-controller"}, "count": 0},
             "expect[0].syncs.controller: unknown value",
         ),
         (
             {"syncs": {"controller": "job-controller"}, "path": "x"},
-            "path: can only be used with object",
+            "path: path can only be used with object",
         ),
         ({"event": {"object": "x"}}, 'expect[0].event.object: got "x", want Kind/name'),
     ],

@@ -36,7 +36,7 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
     said = {"fault": name, **MINIMAL.get(name, {})}
     assert type(read_fault(said)) is KINDS[name]
     for key in MINIMAL.get(name, {}):
-        with pytest.raises(BadInput, match="is missing"):
+        with pytest.raises(BadInput, match=r"is missing|requires an end time"):
             read_fault({k: v for k, v in said.items() if k != key})
 
 
@@ -51,7 +51,7 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
         ({"fault": "crashManager", "at": -1}, "fault.at: got -1"),
         (
             {"fault": "crashManager", "at": 1, "afterWrite": 1},
-            "fault.afterWrite: cannot be combined with",
+            "fault.afterWrite: this key cannot be combined with",
         ),
         (
             {"fault": "crashManager", "afterWrite": 0},
@@ -59,11 +59,14 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
         ),
         ({"fault": "crashManager", "afterWrite": 1.5}, "fault.afterWrite: got 1.5"),
         ({"fault": "crashManager", "restartAfter": "soon"}, 'fault.restartAfter: got "soon"'),
-        ({"fault": "stallWatch"}, "fault.for: is missing: this fault requires"),
-        ({"fault": "stallWatch", "for": 1, "until": 2}, "fault.for: cannot be combined with until"),
+        ({"fault": "stallWatch"}, "fault.for: this fault requires an end time"),
+        (
+            {"fault": "stallWatch", "for": 1, "until": 2},
+            "fault.for: this key cannot be combined with .until",
+        ),
         (
             {"fault": "stallWatch", "at": 5, "until": 2},
-            r"fault.until: got 2, want at \(5\) or later",
+            r"fault.until: got 2, want the fault's start time \(5\) or later",
         ),
         (
             {"fault": "stallWatch", "for": 1, "resource": "pots"},
@@ -84,10 +87,13 @@ def test_every_kind_can_be_written_and_none_does_without_what_it_needs(name: str
         ),
         ({"fault": "callError", "error": "timeout", "times": 0}, "fault.times: got 0"),
         ({"fault": "callError", "error": "throttled", "retryAfter": 0}, "fault.retryAfter: got 0"),
-        ({"fault": "latency", "watch": 1, "verb": "get"}, "fault.verb: can only be used with call"),
+        (
+            {"fault": "latency", "watch": 1, "verb": "get"},
+            "fault.verb: this key can only be used with .call",
+        ),
         ({"fault": "latency", "call": [2, 1]}, r"fault.call: got \[2, 1\], want the lower bound"),
         ({"fault": "latency", "call": [1, "x"]}, r'fault.call\[1\]: got "x"'),
-        ({"fault": "latency", "call": {"median": 1}}, "fault.call.p99: is missing"),
+        ({"fault": "latency", "call": {"median": 1}}, "fault.call.p99: the required key"),
         ({"fault": "latency", "call": {"median": 2, "p99": 1}}, "0 < median <= p99"),
         ({"fault": "latency", "call": {"meen": 1}}, 'unknown key "meen"'),
         ({"fault": "latency", "call": "fast"}, 'fault.call: got "fast", want'),
@@ -127,10 +133,10 @@ def test_a_scenario_names_every_problem_of_its_faults_and_of_actions_that_are_fa
     text = str(caught.value)
     for words in (
         'faults[0].fault: got "crashManger"',
-        "faults[1].for: is missing",
+        "faults[1].for: this fault requires an end time",
         "faults[2]: got 7, want a mapping",
         'actions[0].afterWrite: unknown key "afterWrite"',
-        "actions[1].at: is missing",
+        "actions[1].at: the required key",
         'actions[2].fault: unknown key "fault"',
         'actions[3].do: unknown value "crashManger"',
         'did you mean "crashManager"?',

@@ -127,7 +127,7 @@ def test_what_may_be_an_object_is_not_called_something_else(raw: dict[str, objec
         ("y", "expected str, got bool (true): put the value in quotes"),
         ("1.10", "expected str, got float (1.1): put the number in quotes"),
         ("0", 'expected str, got int (0): write "0"'),
-        ("''", "is missing"),
+        ("''", "the object's name is missing; set metadata.name or metadata.generateName"),
     ],
 )
 def test_a_name_that_yaml_takes_for_something_else(tmp_path: Path, name: str, problem: str) -> None:

@@ -161,8 +161,8 @@ def test_the_error_survives_a_way_to_another_process() -> None:
         ("ab", 'grid: got "ab", want a mapping'),
         ([{"a": 1, "b": 2}, 5], r"grid\[1\]: got 5, want a mapping"),
         ({"a": [1]}, "grid: missing a required argument: 'b'; the function takes"),
-        ({"a": [1], "bb": [1]}, r'grid.bb: is not a parameter.*did you mean "b"'),
-        ({"a": [1], "b": [1], "c": [1]}, "grid.c: is not a parameter"),
+        ({"a": [1], "bb": [1]}, r'grid.bb: the function has no such parameter.*did you mean "b"'),
+        ({"a": [1], "b": [1], "c": [1]}, "grid.c: the function has no such parameter"),
         ([{"a": 1, "b": 1}, {"a": 1}], "missing a required argument: 'b'"),
     ],
 )
@@ -421,8 +421,8 @@ def test_a_job_is_summed_up_as_one() -> None:
 @pytest.mark.parametrize(
     ("grid", "told"),
     [
-        ({"maxSruge": [1]}, 'maxSruge: is not a setting .did you mean "maxSurge"'),
-        ([{"seed": 1}, {"sed": 1}], 'sed: is not a setting .did you mean "seed"'),
+        ({"maxSruge": [1]}, 'maxSruge: this name is not a setting .did you mean "maxSurge"'),
+        ([{"seed": 1}, {"sed": 1}], 'sed: this name is not a setting .did you mean "seed"'),
         ({}, "grid: got no names"),
     ],
 )
@@ -438,12 +438,14 @@ def test_a_value_that_does_not_fit_names_its_point_and_field() -> None:
 
 def test_which_workload_matters_must_be_clear() -> None:
     two = dump({"id": "two", "objects": [deployment(2), deployment(3, "api")], "until": 20})
-    with pytest.raises(BadInput, match="target: want one of Deployment/web, Deployment/api"):
+    with pytest.raises(
+        BadInput, match="no target is set; want one of Deployment/web, Deployment/a"
+    ):
         sweep_scenario(two, {"seed": [0]})
     with pytest.raises(BadInput, match=r'target: got "Deployment/apu".*did you mean'):
         sweep_scenario(two, {"seed": [0]}, target="Deployment/apu")
     assert sweep_scenario(two, {"seed": [0]}, target="Deployment/api")["created"].tolist() == [3]
-    with pytest.raises(BadInput, match="target: want a Deployment or a Job in objects"):
+    with pytest.raises(BadInput, match="is set; want a Deployment or a Job in objects"):
         sweep_scenario(dump({"id": "none", "objects": [pod()], "until": 5}), {"seed": [0]})
     with pytest.raises(BadInput, match="got 2 documents, want one scenario"):
         sweep_scenario(ROLLOUT + "---\n" + ROLLOUT, {"seed": [0]})

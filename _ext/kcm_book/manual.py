@@ -28,6 +28,7 @@ from kcm_book.scenario_format import Key, Section
 from kcm_lite import cli
 from kcm_lite.manager.command import answer
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.command.controllermanager import _own_flag_help
 from kcm_lite.sim.command.files import as_json
 from kcm_lite.sim.command.reading import Options, read_input
 from kcm_lite.sim.command.simulate import simulate
@@ -85,6 +86,12 @@ def command(name: str) -> Iterator[str]:
             if action.dest != "help":
                 term = f"{', '.join(action.option_strings)} {action.metavar or ''}".strip()
                 yield _entry(f"`{term}`", _prose((action.help or "") % vars(action)))
+
+
+def own_manager_flags() -> Iterator[str]:
+    """List the flags that kcm-lite adds to those of kube-controller-manager."""
+    for flag, text in _own_flag_help().items():
+        yield _entry(f"`{flag}`", _prose(text))
 
 
 def manager_flags() -> Iterator[str]:
@@ -218,6 +225,7 @@ def assertion_functions() -> Iterator[str]:
 GENERATORS: dict[str, Callable[..., Iterator[str]]] = {
     "commands": commands,
     "command": command,
+    "own-manager-flags": own_manager_flags,
     "manager-flags": manager_flags,
     "json-example": json_example,
     "shared-keys": shared_keys,

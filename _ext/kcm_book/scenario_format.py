@@ -10,6 +10,7 @@ import dataclasses
 import inspect
 import json
 import math
+import re
 from collections.abc import Iterable, Mapping
 from functools import cache
 from pathlib import Path
@@ -72,16 +73,22 @@ def _ref(name: str) -> Schema:
 
 
 def _named(name: str) -> ValueType:
-    return ValueType(f"[{name}](#scenario-{name.lower()})", _ref(name))
+    label = {"load": "metric", "taintChange": "taint", "exit": "container exit"}.get(name, name)
+    return ValueType(f"[{label}](#scenario-{name.lower()})", _ref(name))
+
+
+def _plural(label: str) -> str:
+    """Pluralize the leading noun of each alternative in a type's label."""
+    return re.sub(r"(^| or )(\[[^]]+|\w+)", lambda m: f"{m[1]}{re.sub('y$', 'ie', m[2])}s", label)
 
 
 def _list(item: ValueType) -> ValueType:
-    return ValueType(f"list of {item.label}", {"type": "array", "items": item.schema})
+    return ValueType(f"list of {_plural(item.label)}", {"type": "array", "items": item.schema})
 
 
 def _map(item: ValueType) -> ValueType:
     schema = {"type": "object", "additionalProperties": item.schema}
-    return ValueType(f"map of {item.label}", schema)
+    return ValueType(f"map of {_plural(item.label)}", schema)
 
 
 def _either(*types: ValueType) -> ValueType:
@@ -159,6 +166,7 @@ LEAF_TYPES: dict[check.Check, ValueType] = {
     # Programs can register kinds and controllers, so the schema cannot enumerate these.
     faults.resource: STRING,
     filters.resource: STRING,
+    filters._node_name: STRING,
     filters.agent: STRING,
     filters.controller: STRING,
     load.reference: STRING,
@@ -193,7 +201,7 @@ def _type_of(field: check.Check | ValueType) -> ValueType:
             return _list(_type_of(arguments["item"]))
         case "one_or_list":
             item = _type_of(arguments["item"])
-            return _either(item, _list(item)._replace(label="a list of them"))
+            return _either(item, _list(item)._replace(label="a list of such values"))
         case "record":
             for name, record in records().items():
                 if record.fields is arguments["fields"]:

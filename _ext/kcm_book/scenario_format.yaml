@@ -21,7 +21,8 @@ scenario:
       The controller that the scenario demonstrates. This is informational and does not select which
       controllers run.
     nodes: Number of Ready nodes at the start. They are named `node-1`, `node-2` and so on.
-    node: Resources, labels and taints of those nodes.
+    node: >-
+      Resources, labels and taints of the nodes that exist at the start of the run.
     start: >-
       Date and time at the start of the run, from 1970 to 2199. A timestamp without a time zone is
       in UTC. Defaults to midnight on January 1, 2026.
@@ -34,14 +35,18 @@ scenario:
       have no effect on the simulation.
     batch: >-
       Preset for the controllers' client rate limits. `qps` selects the Kubernetes defaults of 20
-      requests per second with a burst of 30. All other values select 1000 for both. `managerFlags`
-      takes precedence.
+      requests per second with a burst of 30. Any other value sets both the rate and the burst to
+      1000. Limits that you set in `managerFlags` override the preset.
     heartbeat: Interval between node heartbeats, in seconds. Must be greater than 0.
     release: >-
-      Kubernetes version to emulate. It applies to the controllers and, from 1.25 on, to the API.
-      Quote it, because YAML reads 1.30 as the number 1.3.
-    reference: Where the behavior was reported, such as an upstream issue. Informational.
-    lesson: A paragraph that explains what the scenario shows. Informational.
+      Kubernetes version to emulate. The controllers behave as they did in that version. For 1.25
+      and later, so does the API server. Quote the value, because YAML reads 1.30 as the number 1.3.
+    reference: >-
+      Where the behavior was reported, such as an upstream issue. It appears in the report and does
+      not affect the run.
+    lesson: >-
+      A paragraph that explains what the scenario shows. It appears in the report and does not
+      affect the run.
     kubelet: How pods start, become ready and exit.
     objects: Kubernetes manifests, applied in order at the start of the run.
     actions: Changes to make to the cluster at given times.
@@ -89,7 +94,8 @@ node:
         effect: PreferNoSchedule
 
 taint:
-  text: A taint is written as in a Node's `spec.taints`.
+  text: >-
+    A taint has the same format as an entry in a Node's `spec.taints`.
   keys:
     key: The taint key.
     value: The taint value. Empty by default.
@@ -110,16 +116,18 @@ kubelet:
     scheduleAfter: Time from the pod's creation until it is bound to a node.
     neverSchedule: Never bind the pod to a node.
     node: Bind the pod to the node with this number, bypassing the scheduler's filters.
-    startAfter: Time from binding until the pod is Running.
+    startAfter: >-
+      How long a pod takes to reach the Running phase after it is bound to a node.
     neverStart: Keep the pod Pending after it is bound.
     readyAfter: >-
-      Time from Running to Ready. With 0, both are reported in one status update. A pod with probes
-      becomes ready when they next succeed, and never does if its startup probe reaches the failure
-      threshold first.
+      How long a running pod takes to become ready. If this is 0, the kubelet reports the pod as
+      running and ready in the same status update. A pod that has probes becomes ready when the
+      probes first succeed after this delay. If its startup probe reaches the failure threshold
+      before then, the pod never becomes ready.
     neverReady: Run the pod, but never report it as ready.
     exit: >-
-      When and how the containers exit. By default, or with `null`, they keep running, so set this
-      key to let a Job finish.
+      When and how the containers exit. If this key is omitted or `null`, the containers keep
+      running, so you must set it for a Job to finish.
     exits: >-
       Overrides `exit` for individual containers, by name. `null` keeps a container running. Ranges
       are not allowed here. A pod finishes when its last container exits.
@@ -128,12 +136,15 @@ kubelet:
       forever. Applies to pods whose `restartPolicy` is `OnFailure`.
     initialRestartCount: The restart count that containers start with.
     terminationGrace: Time from the pod's deletion until its containers exit.
-    terminationExitCode: Exit code of containers that the kubelet terminates.
+    terminationExitCode: >-
+      Exit code of containers that the kubelet terminates. Because the default is nonzero, a pod
+      that is deleted normally can have the phase Failed just before it is removed.
     gap: >-
-      Minimum number of seconds between any two pods becoming ready, exiting or terminating. A
-      nonzero value also aligns these transitions to half seconds, so that pods always change in the
-      same order.
-    overrides: Different settings for particular pods.
+      Minimum number of seconds between state transitions of any two pods. A transition occurs when
+      a pod becomes ready, exits or terminates. A nonzero value also aligns these transitions to
+      multiples of half a second, so that pods always change in the same order.
+    overrides: >-
+      Kubelet settings that apply only to particular pods.
   defaults: {gap: 0}
   example: |
     kubelet:
@@ -147,10 +158,12 @@ kubelet:
 
 exit:
   text: >-
-    `exit` makes containers exit on their own, as those of a Job do.
+    `exit` makes containers exit on their own, as a Job's containers do.
   keys:
     after: How long the container runs.
-    code: Exit code. The pod's phase becomes Succeeded for 0, and Failed otherwise.
+    code: >-
+      The container's exit code. The pod's phase becomes Succeeded if the code is 0, and Failed
+      otherwise.
     podConditions: >-
       Conditions to add to the pod when it finishes, for example to trigger a Job's pod failure
       policy.
@@ -181,7 +194,8 @@ override:
     in order.
   shares: [kubelet]
   keys:
-    match: Selects the pods.
+    match: >-
+      Selects the pods that the override applies to.
   example: |
     kubelet:
       overrides:
@@ -195,13 +209,18 @@ override:
 match:
   text: A pod must satisfy every key in `match`.
   keys:
-    index: The pod's position among all pods in creation order, starting at 1.
-    indexFrom: Matches the pod at this position and all later pods.
+    index: >-
+      Matches a pod by its number. Pods are numbered in the order in which they are created,
+      starting at 1.
+    indexFrom: >-
+      Matches the pod with this number and all pods that are created after it.
     labels: Labels that the pod must have.
     name: Name of the pod.
     namespace: Namespace of the pod.
     image: Image of the pod's first container.
-    images: Images by container name, including init containers.
+    images: >-
+      A map from container names to the images that those containers must use. You can also name
+      init containers.
     jobIndex: Completion index of a pod in an Indexed Job.
     owner: >-
       The pod's controller, as `Kind` or `Kind/name`. A Deployment's pods are owned by a ReplicaSet.
@@ -234,14 +253,16 @@ load:
       Either `cpu`, `memory` or the name of a custom metric. `cpu` and `memory` require `target`.
     total: >-
       A constant value, or a map from times to values. The value is interpolated linearly between
-      those times, and is constant before the first and after the last.
+      those times, and is constant before the first time and after the last time.
     target: >-
-      The workload whose ready pods share the total equally, as `kind/name`. No pod uses more than
-      its resource limit.
+      The workload that receives the load, as `kind/name`. The total is divided equally among its
+      ready pods. No pod uses more than its resource limit.
     object: The object that the metric describes, as `kind/name`. Cannot be combined with `target`.
     container: The container that handles the load. Defaults to the first one.
-    unmeasured: Number of the target's newest pods that report no metrics.
-    namespace: Restricts the metric to one namespace. By default, it exists in all of them.
+    unmeasured: >-
+      Number of pods in the target workload that report no metrics. The newest pods are chosen.
+    namespace: >-
+      Restricts the metric to one namespace. By default, the metric exists in every namespace.
   example: |
     load:
     - metric: cpu
@@ -272,14 +293,17 @@ pick:
     pick: >-
       Which of the matching pods to act on. `ready` and `notReady` select the oldest pod in that
       state. The action is rejected if there is no such pod.
-    "n": For `nth`, the pod's position among all pods of the run in creation order, starting at 1.
+    "n": >-
+      The number of the pod to select when `pick` is `nth`. All pods in the run are numbered in the
+      order in which they are created, starting at 1.
     selector: Labels that the pods must have. By default, every pod in the namespace matches.
     namespace: Namespace of the pods. Defaults to the scenario's namespace.
   defaults: {"n": 1}
 
 onNode:
   keys:
-    node: The node's name, or its number starting at 1.
+    node: >-
+      The name or number of the node. Nodes are numbered from 1.
 
 action.create:
   text: >-
@@ -315,7 +339,8 @@ action.patch:
   text: Patches an object, like `kubectl patch`.
   shares: [timing, object]
   keys:
-    patch: The fields to change or, for a JSON patch, a list of operations.
+    patch: >-
+      The fields to change. For a JSON patch, specify a list of operations instead.
     type: >-
       The patch type: strategic merge patch, JSON merge patch or JSON patch.
   defaults: {type: strategic}
@@ -459,8 +484,8 @@ action.delete:
 
 action.deleteOwned:
   text: >-
-    Deletes the newest object of a kind that has an owner. Use it for objects with generated names,
-    such as a Deployment's ReplicaSet.
+    Finds the objects of the given kind that have an owner, and deletes the newest one. Use this
+    action for objects with generated names, such as a Deployment's ReplicaSet.
   shares: [timing, object, action.delete]
   example: |
     actions:
@@ -469,7 +494,8 @@ action.deleteOwned:
       kind: ReplicaSet
 
 action.scaleOwned:
-  text: Scales the newest object of a kind that has an owner.
+  text: >-
+    Finds the objects of the given kind that have an owner, and scales the newest one.
   shares: [timing, object]
   keys:
     replicas: The desired number of replicas.
@@ -562,10 +588,12 @@ action.setNodeReady:
   text: Sets a node's Ready condition, or stops its heartbeats.
   shares: [timing, onNode]
   keys:
-    ready: Whether the kubelet reports the node as Ready. A stopped kubelet resumes first.
+    ready: >-
+      Whether the kubelet reports the node as Ready. If the kubelet was stopped, this action starts
+      it again.
     stopHeartbeat: >-
-      Stop the kubelet instead, and leave it to the node lifecycle controller to detect the failure.
-      The value of `ready` is then ignored.
+      Stop the kubelet instead of setting the condition, and leave it to the node lifecycle
+      controller to detect the failure. The value of `ready` is then ignored.
   defaults: {stopHeartbeat: false}
   example: |
     actions:
@@ -576,7 +604,9 @@ action.setNodeReady:
       stopHeartbeat: true
 
 action.addNode:
-  text: Adds a Ready node with the next number. The top-level `node` settings do not apply to it.
+  text: >-
+    Adds a Ready node, which is named with the next node number, such as `node-4`. The top-level
+    `node` settings do not apply to it.
   shares: [timing]
   keys:
     labels: Additional labels for the node.
@@ -689,8 +719,8 @@ window:
   keys:
     at: When the fault starts, measured from the start of the run.
     afterWrite: >-
-      Start the fault immediately after the controller manager's nth successful write. Writes to
-      Events, Leases and ServiceAccounts are not counted. Cannot be combined with `at`.
+      Start the fault immediately after the controller manager has made this many successful writes.
+      Writes to Events, Leases and ServiceAccounts are not counted. Cannot be combined with `at`.
     until: When the fault ends, measured from the start of the run.
     for: How long the fault lasts. Cannot be combined with `until`.
 
@@ -711,8 +741,10 @@ fault.callError:
     error: The error to return.
     rate: The probability that a matching request fails.
     times: The maximum number of requests to fail. Unlimited by default.
-    after: For the two timeout errors, how many seconds the client waits for the response.
-    retryAfter: For `throttled`, the value of the Retry-After header, in seconds.
+    after: >-
+      How many seconds the client waits before it receives a `timeout` or `timeoutAfterWrite` error.
+    retryAfter: >-
+      The value of the Retry-After header that is sent with a `throttled` error, in seconds.
   example: |
     faults:
     - fault: callError
@@ -791,8 +823,8 @@ fault.duplicateEvents:
 fault.staleCache:
   text: >-
     Freezes an API server replica at an earlier state. A controller manager that starts during the
-    fault lists and watches that replica, while its other requests go to the up-to-date server.
-    Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
+    fault sends its list and watch requests to that replica, while its other requests go to the
+    up-to-date server. Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
   shares: [window]
   keys:
     behind: How far the replica lags behind when the fault starts.
@@ -828,8 +860,8 @@ fault.loseLease:
   keys:
     takenOverAfter: Time until the new leader starts.
     overlap: >-
-      How long the old leader keeps running alongside the new one (split brain). With 0, it exits as
-      soon as it loses the lease.
+      How long the old leader keeps running alongside the new one (split brain). If this is 0, the
+      old leader exits as soon as it loses the lease.
   example: |
     faults:
     - fault: loseLease
@@ -843,8 +875,10 @@ fault.nodeDeath:
     terminates pods. Evicted pods remain Terminating until the node recovers or is deleted.
   shares: [window]
   keys:
-    node: The node's name, or its number starting at 1.
-    returnAfter: Time until the node recovers. By default, it never does.
+    node: >-
+      The name or number of the node. Nodes are numbered from 1.
+    returnAfter: >-
+      Time until the node recovers. By default, the node never recovers.
     detectedAfter: Approximate time from the failure until the node is marked as unreachable.
     evictedAfter: >-
       Approximate time from the failure until the node's pods are evicted. Must be at least
@@ -891,27 +925,31 @@ assertion:
   keys:
     at: The assertion must hold at this time.
     within: >-
-      The assertion must hold at least once in this interval. A single duration means from the start
-      of the run until that time.
+      The assertion must hold at least once in this interval. If you specify a single duration, the
+      interval lasts from the start of the run until that time.
     always: >-
-      The assertion must hold throughout this interval. `true` means the whole run, and a single
-      duration means from the start until that time.
+      The assertion must hold throughout this interval. Use `true` for the whole run. If you specify
+      a single duration, the interval lasts from the start of the run until that time. If the
+      interval extends past `until`, the assertion is checked only until the run ends, and the
+      report includes a note about this.
     object: >-
       The object to check, as `Kind/name` or `Kind/namespace/name`. Requires `path`, `exists` or
       `verdict`.
     path: >-
       The field to compare, such as `spec.replicas`, `spec.containers[0].image`,
-      `status.conditions[type=Ready].status` or `metadata.annotations['a.b/c']`. A missing number
-      counts as 0, because the API omits zeros. The assertion fails if the object never existed
-      during the run.
+      `status.conditions[type=Ready].status` or `metadata.annotations['a.b/c']`. If you write the
+      assertion inside braces (YAML flow style), you must quote a path that contains brackets, as in
+      `"spec.containers[0].image"`. A missing numeric field is treated as 0, because the API omits
+      zeros. The assertion fails if the object never existed during the run.
     exists: >-
-      Whether the object must exist or, with `path`, whether the field must be set. Takes no
-      comparison.
+      Whether the object must exist. If you also specify `path`, this key checks whether that field
+      is set. This key cannot be combined with a comparison.
     verdict: >-
-      The overall state of a workload or pod. `complete` means that all desired replicas are up to
-      date and available with no surplus, that a Job is Complete, or that a pod is ready or has
-      succeeded. `failing` means that the status reports a failure, such as an exceeded progress
-      deadline. Any other state is `progressing`. Takes no comparison.
+      The overall state of a workload or pod. A workload is `complete` when all desired replicas are
+      up to date and available, and there are no extra replicas. A Job is `complete` when it has the
+      Complete condition, and a pod is `complete` when it is ready or has succeeded. `failing` means
+      that the status reports a failure, such as an exceeded progress deadline. Any other state is
+      `progressing`. This key cannot be combined with a comparison.
     pods: Counts the pods that match a filter.
     event: Counts the Events that match a filter.
     writes: Counts the API writes that match a filter.
@@ -951,13 +989,19 @@ podsFilter:
     `pods` counts the matching pods in all namespaces. Terminating and finished pods are included
     unless you filter them out.
   keys:
-    phase: The pod's phase.
+    phase: >-
+      The pod's phase. A pod that is deleted normally can have the phase `Failed` just before it is
+      removed, because its containers exit with code 143 by default. To exclude such pods, add
+      `deleting: false`.
     ready: Whether the pod's Ready condition is True. A terminating pod can still be ready.
     owner: >-
       Name of the pod's controller. For a Deployment, this is the generated name of a ReplicaSet, so
       `labels` is usually easier.
     labels: Labels that the pod must have.
-    node: Name of the pod's node, such as `node-1`.
+    node: >-
+      Name of the pod's node, such as `node-1`. Node numbers are not accepted here. If no node with
+      this name existed during the run, the assertion is still evaluated, and the report includes a
+      note about the name.
     deleting: Whether the pod is terminating.
     name: Name of the pod.
   example: |
@@ -974,8 +1018,8 @@ podsFilter:
 
 eventFilter:
   text: >-
-    `event` counts the matching Events since the start of the run, including repeats. Without a
-    comparison, it requires at least one.
+    `event` counts the matching Events since the start of the run, including repeats. If you do not
+    specify a comparison, the assertion passes when there is at least one match.
   keys:
     reason: The Event's reason, such as `FailedCreate`.
     type: Either `Normal` or `Warning`.
@@ -1036,8 +1080,8 @@ syncsFilter:
 
 refusedFilter:
   text: >-
-    `refused` counts the actions that the API server or kubectl has rejected. Without a comparison,
-    it requires at least one.
+    `refused` counts the actions that the API server or kubectl has rejected. If you do not specify
+    a comparison, the assertion passes when there is at least one match.
   keys:
     action: Name of the action, such as `create`.
     reason: The API server's reason, such as `Forbidden`, `NotFound` or `Invalid`.

@@ -18,7 +18,7 @@ from kcm_lite.api.yamlscalars import NotJSON, Scalar, resolve, resolve_key
 DEEPEST = 300
 """The maximum nesting depth of maps and lists."""
 
-TOO_DEEP = f"nested too deeply: the limit is {DEEPEST} levels"
+TOO_DEEP = f"the document is nested too deeply: the limit is {DEEPEST} levels"
 
 MOST_WORK = 5_000_000
 """The maximum number of characters to reparse when handling escapes that PyYAML rejects."""
@@ -86,6 +86,11 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
                 problem += f": {EXPLAINED.get(found) or quote(found)}"
             elif mark and ODD_SPACE.search("\n".join(text.split("\n")[: mark.line + 1][-2:])):
                 problem += ": this line or the previous one contains a non-ASCII space; retype it"
+            elif re.search(r"expected ',' or '[]}]'", problem):
+                problem += (
+                    "; check for a missing comma or closing bracket, and quote any value that "
+                    'contains brackets or braces, as in "containers[0].image"'
+                )
             raise Unreadable(problem, mark.line + 1 if mark else 1) from None
         except yaml.reader.ReaderError as error:
             raise _bad_character(text, text.index(chr(error.character))) from None

@@ -89,7 +89,7 @@ def read_access(path: str | Path, context: str = "") -> Access:
     raw = reader.document()
     name = context or raw.get("current-context") or ""
     if not name:
-        reader.fail("current-context", "is missing; set it to select a cluster")
+        reader.fail("current-context", "this key is missing; set it to select a cluster")
     chosen = reader.entry(raw, "contexts", name, "context")
     cluster = reader.entry(raw, "clusters", chosen.get("cluster"), "cluster")
     user: Mapping[str, Any] = {}
@@ -98,7 +98,7 @@ def read_access(path: str | Path, context: str = "") -> Access:
     if not isinstance(server := cluster.get("server"), str) or "://" not in server:
         reader.fail("server", f"got {server!r}, want an address such as https://127.0.0.1:6443")
     if "auth-provider" in user:
-        reader.fail("auth-provider", "is no longer part of Kubernetes; use exec")
+        reader.fail("auth-provider", "this mechanism is no longer part of Kubernetes; use exec")
     authority = reader.data(cluster, "certificate-authority")
     return Access(
         server.rstrip("/"),
@@ -144,7 +144,7 @@ class _Reader:
         except (ManifestError, UnicodeDecodeError) as error:
             raise BadKubeconfig(str(error)) from None
         if len(documents) != 1 or not isinstance(documents[0].raw, Mapping):
-            self.fail("", f"holds {len(documents)} documents, want one kubeconfig")
+            self.fail("", f"the file holds {len(documents)} documents, want one kubeconfig")
         return documents[0].raw
 
     def entry(self, raw: Mapping[str, Any], group: str, name: Any, key: str) -> Mapping[str, Any]:
@@ -166,7 +166,7 @@ class _Reader:
             try:
                 return b64decode(text, validate=True)
             except (ValueError, TypeError) as error:
-                self.fail(f"{key}-data", f"is not base64: {error}")
+                self.fail(f"{key}-data", f"the value is not base64: {error}")
         if not raw.get(key):
             return b""
         try:
@@ -180,7 +180,7 @@ class _Reader:
         """Return the plugin that an ``exec`` describes."""
         command, version = raw.get("command"), raw.get("apiVersion", "")
         if not command:
-            self.fail("exec.command", "is missing")
+            self.fail("exec.command", "this key is missing; set it to the credential plugin to run")
         if not version.startswith("client.authentication.k8s.io/v1"):
             want = "client.authentication.k8s.io/v1"
             self.fail("exec.apiVersion", f'got "{version}", want {want}')

@@ -202,7 +202,7 @@ def _misfit(signature: inspect.Signature, names: Sequence[str], error: TypeError
     ]
     for name in names:
         if name not in takes and not _takes_any(signature):
-            text = f"is not a parameter of the function{nearest(name, takes)}; it takes {signature}"
+            text = f"the function has no such parameter{nearest(name, takes)}; it takes {signature}"
             return Problem(f"grid.{name}", text)
     return Problem("grid", f"{error}; the function takes {signature}")
 

@@ -30,7 +30,12 @@ def check_outputs(json_path: str | None, html_path: str | None) -> dict[str, str
     }
     if len(targets) == 2 and same_target(*targets.values()):
         raise BadInput(
-            [Problem("--json and --html", f"cannot both write to {json_path}; use different paths")]
+            [
+                Problem(
+                    "--json and --html",
+                    f"the two options cannot both write to {json_path}; use different paths",
+                )
+            ]
         )
     for flag, target in targets.items():
         if target != "-":

@@ -5,6 +5,7 @@ The upstream flags select and configure the controllers. Additional flags select
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -51,17 +52,69 @@ When running in real time, the manager serves /healthz, /metrics, /configz and
 /debug over HTTPS until it receives SIGINT or SIGTERM. All endpoints except
 /healthz require the bearer token. In every mode, the manager uses leader
 election and exits with status 1 if it loses its lease.
+
+All kube-controller-manager flags are accepted, and are described below as they
+work in Kubernetes. Flags for controllers and features that kcm-lite does not
+implement have no effect.
 """
 
 
 class OwnFlags(Group):
     """The flags that upstream does not have."""
 
-    cluster = Setting(STRING, "cluster", "")
-    until = Setting(STRING, "until", "")
-    all = Setting(BOOL, "all", False)
-    real_time = Setting(BOOL, "real-time", False)
-    token = Setting(STRING, "token", "")
+    cluster = Setting(
+        STRING, "cluster", "", "Path to the manifests or the scenario to run in a simulated cluster"
+    )
+    until = Setting(
+        STRING,
+        "until",
+        "",
+        "How long to run, such as 90s or 5m. In simulated time, the default is the same as for "
+        "kcm-lite simulate. In real time, the default is to run until interrupted",
+    )
+    all = Setting(
+        BOOL,
+        "all",
+        False,
+        "Print the full report without truncation, and list the controllers that were skipped. "
+        "This flag cannot be used with --real-time or a real API server",
+    )
+    real_time = Setting(
+        BOOL,
+        "real-time",
+        False,
+        "Run the simulated cluster in real time, and serve /healthz, /metrics, /configz and "
+        "/debug over HTTPS",
+    )
+    token = Setting(
+        STRING,
+        "token",
+        "",
+        "Bearer token that clients must send to access the HTTPS endpoints other than /healthz. "
+        "By default, a random token is generated and printed. This flag requires --real-time or "
+        "a real API server",
+    )
+
+
+def _own_flag_help() -> dict[str, str]:
+    """Return the description of each flag in `OwnFlags`, for the help and the reference page."""
+    placeholders = {"cluster": " FILE", "until": " TIME", "token": " TOKEN"}
+    return {
+        f"--{name}{placeholders.get(name, '')}": flag.setting.help
+        for name, flag in flags_of(OwnFlags()).items()
+    }
+
+
+def _usage(columns: int) -> list[str]:
+    """Return the part of the help that precedes the upstream flags, in the same layout."""
+    lines = [*USAGE.splitlines(), "", "Flags specific to kcm-lite:", ""]
+    for flag, text in _own_flag_help().items():
+        if columns > 24:
+            wrapped = textwrap.wrap(text, columns - 16, break_on_hyphens=False)
+            lines += [f"      {flag}", *(" " * 16 + line for line in wrapped)]
+        else:
+            lines.append(f"      {flag:17}{text}")
+    return lines
 
 
 class Remote(Protocol):
@@ -114,7 +167,7 @@ def command(
         Refused: The input is invalid, or the manager exited with an error.
     """
     own, said = OwnFlags(), Answer()
-    usage = USAGE.splitlines()
+    usage = _usage(columns)
     try:
         said = answer(words, now=now, columns=columns, usage=usage, more=flags_of(own))
         if said.config is None:

@@ -50,7 +50,7 @@ def write(folder: Path) -> list[Path]:
     texts = {folder / path.name: path.read_bytes() for path in files}
     for path in texts:
         if path.exists():
-            raise FileExistsError(0, "already exists; no files were written", str(path))
+            raise FileExistsError(0, "the file already exists; no files were written", str(path))
     folder.mkdir(parents=True, exist_ok=True)
     for path, text in texts.items():
         path.write_bytes(text)

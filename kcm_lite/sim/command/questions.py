@@ -114,12 +114,17 @@ def check_use(questions: Questions, *, scenario: bool) -> None:
     extra = [name for name in ("target", "at") if getattr(questions, name) is not None]
     problems = []
     if scenario:
-        where = "cannot be used with a scenario; edit its actions or kubelet section instead"
+        where = (
+            "this option cannot be used with a scenario; "
+            "edit the scenario's actions or kubelet section instead"
+        )
         problems = [Problem(flag(name), where) for name in [*names, *extra]]
     elif questions.target is not None and not names:
-        problems.append(Problem("--target", f"requires one of {', '.join(map(flag, KINDS))}"))
+        problems.append(
+            Problem("--target", f"this option requires one of {', '.join(map(flag, KINDS))}")
+        )
     if not scenario and questions.at is not None and not TIMED & {*names}:
-        problems.append(Problem("--at", "requires --set-image, --scale or --do"))
+        problems.append(Problem("--at", "this option requires --set-image, --scale or --do"))
     if questions.fail is not None and questions.exit_code == 0:
         problems.append(Problem("--fail", "failing pods need a nonzero --exit-code"))
     if problems:
@@ -165,7 +170,10 @@ def ask(
                 steps += _steps(target, questions, problems)
                 overrides += _overrides(target, questions)
         if scenario.until < (questions.at or 0) and ends:
-            text = f"is after the end of the run (--until {scenario.until:g}); increase --until"
+            text = (
+                f"this time is after the end of the run (--until {scenario.until:g}); "
+                "increase --until"
+            )
             problems.append(Problem("--at", text))
         if problems:
             raise BadInput(problems)
@@ -240,7 +248,7 @@ def find_target(
         wanted = alike[0]
     if wanted not in found:
         hint = nearest(wanted, found)
-        text = f"got {show(questions.target)}, want one of {have}{hint}"
+        text = f"workload {show(questions.target)} was not found{hint}; available: {have}"
         raise BadInput([Problem("--target", text)])
     return found[wanted]
 
@@ -250,7 +258,7 @@ def _misfits(target: Workload, names: Sequence[str]) -> list[Problem]:
     return [
         Problem(
             flag(name),
-            f"cannot be used with {name_of(target)}; supported kinds: "
+            f"this option cannot be used with {name_of(target)}; supported kinds: "
             f"{', '.join(k.KIND for k in KINDS[name])}",
         )
         for name in names

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from math import inf
 from textwrap import wrap
 
 from kcm_lite.api.core import Namespace, Node
@@ -17,6 +18,7 @@ from kcm_lite.sim.command.placement import crowded, unplaced
 from kcm_lite.sim.command.services import lost_services
 from kcm_lite.sim.command.summary import endings
 from kcm_lite.sim.command.workloads import Answer, answers
+from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.input.releases import api_note
@@ -27,6 +29,7 @@ from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import RELEASES, Scenario
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.trace import ApiWrite
 
 FINAL = (
     "HorizontalPodAutoscaler",
@@ -125,16 +128,45 @@ def notes(run: Run) -> list[Sequence[str]]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
         verb = "action is" if count == 1 else "actions are"
         out.append([f"{count} {verb} scheduled after the end of the run: {what}"])
+    if warnings := [*_unknown_nodes(run), *_unchecked_intervals(scenario)]:
+        out.append(warnings)
     return out
+
+
+def _unknown_nodes(run: Run) -> list[str]:
+    """Warn about misspelled node names, with which ``count: 0`` would always pass."""
+    assertions = [e for e in run.scenario.expect if e._node]
+    if not assertions:
+        return []
+    earlier = (w.old for w in run.cluster.trace.of(ApiWrite) if isinstance(w.old, Node))
+    names = sorted({node.metadata.name for node in (*run.cluster.objects(Node), *earlier)})
+    return [
+        f'{e.where}.pods.node: no node named "{e._node}" existed during the run'
+        f"{nearest(e._node, names)}"
+        for e in assertions
+        if e._node not in names
+    ]
+
+
+def _unchecked_intervals(scenario: Scenario) -> list[str]:
+    """Warn about ``always`` intervals that the run covers only in part."""
+    return [
+        f"{e.where}.always: the interval ends at {stamp(e.end)}, but the assertion was checked "
+        f"only until the run ended at {stamp(scenario.until)}"
+        for e in scenario.expect
+        if e.mode == "always" and scenario.until < e.end < inf
+    ]
 
 
 def conditions(scenario: Scenario) -> str:
     """Summarize a run's node count, seed, rate limits and Kubernetes version."""
     count = scenario.nodes + sum(isinstance(obj, Node) for obj in scenario.objects)
     nodes = "1 node" if count == 1 else f"{count} nodes"
-    limits = f"{scenario.qps:g}/{scenario.burst}" if scenario.qps > 0 else "none"
+    limits = (
+        f"QPS {scenario.qps:g}, burst {scenario.burst}" if scenario.qps > 0 else "no rate limit"
+    )
     release = "" if scenario.release == RELEASES[-1] else f", release {scenario.release}"
-    return f"{nodes}, seed {scenario.seed}, client limits {limits}{release}"
+    return f"{nodes}, seed {scenario.seed}, {limits}{release}"
 
 
 def shortened(lines: list[str], every_line: bool) -> list[str]:

@@ -106,7 +106,7 @@ class Fault:
     def contradictions(self) -> Iterator[Problem]:
         """Yield a problem for each invalid combination of values."""
         if self.after_write is not None and self.at:
-            yield Problem("afterWrite", "cannot be combined with at; remove one of them")
+            yield Problem("afterWrite", 'this key cannot be combined with "at"; remove one of them')
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -126,11 +126,13 @@ class Window(Fault):
         """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.until is not None and self.lasts is not None:
-            yield Problem("for", "cannot be combined with until; remove one of them")
+            yield Problem("for", 'this key cannot be combined with "until"; remove one of them')
         if self.until is not None and self.until < self.at:
-            yield Problem("until", f"got {self.until:g}, want at ({self.at:g}) or later")
+            yield Problem(
+                "until", f"got {self.until:g}, want the fault's start time ({self.at:g}) or later"
+            )
         if self.must_end and self.until is None and self.lasts is None:
-            yield Problem("for", 'is missing: this fault requires "for" or "until"')
+            yield Problem("for", 'this fault requires an end time; set "for" or "until"')
 
     def end(self, now: float) -> float | None:
         """Return the end time if the fault starts at ``now``, or None if it never ends."""
@@ -167,9 +169,12 @@ class Latency(Window):
         """Yield a problem for each invalid combination of values."""
         yield from super().contradictions()
         if self.call is None and self.watch is None:
-            yield Problem("call", 'is missing: set "call", "watch" or both')
+            yield Problem("call", 'the latency is missing; set "call", "watch" or both')
         if self.call is None and (self.verb or self.agent):
-            yield Problem("verb" if self.verb else "agent", "can only be used with call")
+            yield Problem(
+                "verb" if self.verb else "agent",
+                'this key can only be used with "call"; add "call" or remove this key',
+            )
 
 
 @dataclass(frozen=True, kw_only=True)

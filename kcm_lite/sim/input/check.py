@@ -18,6 +18,9 @@ from kcm_lite.api.yamlscalars import resolve_key
 
 Check = Callable[[Any, str, "list[Problem]"], Any]
 
+_LONG_LIST = 20  # a longer list of valid names would bury the suggestion
+_SYNONYMS = {"assert": "expect", "asserts": "expect", "assertion": "expect", "assertions": "expect"}
+
 
 class Problem(NamedTuple):
     """A validation error and the path of the invalid field."""
@@ -154,8 +157,8 @@ def choice(*allowed: str) -> Check:
         if value not in allowed:
             hint = nearest(value, allowed) if isinstance(value, str) else ""
             message = f"got {show(value)}, want one of {', '.join(allowed)}{hint}"
-            if hint and len(allowed) > 20:  # put the suggestion before a long list
-                message = f"unknown value {show(value)}{hint}; allowed: {', '.join(allowed)}"
+            if hint and len(allowed) > _LONG_LIST:
+                message = f"unknown value {show(value)}{hint}"
             problems.append(Problem(path, message))
             return allowed[0]
         return str(value)
@@ -209,7 +212,7 @@ def record(fields: Mapping[str, Check], *, required: Iterable[str] = ()) -> Chec
                 out[key] = fields[key](item, inner, problems)
         if isinstance(value, Mapping):
             problems.extend(
-                Problem(f"{path}.{key}" if path else key, "is missing")
+                Problem(f"{path}.{key}" if path else key, _missing_key(key, fields[key]))
                 for key in needed
                 if key not in raw
             )
@@ -218,7 +221,18 @@ def record(fields: Mapping[str, Check], *, required: Iterable[str] = ()) -> Chec
     return check
 
 
+def _missing_key(key: str, check: Check) -> str:
+    """Return the error message for a missing key, with the values that its check accepts."""
+    rejected: list[Problem] = []
+    check(None, key, rejected)
+    accepted = rejected[0].message.partition(", want ")[2] if rejected else ""
+    remedy = f"set it to {accepted}" if accepted else "add it"
+    return f'the required key "{key}" is missing; {remedy}'
+
+
 def unknown_key(key: str, allowed: Iterable[str]) -> str:
     """Return the error message for an unknown key."""
     words = sorted(allowed)
-    return f'unknown key "{key}"{nearest(key, words)}; allowed: {", ".join(words)}'
+    hint = nearest(_SYNONYMS[key] if _SYNONYMS.get(key) in words else key, words)
+    listed = "" if hint and len(words) > _LONG_LIST else f"; allowed: {', '.join(words)}"
+    return f'unknown key "{key}"{hint}{listed}'

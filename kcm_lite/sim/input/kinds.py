@@ -40,8 +40,8 @@ def resource_named(name: str) -> Resource:
     found = BY_NAME.get(name.lower())
     if found is None:
         kinds = sorted({r.kind for r in RESOURCES})
-        hint = nearest(name, kinds)
-        raise Unknown(f'kind "{name}" is not simulated{hint}; simulated: {", ".join(kinds)}')
+        hint = nearest(name, kinds) or f"; simulated: {', '.join(kinds)}"
+        raise Unknown(f'kind "{name}" is not simulated{hint}')
     return found
 
 

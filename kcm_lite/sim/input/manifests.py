@@ -86,7 +86,8 @@ def read_manifest(
         problems.append(Problem(join(where, "metadata"), f"got {show(meta)}, want a mapping"))
         meta = {}
     elif all(meta.get(key) in (None, "") for key in ("name", "generateName")):
-        problems.append(Problem(join(where, "metadata.name"), "is missing"))
+        text = "the object's name is missing; set metadata.name or metadata.generateName"
+        problems.append(Problem(join(where, "metadata.name"), text))
     if problems:
         raise BadInput(problems)
     version, kind = raw["apiVersion"], raw["kind"]

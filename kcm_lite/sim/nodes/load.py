@@ -97,7 +97,9 @@ def curve(value: Any, path: str, problems: list[Problem]) -> tuple[tuple[float, 
         else:
             points.append((duration(str(time), where, problems), found.milli_value()))
     if not given:
-        problems.append(Problem(path, "is empty; map times to quantities, as in {0: 500m, 5m: 4}"))
+        problems.append(
+            Problem(path, "the mapping is empty; map times to quantities, as in {0: 500m, 5m: 4}")
+        )
     return tuple(sorted(points))
 
 

@@ -182,7 +182,9 @@ def exits(value: Any, path: str, problems: list[Problem]) -> dict[str, Exit | No
     for name, raw in mapping(value, path, problems).items():
         end = optional(EXIT)(raw, f"{path}.{name}", problems)
         if end and isinstance(end.get("after"), Range):
-            problems.append(Problem(f"{path}.{name}.after", "must be a duration, not a range"))
+            problems.append(
+                Problem(f"{path}.{name}.after", "the value must be a duration, not a range")
+            )
         elif end is None or "after" in end:
             out[name] = end and exit_of(end)
     return out

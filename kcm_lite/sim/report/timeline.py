@@ -5,6 +5,7 @@ The timeline is built only from the trace. Similar events in quick succession sh
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -150,7 +151,10 @@ def happenings(record: Record) -> Iterator[Happening]:
     """Yield the timeline events for a trace record."""
     if isinstance(record, Note):
         if record.source not in SILENT_SOURCES:
-            yield Happening("", f"{record.source}: {record.text}")
+            text = record.text
+            if record.source == "fault":  # reworded here because the trace format is stable
+                text = re.sub(r" is over$", " ended", text)
+            yield Happening("", f"{record.source}: {text}")
     elif isinstance(record, Refusal):
         yield Happening("", f"{record.action}: {record.text}")
     elif isinstance(record, ApiWrite) and record.agent not in SILENT_AGENTS:
@@ -311,7 +315,7 @@ def _changes(old: Object, new: Object) -> str:
     """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
     found = (d for d in _differences(_shown(old), _shown(new)) if not d[0].startswith(NOISE))
     parts = [
-        f"{path} {_short(a)} -> {_short(b)}"
+        f"{path} to {_short(b)}" if a is None else f"{path} {_short(a)} -> {_short(b)}"
         for path, a, b in sorted(found, key=lambda d: not d[0].startswith("spec."))
     ]
     return ", ".join(parts[:3]) + (f" and {len(parts) - 3} more" if len(parts) > 3 else "")
@@ -327,11 +331,15 @@ def _shown(obj: Object) -> dict[str, Any]:
 
 
 def _short(value: Any) -> str:
-    text = "<none>" if value is None else str(value)
+    if value is None:
+        return "<none>"
+    text = value if isinstance(value, str) else json.dumps(value, default=str, ensure_ascii=False)
     return text if len(text) <= 40 else text[:37] + "..."
 
 
 def _differences(a: Any, b: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
+    if (a is None or b is None) and (fields := a or b) and isinstance(fields, Mapping):
+        a, b = a or {}, b or {}  # name the individual fields of a mapping that was added or removed
     if isinstance(a, Mapping) and isinstance(b, Mapping):
         for key in dict.fromkeys([*a, *b]):
             inner = f"{path}.{key}" if path else key

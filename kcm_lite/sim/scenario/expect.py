@@ -86,6 +86,7 @@ class Expectation(msgspec.Struct, frozen=True):
     look: Callable[[Any], Any]
     test: Test
     compares: bool = False
+    _node: str = ""  # the node that a pods filter names
 
 
 class Outcome(msgspec.Struct, frozen=True):
@@ -137,7 +138,9 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     mode, start, end = _when(raw, path, problems)
     subjects = [s for s in SUBJECTS if s in raw]
     if isinstance(value, Mapping) and len(subjects) != 1:
-        problems.append(Problem(path, f"must have exactly one of {', '.join(SUBJECTS)}"))
+        problems.append(
+            Problem(path, f"an assertion must have exactly one of {', '.join(SUBJECTS)}")
+        )
     if len(problems) > before:
         return None
     subject, key = subjects[0], None
@@ -149,14 +152,16 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     else:
         for word in ("path", "verdict", "exists"):
             if word in raw:
-                problems.append(Problem(f"{path}.{word}", "can only be used with object"))
+                text = f"{word} can only be used with object; remove it"
+                problems.append(Problem(f"{path}.{word}", text))
         default = 1 if subject in ("event", "refused") else None
         test = _comparison(raw, path, problems, default=default)
         look = filter_of(subject, raw[subject], f"{path}.{subject}", problems, namespace)
     if len(problems) > before:
         return None
     text = ", ".join(f"{k}: {_inline(v)}" for k, v in value.items())
-    return Expectation(path, text, mode, start, end, subject, key, look, test, "path" in raw)
+    node = raw.get("pods", {}).get("node", "")
+    return Expectation(path, text, mode, start, end, subject, key, look, test, "path" in raw, node)
 
 
 def _inline(value: Any) -> str:
@@ -170,7 +175,7 @@ def _when(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[str,
     if not given:
         return "at", inf, inf
     if len(given) > 1:
-        problems.append(Problem(path, f"can have only one of {', '.join(given)}"))
+        problems.append(Problem(path, f"an assertion can have only one of {', '.join(given)}"))
     mode = given[0]
     value, inner = raw[mode], f"{path}.{mode}"
     if mode == "at":
@@ -183,7 +188,7 @@ def _when(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[str,
             return mode, 0.0, inf
         start, end = (duration(v, f"{inner}[{i}]", problems) for i, v in enumerate(value))
         if end < start:
-            problems.append(Problem(inner, f"got {show(value)}, want from <= to"))
+            problems.append(Problem(inner, f"got {show(value)}, want the earlier time first"))
         return mode, start, end
     return mode, 0.0, duration(value, inner, problems)
 
@@ -200,7 +205,9 @@ def _object(
         _only(raw, ("exists",), path, problems)
         return lambda obj: obj is not None, lambda found: bool(found == raw["exists"])
     if "path" not in raw:
-        problems.append(Problem(path, "object requires path, verdict or exists"))
+        problems.append(
+            Problem(path, "an assertion about an object requires path, verdict or exists")
+        )
         return lambda obj: None, lambda found: False
     steps = steps_of(raw["path"], f"{path}.path", problems)
     if "exists" in raw:
@@ -246,9 +253,8 @@ def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Pr
 def _only(raw: dict[str, Any], words: Iterable[str], path: str, problems: list[Problem]) -> None:
     for word in (*COMPARISONS, "count", "path", "exists"):
         if word in raw and word not in words:
-            problems.append(
-                Problem(f"{path}.{word}", f"cannot be combined with {', '.join(words)}")
-            )
+            text = f"{word} cannot be combined with {' and '.join(words)}; remove it"
+            problems.append(Problem(f"{path}.{word}", text))
 
 
 def _comparison(
@@ -257,12 +263,14 @@ def _comparison(
     given = {k: raw[k] for k in COMPARISONS if k in raw}
     if "count" in raw:
         if raw.keys() & {"path"}:
-            problems.append(Problem(f"{path}.count", "cannot be combined with path; use equals"))
+            problems.append(
+                Problem(f"{path}.count", "count cannot be combined with path; use equals instead")
+            )
         given["equals"] = raw["count"]
     if not given and default is not None:
         given["atLeast"] = default
     if not given:
-        problems.append(Problem(path, f"has no comparison; add one of {_words(raw)}"))
+        problems.append(Problem(path, f"the assertion has no comparison; add one of {_words(raw)}"))
     for word in ("atLeast", "atMost"):
         bound = given.get(word, 0)
         if isinstance(bound, bool) or not isinstance(bound, int | float):
@@ -271,7 +279,9 @@ def _comparison(
         try:
             given["matches"] = re.compile(given["matches"])
         except (re.error, TypeError) as error:
-            problems.append(Problem(f"{path}.matches", f"is not a regular expression: {error}"))
+            problems.append(
+                Problem(f"{path}.matches", f"the value is not a regular expression: {error}")
+            )
     return lambda found: all(holds(word, wanted, found) for word, wanted in given.items())
 
 

@@ -83,6 +83,14 @@ def controller(value: Any, path: str, problems: list[Problem]) -> str:
     return found
 
 
+def _node_name(value: Any, path: str, problems: list[Problem]) -> str:
+    """Validate a node name. Unlike an action, a filter does not accept a node number."""
+    if not isinstance(value, str) or not value:
+        problems.append(Problem(path, f"got {show(value)}, want a node name such as node-1"))
+        return ""
+    return value
+
+
 FIELDS: Mapping[str, Check] = {
     "pods": record(
         {
@@ -90,7 +98,7 @@ FIELDS: Mapping[str, Check] = {
             "ready": boolean,
             "owner": string,
             "labels": strings,
-            "node": string,
+            "node": _node_name,
             "deleting": boolean,
             "name": string,
         }

@@ -274,7 +274,10 @@ def _has_nodes(scenario: Scenario) -> bool:
 
 def expected_too_late(expect: Iterable[Expectation], until: float) -> list[Problem]:
     """Return a problem for each assertion that starts after the run ends."""
-    text = f"is after the end of the run (until {until:g})"
+    text = (
+        f"the assertion starts after the end of the run (until {until:g}); "
+        "use an earlier time or make the run longer"
+    )
     return [Problem(f"{e.where}.{e.mode}", text) for e in expect if until < e.start < math.inf]
 
 

@@ -129,7 +129,7 @@ def check_names(names: Iterable[str]) -> None:
     known = [*SCENARIO, *KEYS, *SHORT]
     want = f"want one of {', '.join(known)}, or a path such as spec.replicas"
     problems = [
-        Problem(name, f"is not a setting{nearest(name, known)}; {want}")
+        Problem(name, f"this name is not a setting{nearest(name, known)}; {want}")
         for name in names
         if name not in known and not name.startswith(("spec.", "metadata."))
     ]
@@ -147,7 +147,7 @@ def _target(objects: Iterable[Mapping[str, Any]], wanted: str) -> int:
         return have[wanted]
     if len(have) == 1 and not wanted:
         return next(iter(have.values()))
-    got = f"got {show(wanted)}, " if wanted else ""
+    got = f"got {show(wanted)}, " if wanted else "no target is set; "
     want = f"want one of {', '.join(have)}" if have else f"want a {' or a '.join(KINDS)} in objects"
     raise BadInput([Problem("target", f"{got}{want}{nearest(wanted, have)}")])
 
