@@ -156,6 +156,14 @@ items:
 apiVersion: v1
 kind: List
 items:
+# The claim comes first, because otherwise the StatefulSet controller might create it before the test.
+- apiVersion: v1
+  kind: PersistentVolumeClaim
+  metadata: {name: data-db-1}
+  spec:
+    accessModes: [ReadWriteOnce]
+    resources: {requests: {storage: 1Gi}}
+    dataSource: {kind: PersistentVolumeClaim, name: other}
 - apiVersion: apps/v1
   kind: StatefulSet
   metadata: {name: db}
@@ -175,13 +183,6 @@ items:
   metadata: {name: db-old, labels: {app: db}}
   revision: 1
   data: {spec: {template: {$patch: replace, spec: {containers: [{name: db, image: "db:0"}]}}}}
-- apiVersion: v1
-  kind: PersistentVolumeClaim
-  metadata: {name: data-db-1}
-  spec:
-    accessModes: [ReadWriteOnce]
-    resources: {requests: {storage: 1Gi}}
-    dataSource: {kind: PersistentVolumeClaim, name: other}
 - apiVersion: v1
   kind: PersistentVolume
   metadata: {name: data}
