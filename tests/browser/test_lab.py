@@ -3,10 +3,10 @@
 import os
 import re
 import secrets
-import shutil
 import subprocess
 import sys
 import time
+import zipfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -19,11 +19,13 @@ from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page
 
 from kcm_lite.viz._jupyter import HEIGHT
+from tests.notebook.support import copy_repository
 from tests.tools_support import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
 
-NOTEBOOKS = sorted(path.name for path in (ROOT / "book").glob("*.ipynb"))
+EXPORT_PAGE = "live_cells.ipynb"  # the book's build skips its only code cell
+NOTEBOOKS = sorted({path.name for path in (ROOT / "book").glob("*.ipynb")} - {EXPORT_PAGE})
 PLOTS = [
     code(
         "explorer",
@@ -86,9 +88,10 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A JupyterLab of its own, over a copy of the notebooks; yields its address."""
     home = tmp_path_factory.mktemp("lab")
     notebooks = home / "book"
-    shutil.copytree(ROOT / "book", notebooks)
+    copy_repository(home)
     write_notebook(notebooks / "plots.ipynb", PLOTS)
-    write_notebook(notebooks / "edit.ipynb", EDIT)
+    (notebooks / "scratch").mkdir()  # the exporter rejects unlisted chapters with exported cells
+    write_notebook(notebooks / "scratch/edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
     token = secrets.token_hex(8)
     settings = home / "settings/@jupyterlab/notebook-extension/tracker.jupyterlab-settings"
@@ -203,6 +206,18 @@ def wait_for_plot(explorer: Locator, values: list[int]) -> None:
     wait_until(explorer, f"(box, values) => String({drawn}) === String(values)", values)
 
 
+def test_the_exported_package_can_be_downloaded(page, run_all):
+    run_all(EXPORT_PAGE)
+    with page.expect_download(timeout=60_000) as download:
+        page.get_by_role("link", name="Download kcm_lite-").click()
+    # pip reads the version from the file name.
+    assert re.fullmatch(
+        r"kcm_lite-[\d.]+\+edit\.\w+-py3-none-any.whl", download.value.suggested_filename
+    )
+    with zipfile.ZipFile(download.value.path()) as wheel:
+        assert {"kcm_lite/cli.py", "kcm_lite/scenario.schema.json"} < set(wheel.namelist())
+
+
 def test_a_plot_follows_its_controls_on_a_busy_machine(page, run_all):
     run_all("plots.ipynb")
     explorer = page.locator(".widget-vbox")
@@ -256,7 +271,7 @@ FILLED = """
 
 
 def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
-    run_all("edit.ipynb")
+    run_all("scratch/edit.ipynb")
     explorer = page.locator(".widget-vbox")
     wait_for_plot(explorer, [10, 0])
     page.locator(".cm-line", has_text="return exponent - 1").click()
@@ -270,7 +285,7 @@ def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
 
 def test_a_film_plays_in_a_notebook(page: Page, run_all: Callable[[str], None]) -> None:
     run_all("film.ipynb")
-    page.get_by_role("button", name="One step on").click()
+    page.get_by_role("button", name="One step forward").click()
     page.locator('[data-place="dirty"]', has_text="a-key").wait_for()
 
 

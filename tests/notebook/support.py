@@ -1,6 +1,7 @@
 """Read, edit and run the book's notebooks."""
 
 import ast
+import shutil
 import sys
 import tempfile
 from pathlib import Path
@@ -8,6 +9,8 @@ from pathlib import Path
 import nbformat
 from jupyter_client.manager import AsyncKernelManager
 from nbclient import NotebookClient
+
+from kcm_lite.notebook import _export
 
 ROOT = Path(__file__).parents[2]
 MAIN_CHAPTERS = (
@@ -20,8 +23,15 @@ MAIN_CHAPTERS = (
 )
 
 
-def read(chapter, root=ROOT):
-    return nbformat.read(root / "book" / f"{chapter}.ipynb", as_version=4)
+def copy_repository(target):
+    for name in _export.FOLDERS:
+        shutil.copytree(ROOT / name, target / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in _export.FILES:
+        shutil.copy(ROOT / name, target)
+
+
+def read(chapter):
+    return nbformat.read(ROOT / "book" / f"{chapter}.ipynb", as_version=4)
 
 
 def tagged(notebook, tag):

@@ -1,21 +1,16 @@
 """Exports that must be rejected. `.ci/check_export.py` installs and runs a successful one."""
 
-import shutil
-
 import nbformat
 import pytest
 
-from kcm_lite.notebook import _export, export_package
+from kcm_lite.notebook import export_package
 from kcm_lite.notebook._live import SESSION
-from tests.notebook.support import ROOT, exported_cell, read
+from tests.notebook.support import copy_repository, exported_cell, read
 
 
 @pytest.fixture
 def clone(tmp_path, monkeypatch):
-    for name in _export.FOLDERS:
-        shutil.copytree(ROOT / name, tmp_path / name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in _export.FILES:
-        shutil.copy(ROOT / name, tmp_path)
+    copy_repository(tmp_path)
     monkeypatch.chdir(tmp_path / "book")
     yield tmp_path
     SESSION.restore()
