@@ -29,7 +29,7 @@ def stored_job(release: str, **spec: Any) -> Any:
 
 
 def test_a_release_refuses_what_it_does_not_know() -> None:
-    with pytest.raises(BadInput, match=r"LimitPerIndex: unknown field in 1\.27: .* since 1\.28"):
+    with pytest.raises(BadInput, match=r"LimitPerIndex: unknown field in 1\.27: .* it in 1\.28"):
         stored_job("1.27", backoffLimitPerIndex=1)
 
 

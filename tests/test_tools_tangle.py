@@ -269,26 +269,26 @@ FIRST = "#| export ok\nX = 1"
         ("#| export m\n%timeit 1", "line 1: invalid syntax"),
         ("#| export m\nawait f()", "'await' outside function"),
         ("#| export m\nreturn 1", "'return' outside function"),
-        ("#| export", "'#| export' is no directive here"),
-        ("#| export a b\nX = 1", "'#| export a b' is no directive here"),
-        ("#| exports m\nX = 1", "'#| exports m' is no directive here"),
-        ("# | export m\nX = 1", "'# | export m' is no directive here"),
-        ("#| Export m\nX = 1", "'#| Export m' is no directive here"),
-        ("#| hide\nX = 1", "'#| hide' is no directive here"),
-        ("X = 1\n#| export m", "'#| export m' is no directive here"),
-        ("\n#| export m\nX = 1", "'#| export m' is no directive here"),
-        ("#| export m\n#| export n\nX = 1", "'#| export n' is no directive here"),
-        ("#| export ../m\nX = 1", "'#| export ../m' is no directive here"),
-        ("#| export .m\nX = 1", "'#| export .m' is no directive here"),
-        ("#| export a..m\nX = 1", "'#| export a..m' is no directive here"),
-        ("#| export a/m\nX = 1", "'#| export a/m' is no directive here"),
-        ("#| export /tmp/m\nX = 1", "'#| export /tmp/m' is no directive here"),
-        ("#| export client.__init__\nX = 1", "is no directive here"),
+        ("#| export", "'#| export' is not a valid directive here"),
+        ("#| export a b\nX = 1", "'#| export a b' is not a valid directive here"),
+        ("#| exports m\nX = 1", "'#| exports m' is not a valid directive here"),
+        ("# | export m\nX = 1", "'# | export m' is not a valid directive here"),
+        ("#| Export m\nX = 1", "'#| Export m' is not a valid directive here"),
+        ("#| hide\nX = 1", "'#| hide' is not a valid directive here"),
+        ("X = 1\n#| export m", "'#| export m' is not a valid directive here"),
+        ("\n#| export m\nX = 1", "'#| export m' is not a valid directive here"),
+        ("#| export m\n#| export n\nX = 1", "'#| export n' is not a valid directive here"),
+        ("#| export ../m\nX = 1", "'#| export ../m' is not a valid directive here"),
+        ("#| export .m\nX = 1", "'#| export .m' is not a valid directive here"),
+        ("#| export a..m\nX = 1", "'#| export a..m' is not a valid directive here"),
+        ("#| export a/m\nX = 1", "'#| export a/m' is not a valid directive here"),
+        ("#| export /tmp/m\nX = 1", "'#| export /tmp/m' is not a valid directive here"),
+        ("#| export client.__init__\nX = 1", "is not a valid directive here"),
         ("#| export kcm_lite.m\nX = 1", "leave out 'kcm_lite.'"),
         ("#| export room.class\nX = 1", "outside kcm_lite: no import can name it"),
         ("#| export by_hand\nX = 1", "kcm_lite/by_hand.py is written by hand"),
-        ("#| export by_hand.m\nX = 1", "would lie below the module kcm_lite/by_hand.py"),
-        ("#| export ok.m\nX = 1", "would lie below the module kcm_lite/ok.py"),
+        ("#| export by_hand.m\nX = 1", "conflicts with the module kcm_lite/by_hand.py"),
+        ("#| export ok.m\nX = 1", "conflicts with the module kcm_lite/ok.py"),
         ("#| export here\nX = 1", "kcm_lite/here.py would hide the package kcm_lite/here/"),
         ("#| export m\nimport kcm_lite.m", "import cycle: kcm_lite.m (book/a.ipynb#c1) imports"),
         ("#| export m\nfrom kcm_lite.m import X as Y", "import cycle: kcm_lite.m"),
@@ -313,7 +313,7 @@ def test_refused_with_notebook_and_cell(project: Project, cell: str, complaint: 
         ([{"id": "", "source": "X = 1"}], "book/a.ipynb, cell 0: no id"),
         (
             [{"id": "a", "source": ""}, {"id": "a", "source": FIRST}],
-            "book/a.ipynb#a: the id of cell 1 is taken already",
+            "book/a.ipynb#a: the id of cell 1 is a duplicate",
         ),
         ([{"cell_type": "markdown", "source": "# Title"}], "book/a.ipynb, cell 0: no id"),
     ],
@@ -359,7 +359,7 @@ def test_a_notebook_that_the_table_of_contents_forgot(project: Project) -> None:
 
 def test_a_definition_in_two_cells_of_a_module(project: Project) -> None:
     root = project(a=["#| export m\nclass C: ..."], b=["#| export m\nclass C: ..."])
-    assert refusal(root) == "book/b.ipynb#c0: C is defined already, in book/a.ipynb#c0"
+    assert refusal(root) == "book/b.ipynb#c0: C is already defined in book/a.ipynb#c0"
 
 
 def test_an_import_cycle_over_three_modules(project: Project) -> None:

@@ -61,7 +61,7 @@ def test_a_curve_has_few_steps() -> None:
 
 def test_the_figure_has_a_curve_of_each_kind() -> None:
     names = [trace.name for trace in case_figure(RUN).data]
-    assert names == ["ready", "not ready", "on their way out", "ended", "accepted", "refused"]
+    assert names == ["ready", "not ready", "terminating", "finished", "accepted", "rejected"]
 
 
 def test_the_readout_is_short_and_says_what_was_expected() -> None:

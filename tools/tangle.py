@@ -116,7 +116,7 @@ class Module:
             elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
                 before = self.defined.setdefault(node.name, cell.origin)
                 if before != cell.origin and node.name != "_":
-                    yield f"{node.name} is defined already, in {before}"
+                    yield f"{node.name} is already defined in {before}"
         for name in loaded_names(tree, f"{PACKAGE}.{self.name}"):
             self.needs.setdefault(name, cell.origin)
         body = "\n".join(line for i, line in enumerate(lines, 1) if i not in cut).strip("\n")
@@ -268,7 +268,7 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cel
             problems.append(f"{notebook}, cell {number}: no id")
             continue
         if cell_id in seen:
-            problems.append(f"{notebook}#{cell_id}: the id of cell {number} is taken already")
+            problems.append(f"{notebook}#{cell_id}: the id of cell {number} is a duplicate")
         seen.add(cell_id)
         if kind != "code":
             continue
@@ -277,8 +277,8 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cel
         for line in code.splitlines():
             if re.match(r"\s*#\s*\|", line):
                 problems.append(
-                    f"{notebook}#{cell_id}: {line.strip()!r} is no directive here; "
-                    "a cell begins with '#| export room.module', in lower case, or has none"
+                    f"{notebook}#{cell_id}: {line.strip()!r} is not a valid directive here; "
+                    "use '#| export package.module', in lower case, as the cell's first line"
                 )
         if match:
             yield Cell(notebook, cell_id, match["module"], code)
@@ -306,7 +306,7 @@ def misplaced(name: str, names: set[str], root: Path) -> str | None:
         return f"{path} would hide the package {path.with_suffix('')}/"
     for parent in (".".join(parts[:i]) for i in range(1, len(parts))):
         if (root / module_path(parent)).exists() or parent in names:
-            return f"{path} would lie below the module {module_path(parent)}"
+            return f"{path} conflicts with the module {module_path(parent)}"
     if (root / path).exists() and not is_generated(root / path):
         return f"{path} is written by hand (it has no generated header)"
     return None
@@ -420,7 +420,7 @@ def main(argv: list[str] | None = None) -> int:
         if options.check:
             old, new = read(root / path).splitlines(True), text.splitlines(True)
             print(
-                f"{path}: not what the notebooks say"
+                f"{path}: differs from the notebooks; run make export"
                 if (root / path).exists()
                 else f"{path}: missing"
             )

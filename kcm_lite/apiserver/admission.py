@@ -4,7 +4,7 @@
 
 `ADMISSION` lists the plugins.
 
-See: chapter *Admission and the wire*; upstream ``k8s.io/apiserver/pkg/admission`` and
+See: chapter *Patches, admission and latency*; upstream ``k8s.io/apiserver/pkg/admission`` and
 ``plugin/pkg/admission``.
 """
 

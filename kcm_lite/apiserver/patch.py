@@ -2,7 +2,7 @@
 
 """Three patch types: merge patch, strategic merge patch, JSON patch.
 
-See: chapter *Admission and the wire*; RFC 7386, RFC 6902, and upstream
+See: chapter *Patches, admission and latency*; RFC 7386, RFC 6902, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
 """
 

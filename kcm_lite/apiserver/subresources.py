@@ -2,7 +2,8 @@
 
 """The scale, binding, finalize and eviction subresources.
 
-See: chapter *Admission and the wire*; upstream ``pkg/registry/core/pod/storage`` and others.
+See: chapter *Patches, admission and latency*;
+upstream ``pkg/registry/core/pod/storage`` and others.
 """
 
 from __future__ import annotations

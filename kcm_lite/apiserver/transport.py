@@ -2,7 +2,7 @@
 
 """The simulated network between clients and the API server: it adds latency and keeps order.
 
-See: chapter *Admission and the wire*.
+See: chapter *Patches, admission and latency*.
 """
 
 from __future__ import annotations

@@ -214,7 +214,7 @@ class PersistentVolumeBinderControllerConfiguration(Group, section="persistentvo
 
 class PodGCControllerConfiguration(Group, section="pod-garbage-collector-controller"):
     """Settings for the pod garbage collector."""
-    terminated_pod_gc_threshold = int32("terminated-pod-gc-threshold", 12_500, "Number of terminated pods that can exist before the pod garbage collector starts to delete them. A value of 0 or less disables this cleanup")
+    terminated_pod_gc_threshold = int32("terminated-pod-gc-threshold", 12_500, "Maximum number of finished pods to keep. The pod garbage collector deletes the excess. A value of 0 or less disables this cleanup")
 
 class ReplicaSetControllerConfiguration(Group, section="replicaset-controller"):
     """Settings for the ReplicaSet controller."""

@@ -260,8 +260,8 @@ def _new_informers(
 
 
 # %% book/01_startup.ipynb#faab9f23
-# The feature gate that controls each switch. If the behaviour never had a gate, or v1.36 no longer
-# has that gate, the entry is the release that introduced the behaviour.
+# The feature gate that controls each switch. If the behavior never had a gate, or v1.36 no longer
+# has that gate, the entry is the release that introduced the behavior.
 BEHAVIOURS = {
     "replica_set.pod_deletion_cost": "PodDeletionCost",
     "replica_set.logarithmic_scale_down": "LogarithmicScaleDown",

@@ -2,7 +2,7 @@
 
 """Create, delete and patch pods on behalf of a controller, and record events.
 
-See: appendix *Pods for controllers*; upstream ``RealPodControl`` in ``controller_utils.go``.
+See: appendix *Pod utilities*; upstream ``RealPodControl`` in ``controller_utils.go``.
 """
 
 from __future__ import annotations

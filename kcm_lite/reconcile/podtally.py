@@ -2,7 +2,7 @@
 
 """Count each owner's pods by state, so that a sync does not have to iterate over them.
 
-See: appendix *Pods for controllers*.
+See: appendix *Pod utilities*.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Pod state predicates, and an index of pods by controller.
 
-See: appendix *Pods for controllers*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
+See: appendix *Pod utilities*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
 """
 
 from __future__ import annotations

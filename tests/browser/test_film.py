@@ -119,7 +119,7 @@ def test_the_slider_goes_step_by_step_and_says_so(page: Page) -> None:
 def test_a_link_leads_to_a_moment(page: Page, address: str) -> None:
     page.get_by_role("button", name="New image").click()
     for _ in range(5):
-        page.get_by_role("button", name="One step on").click()
+        page.get_by_role("button", name="One step forward").click()
     link, said = page.url, page.locator(".kcm-say").text_content()
     assert re.search(r"#run=rollout&t=[\d.]+$", link)
     page.goto("about:blank")

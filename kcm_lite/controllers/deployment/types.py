@@ -38,7 +38,7 @@ class View:
 # %% book/09_deployment.ipynb#b084fccf
 @dataclass(frozen=True, slots=True)
 class DeploymentGates:
-    """Behaviour that differs between Kubernetes releases. The defaults match v1.36.
+    """Behavior that differs between Kubernetes releases. The defaults match v1.36.
 
     Attributes:
         terminating_replicas: The status counts terminating pods (the feature gate

@@ -5,7 +5,8 @@
 >>> [remaining_time(failures, 0.0) for failures in range(1, 8)]
 [10.0, 20.0, 40.0, 80.0, 160.0, 320.0, 600.0]
 
-See: chapter *Job: rules and pods*; upstream ``pkg/controller/job/backoff_utils.go``.
+See: chapter *Job parallelism and failure policies*;
+upstream ``pkg/controller/job/backoff_utils.go``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 """Adopt and release a Job's pods, and remove the finalizer from orphaned pods.
 
-See: chapter *Job: rules and pods*; upstream ``getPodsForJob`` and ``syncOrphanPod``.
+See: chapter *Job parallelism and failure policies*;
+upstream ``getPodsForJob`` and ``syncOrphanPod``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Event handlers, which decide which Job to enqueue for a watch event, and with what delay.
 
-See: chapter *Job: rules and pods*; upstream ``pkg/controller/job``.
+See: chapter *Job parallelism and failure policies*; upstream ``pkg/controller/job``.
 """
 
 from __future__ import annotations

@@ -6,7 +6,8 @@
 >>> format_indexes(with_indexes(done, [2, 7]))
 '1-5,7'
 
-See: chapter *Job: rules and pods*; upstream ``pkg/controller/job/indexed_job_utils.go``.
+See: chapter *Job parallelism and failure policies*;
+upstream ``pkg/controller/job/indexed_job_utils.go``.
 """
 
 from __future__ import annotations

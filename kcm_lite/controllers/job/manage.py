@@ -2,7 +2,7 @@
 
 """Create and delete pods until a Job has the desired number of active pods.
 
-See: chapter *Job: rules and pods*; upstream ``manageJob``.
+See: chapter *Job parallelism and failure policies*; upstream ``manageJob``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Classify a Job's pods: which have failed, which are uncounted, and which indexes are finished.
 
-See: chapter *Job: rules and pods*; upstream ``pkg/controller/job``.
+See: chapter *Job parallelism and failure policies*; upstream ``pkg/controller/job``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 """Evaluate a Job's pod failure policy and success policy.
 
-See: chapter *Job: rules and pods*; upstream ``pkg/controller/job/pod_failure_policy.go`` and
+See: chapter *Job parallelism and failure policies*;
+upstream ``pkg/controller/job/pod_failure_policy.go`` and
 ``success_policy.go``.
 """
 

@@ -33,7 +33,7 @@ AGENT = "job-controller"
 
 @dataclass(frozen=True, slots=True)
 class JobGates:
-    """Behaviour that differs between Kubernetes releases. The defaults match v1.36.
+    """Behavior that differs between Kubernetes releases. The defaults match v1.36.
 
     Attributes:
         indexed_job: Support Indexed Jobs (IndexedJob, enabled since v1.22).
