@@ -106,7 +106,7 @@ def parser() -> argparse.ArgumentParser:
     sim = commands.add_parser(
         "simulate",
         help="run manifests or a scenario in a simulated cluster",
-        description="Apply manifests to a simulated cluster, or run a scenario. Prints the\n"
+        description="Apply manifests to a simulated cluster, or run a scenario, and print the\n"
         "outcome of each workload, a timeline and the final state.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -134,8 +134,8 @@ def parser() -> argparse.ArgumentParser:
         "TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
         "(default: the scenario's duration, or 60s). With a what-if option or a Job, the "
-        "default is to run until the cluster is idle. Such a run is limited to one hour. The "
-        "limit is extended if your options or manifests specify long durations",
+        "default is to run until the cluster is idle, for up to one simulated hour. That "
+        "limit is extended if a setting such as --duration needs more time",
         arguments.duration,
     )
     _add(

@@ -192,7 +192,7 @@ def test_a_refused_action_is_told_and_counted_and_the_run_goes_on(
         ("", "bad.yaml: no manifests or scenario found"),
         (
             "id: x\nuntil: soon\n",
-            'bad.yaml: document 1, line 2: until: got "soon", want seconds or',
+            'bad.yaml: document 1, line 2: until: got "soon", want a number of',
         ),
         (
             "apiVersion: apps/v1\nkind: ReplicaSet\nmetadata: {name: x}\nspec: {replicas: many}\n",
@@ -308,7 +308,10 @@ def test_an_output_that_takes_nothing(
     ("args", "message"),
     [
         (["--until", "999999999h"], 'got "999999999h", want at most ten years (3650d)'),
-        (["--until", "soon"], 'got "soon", want seconds or a duration such as 90, 90s, 5m, 1h30m'),
+        (
+            ["--until", "soon"],
+            'got "soon", want a number of seconds or a duration such as 90s, 5m, 1h30m',
+        ),
         (["--nodes", "-1"], 'got "-1", want a whole number from 0 to 5000'),
         (["--nodes", "1000000000"], 'got "1000000000", want a whole number from 0 to 5000'),
         (["--burst", "0"], 'got "0", want a whole number >= 1'),

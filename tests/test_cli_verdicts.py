@@ -700,7 +700,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--set-image", "cc=app:2"],
-            '--set-image: unable to find container named "cc": deployment/web has c (did you mean',
+            '--set-image: unable to find container named "cc" in deployment/web (did you mean',
         ),
         (
             [SIDE],
@@ -748,7 +748,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--do", "pause, at: -1"],
-            "--do pause.at: got -1, want seconds or a dura",
+            "--do pause.at: got -1, want a number of seconds or a dura",
         ),
         ([SECRET], ["--do", "pause"], "--do: the manifests contain no workload"),
         (
@@ -778,7 +778,11 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         ),
         ([deployment()], ["--scale", "-1"], 'argument --scale: got "-1", want a whole number >='),
         ([deployment()], ["--scale", "1.5"], 'argument --scale: got "1.5", want a whole number'),
-        ([deployment()], ["--at", "soon"], 'argument --at: got "soon", want seconds or a dura'),
+        (
+            [deployment()],
+            ["--at", "soon"],
+            'argument --at: got "soon", want a number of seconds or a dura',
+        ),
         (
             [deployment()],
             ["--fail-ready", "120%"],
@@ -797,10 +801,14 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--ready", "x"],
-            'argument --ready: got "x", want seconds or a duration such as 90, 90s, 5m, 1h30m, '
-            "or a range such as 5s..20s",
+            'argument --ready: got "x", want a number of seconds or a duration such as 90s, '
+            "5m, 1h30m, or a range such as 5s..20s",
         ),
-        ([job()], ["--duration", "5s.."], 'argument --duration: got "5s..", want seconds or a'),
+        (
+            [job()],
+            ["--duration", "5s.."],
+            'argument --duration: got "5s..", want a number of seconds or a',
+        ),
         ([job()], ["--exit-code", "256"], 'argument --exit-code: got "256", want a whole number '),
         ([job()], ["--exit-code", "-1"], "--exit-code"),
         (

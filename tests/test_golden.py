@@ -213,7 +213,7 @@ def test_command_skips_what_is_not_built(
 
 def test_a_scenario_that_is_wrong_fails(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main([str(recording(tmp_path, {"until": "soon"}))]) == 1
-    assert 'until: got "soon", want seconds' in capsys.readouterr().out
+    assert 'until: got "soon", want a number' in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("which", ["scenarios/rs-create-3.yaml", "golden/rs-create-3.json"])

@@ -226,8 +226,8 @@ def test_refused_writes_and_failed_syncs_count() -> None:
         ({"pods": {"phase": "Runing"}, "count": 1}, '(did you mean "Running"?)'),
         ({"pods": {}, "count": 1, "within": [5]}, "expect[0].within: got [5], want [from, to]"),
         ({"pods": {}, "count": 1, "within": [5, 2]}, "want the earlier time first"),
-        ({"pods": {}, "count": 1, "within": True}, "expect[0].within: got true, want seconds"),
-        ({"pods": {}, "count": 1, "always": False}, "expect[0].always: got false, want seconds"),
+        ({"pods": {}, "count": 1, "within": True}, "expect[0].within: got true, want a number"),
+        ({"pods": {}, "count": 1, "always": False}, "expect[0].always: got false, want a number"),
         (
             {"pods": {}, "path": "x", "count": 1},
             "expect[0].path: path can only be used with object",
@@ -286,7 +286,7 @@ def test_refused_writes_and_failed_syncs_count() -> None:
             "expect[0].writes.resource: got 3, want a string",
         ),
         ({"writes": {"code": 9}, "count": 0}, "expect[0].writes.code: got 9, want a whole"),
-        ({"writes": {"since": -1}, "count": 0}, "expect[0].writes.since: got -1, want seconds"),
+        ({"writes": {"since": -1}, "count": 0}, "expect[0].writes.since: got -1, want a number"),
         ({"syncs": {}, "count": 0}, "expect[0].syncs.controller: the required key"),
         (
             {"syncs": {"controller": "garbage-collector-controller"}, "count": 0},

@@ -178,3 +178,8 @@ def test_what_would_be_over_already_cannot_be_injected() -> None:
     cluster.run_for(10)
     with pytest.raises(BadInput, match="until: got 5, but the current time is already 10"):
         cluster.inject(StallWatch(until=5))
+
+
+def test_the_error_for_a_missing_key_names_the_accepted_values():
+    with pytest.raises(BadInput, match='"node" is missing; set it to a node name or a node number'):
+        read_fault({"fault": "nodeDeath"})

@@ -316,7 +316,9 @@ def test_durations(text: str, seconds: float) -> None:
 
 @pytest.mark.parametrize("text", ["", "s", "5x", "-3", "1m1h", "5 m", "nan", "1e3", "٣"])
 def test_what_is_no_duration(text: str) -> None:
-    with pytest.raises(ValueError, match="want seconds or a duration such as 90, 90s, 5m, 1h30m"):
+    with pytest.raises(
+        ValueError, match="want a number of seconds or a duration such as 90s, 5m, 1h30m"
+    ):
         parse_duration(text)
 
 

@@ -120,8 +120,8 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
 @pytest.mark.parametrize(
     ("raw", "message"),
     [
-        ({"until": -3}, "until: got -3, want seconds or a duration such as 90, 90s, 5m"),
-        ({"until": "soon"}, 'until: got "soon", want seconds or a duration'),
+        ({"until": -3}, "until: got -3, want a number of seconds or a duration such as 90s, 5m"),
+        ({"until": "soon"}, 'until: got "soon", want a number of seconds or a duration'),
         ({"id": "My_Test"}, 'id: got "My_Test", want a namespace name: at most 63'),
         ({"unitl": 3}, 'unitl: unknown key "unitl" (did you mean "until"?)'),
         ({"release": 1.30}, 'release: got the number 1.3, want "1.20" to "1.36" in quotes'),
@@ -163,7 +163,7 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
         ({"actions": [{"at": 1, "do": "scal"}]}, '(did you mean "scale"?)'),
         (
             {"actions": [{"at": -1, "do": "addNode"}]},
-            "actions[0].at: got -1, want seconds or a duration",
+            "actions[0].at: got -1, want a number of seconds or a duration",
         ),
         (
             {"actions": [{"at": 1, "do": "scale", "kind": "Widget", "name": "w", "replicas": 2}]},

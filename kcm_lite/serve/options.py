@@ -45,7 +45,7 @@ def add_options(command: argparse.ArgumentParser) -> None:
         metavar="N",
         type=_number(int, 0, 65535),
         default=0,
-        help="port to listen on at 127.0.0.1 (default: any free port)",
+        help="port to listen on; the server binds to 127.0.0.1 (default: any free port)",
     )
     add(
         "--speed",

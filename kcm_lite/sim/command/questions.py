@@ -349,8 +349,9 @@ def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> di
                 Problem(path, f"the pod has several containers ({names}); use NAME={image}")
             )
         elif sign and name not in every:
-            have = f"{name_of(target)} has {', '.join(every)}{nearest(name, every)}"
-            problems.append(Problem(path, f'unable to find container named "{name}": {have}'))
+            missing = f'unable to find container named "{name}" in {name_of(target)}'
+            hint = f"{nearest(name, every)}; available containers: {', '.join(every)}"
+            problems.append(Problem(path, missing + hint))
         elif (name := name or pod.containers[0].name) in out:
             problems.append(Problem(path, f"container {name} is specified twice"))
         elif every[name].image == image:

@@ -342,6 +342,8 @@ def check_fault(
         choice(*sorted(KINDS))(name, f"{path}.{word}", problems)
         return None
     known = dict.fromkeys((word, *keys_of(kind)), anything)  # `make` validates the values
+    # The error for a missing key asks that key's check which values it accepts.
+    known |= {camel(f.name): f.metadata["check"] for f in fields(kind) if camel(f.name) not in raw}
     required = required_of(kind)
     if action:
         del known["afterWrite"]

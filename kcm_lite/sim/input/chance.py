@@ -131,7 +131,7 @@ def span(value: Any, path: str, problems: list[Problem]) -> float | Range:
     except ValueError as error:
         text = str(error)
         if not isinstance(value, str):
-            text = f"got {show(value)}, want seconds >= 0, or a range such as 5s..20s"
+            text = f"got {show(value)}, want 0 or more seconds, or a range such as 5s..20s"
         problems.append(Problem(path, text))
         return 0.0
 

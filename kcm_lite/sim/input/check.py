@@ -73,7 +73,7 @@ def number(value: Any, path: str, problems: list[Problem]) -> float:
         problems.append(Problem(path, f"got {show(value)}, want a number of seconds"))
         return 0.0
     if not (math.isfinite(value) and value >= 0):
-        problems.append(Problem(path, f"got {show(value)}, want seconds >= 0"))
+        problems.append(Problem(path, f"got {show(value)}, want 0 or more seconds"))
         return 0.0
     return float(value)
 

@@ -15,7 +15,7 @@ PATTERN = re.compile(
     r"(?:(\d+(?:\.\d+)?)d)?(?:(\d+(?:\.\d+)?)h)?(?:(\d+(?:\.\d+)?)m)?(?:(\d+(?:\.\d+)?)s?)?",
     re.ASCII,
 )
-ALLOWED = "seconds or a duration such as 90, 90s, 5m, 1h30m"
+ALLOWED = "a number of seconds or a duration such as 90s, 5m, 1h30m"
 
 LONGEST_SPAN = 3650 * 86400.0
 """The longest supported duration, ten years, in seconds."""
