@@ -88,7 +88,7 @@ def test_every_case_in_the_list_leads_to_its_run(watched: Watched) -> None:
     links = watched.page.get_by_role("link", name="See it happen")
     cases = [str(link.get_attribute("href")).partition("#case=")[2] for link in links.all()]
     links.last.click()
-    chosen = watched.page.get_by_role("combobox")
+    chosen = watched.page.locator("#kcm-opening").get_by_role("combobox")
     expect(chosen).to_have_value(cases[-1])
     assert sorted(cases) == sorted(chosen.locator("option").all_inner_texts())
     watched.check()
