@@ -80,7 +80,7 @@ def record() -> dict[str, dict[str, Any]]:
     """Return the public names of all modules that can be imported."""
     found = {}
     for info in pkgutil.walk_packages(kcm_lite.__path__, "kcm_lite."):
-        if not info.name.rpartition(".")[2].startswith("_"):
+        if "._" not in info.name:
             module = importlib.import_module(info.name)
             found[info.name] = {n: describe(getattr(module, n)) for n in names_of(module)}
     return found
