@@ -134,7 +134,7 @@ def test_filters_say_which_calls_and_windows_say_when() -> None:
     hits = [n for n in notes(run) if " fails (" in n.text]
     assert hits
     assert all(5 <= n.t <= 8 for n in hits)
-    assert notes(run)[-1].text == "callError is over"
+    assert notes(run)[-1].text == "callError ended"
     assert notes(run)[-1].t == 8
     assert len(pods(run)) == 3
 
@@ -401,7 +401,7 @@ def test_the_managers_clock_is_wrong_for_a_while() -> None:
     assert "DeadlineExceeded" in {c.reason for c in conditions}
     assert [n.text for n in notes(run)] == [
         "the manager's clock is 3600 s ahead until 00:20.0",
-        "clockSkew is over",
+        "clockSkew ended",
     ]
     assert run.cluster.manager.ahead == 0
 

@@ -118,7 +118,7 @@ class Injection:
 
 def _end(harm: Harm, undo: Undo) -> None:
     undo()
-    harm.note(f"{harm.fault.fault} is over", over=True)
+    harm.note(f"{harm.fault.fault} ended", over=True)
 
 
 def chance(rate: float, rng: Random) -> bool:

@@ -151,10 +151,7 @@ def happenings(record: Record) -> Iterator[Happening]:
     """Yield the timeline events for a trace record."""
     if isinstance(record, Note):
         if record.source not in SILENT_SOURCES:
-            text = record.text
-            if record.source == "fault":  # reworded here because the trace format is stable
-                text = re.sub(r" is over$", " ended", text)
-            yield Happening("", f"{record.source}: {text}")
+            yield Happening("", f"{record.source}: {record.text}")
     elif isinstance(record, Refusal):
         yield Happening("", f"{record.action}: {record.text}")
     elif isinstance(record, ApiWrite) and record.agent not in SILENT_AGENTS:
