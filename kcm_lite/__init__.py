@@ -13,6 +13,7 @@ from __future__ import annotations
 import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from types import ModuleType
 
 TYPE_CHECKING = False  # avoids importing typing, which takes longer than this whole module
 if TYPE_CHECKING:
@@ -107,9 +108,26 @@ class _OldPaths:
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if not name.startswith("kcm_lite."):
             return None
-        from kcm_lite import _moved
+        from kcm_lite._compat import find_spec
 
-        return _moved.find_spec(name)
+        return find_spec(name)
+
+
+class _Package(ModuleType):
+    """A package that gives each submodule its moved names when the import system attaches it."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+            from kcm_lite._compat import add_moved_names
+
+            if "__path__" in vars(value):
+                value.__class__ = _Package
+                # Its __init__.py may have imported submodules already.
+                for child in [*vars(value).items()]:
+                    setattr(value, *child)
+            add_moved_names(value)
 
 
 sys.meta_path.append(_OldPaths)
+sys.modules[__name__].__class__ = _Package

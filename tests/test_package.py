@@ -48,7 +48,7 @@ def test_an_unknown_name_is_an_error() -> None:
 
 
 def test_an_import_loads_nothing_but_the_package_itself() -> None:
-    allowed = "import __future__, importlib.machinery, sys, warnings"
+    allowed = "import __future__, importlib.machinery, sys, types, warnings"
     program = f"{allowed}; sys.path.insert(0, {str(ROOT)!r}); old = {{*sys.modules}}"
     loaded = python(f"{program}; import kcm_lite; print(*{{*sys.modules}} - old)", "-I", "-S")
     assert loaded.split() == ["kcm_lite"]

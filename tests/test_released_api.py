@@ -5,14 +5,11 @@ from __future__ import annotations
 import gzip
 import importlib
 import json
-import sys
-import warnings
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kcm_lite._moved import MOVED
 from tests.released import Parameter, describe, parameters_of
 
 RECORDS: dict[str, dict[str, dict[str, Any]]] = {
@@ -66,7 +63,6 @@ def compare(where: str, then: dict[str, Any], now: dict[str, Any]) -> list[str]:
     return out + [f"{name}: {text}" for name, a, b in pairs for text in changed(a, b)]
 
 
-@pytest.mark.filterwarnings("ignore:.* is now :DeprecationWarning")
 @pytest.mark.parametrize(
     ("commit", "module"),
     [(commit, module) for commit in sorted(RECORDS) for module in RECORDS[commit]],
@@ -98,33 +94,3 @@ def test_the_comparison_sees_what_breaks_a_program() -> None:
         "e is required now",
         "c is required now",
     ]
-
-
-def test_an_old_path_names_the_new_one_and_means_the_same_module() -> None:
-    old, (new,) = next(
-        (old, new) for old, new in MOVED.items() if old == "kcm_lite.controllers.job_types"
-    )
-    sys.modules.pop(old, None)
-    with pytest.warns(DeprecationWarning, match=f"{old} is now {new}") as seen:
-        module = importlib.import_module(old)
-    assert module is importlib.import_module(new)
-    assert seen[0].filename == importlib.__file__ or seen[0].filename == __file__
-
-
-def test_a_package_that_was_a_module_has_its_names() -> None:
-    with pytest.warns(DeprecationWarning, match=r"kcm_lite\.sim\.scenario\.run\.run_scenario"):
-        from kcm_lite.sim.scenario import run_scenario
-    from kcm_lite.sim.scenario.run import run_scenario as today
-
-    assert run_scenario is today
-    with pytest.raises(ImportError, match="cannot import name 'nonsense'"):
-        from kcm_lite.sim.scenario import nonsense  # noqa: F401
-
-
-def test_every_moved_module_has_a_new_place() -> None:
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        for old, new in MOVED.items():
-            assert any(old in record for record in RECORDS.values()) and all(
-                importlib.util.find_spec(name) for name in new
-            ), old

@@ -37,7 +37,7 @@ from ruff import find_ruff_bin
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = "kcm_lite"
 DIRECTIVE = re.compile(
-    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\.[a-z][a-z0-9_]*)*)[ \t]*(?:\n|\Z)"
+    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\._?[a-z][a-z0-9_]*)*)[ \t]*(?:\n|\Z)"
 )
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
 """The line that tells a generated module from a hand-written one."""

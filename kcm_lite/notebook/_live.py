@@ -33,7 +33,7 @@ from kcm_lite.notebook._source import Statement, parse, undefined_globals
 from kcm_lite.viz.show import WIDTH
 
 DIRECTIVE = re.compile(
-    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\.[a-z][a-z0-9_]*)*)[ \t]*(?:\r?\n|\Z)"
+    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\._?[a-z][a-z0-9_]*)*)[ \t]*(?:\r?\n|\Z)"
 )
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
 _CachedFunction = type(cache(len))

@@ -8,7 +8,6 @@ from pathlib import Path
 import plotly.graph_objects as go
 from plotly.subplots import make_subplots
 
-from kcm_lite._moved import tables_of
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.sim.command.report import expectations
 from kcm_lite.sim.report.timeline import timeline
@@ -37,7 +36,6 @@ STEPS = 240
 LINES = 12
 """The number of timeline lines in a readout."""
 
-__getattr__ = tables_of(__name__, CONTROLLER_AGENTS=controller_agents)
 
 Steps = list[tuple[float, int]]
 

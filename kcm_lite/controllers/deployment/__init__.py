@@ -4,7 +4,3 @@ Start reading at the ``sync`` module, which contains the reconcile logic. The ``
 implements rolling updates, ``limits`` computes their bounds, ``scale`` handles scaling, and
 ``history`` handles old revisions and rollbacks. The simulator also uses ``limits``.
 """
-
-from kcm_lite._moved import names_of
-
-__getattr__ = names_of(__name__)

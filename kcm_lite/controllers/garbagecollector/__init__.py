@@ -3,7 +3,3 @@
 The ``graph`` module tracks the owners of every object, ``attempts`` processes a single object,
 ``sync`` runs the workers, and ``dump`` serves the debug endpoint.
 """
-
-from kcm_lite._moved import names_of
-
-__getattr__ = names_of(__name__)

@@ -4,7 +4,3 @@ Start reading at the ``sync`` module, which contains the reconcile logic. The ``
 counts finished pods, ``manage`` creates and deletes pods, and ``policies`` and ``backoff`` handle
 failures. The ``legacy`` module implements the v1.22 sync.
 """
-
-from kcm_lite._moved import names_of
-
-__getattr__ = names_of(__name__)

@@ -3,7 +3,3 @@
 Start reading at the ``sync`` module, which contains the reconcile logic. The ``manage`` module
 creates and deletes pods. The same code also reconciles ReplicationControllers.
 """
-
-from kcm_lite._moved import names_of
-
-__getattr__ = names_of(__name__)

@@ -3,7 +3,3 @@
 ``nodedeath`` simulates node failures, and ``process`` simulates controller manager crashes. To
 inject faults, use ``Cluster(faults=...)`` or a scenario file.
 """
-
-from kcm_lite._moved import names_of
-
-__getattr__ = names_of(__name__)

@@ -4,17 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite._moved import tables_of
 from kcm_lite.api.scheme import BY_KIND, BY_NAME, RESOURCES, Resource
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
-
-__getattr__ = tables_of(
-    __name__,
-    SHORT=lambda: {short: r.plural for r in RESOURCES for short in r.short_names},
-    CONTROLLER=lambda: {c.kind.KIND: c.name for c in reversed(REGISTERED.values()) if c.kind},
-)
 
 
 class Unknown(ValueError):

@@ -72,11 +72,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from kcm_lite._moved import tables_of
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.meta import controller_of
-from kcm_lite.api.scheme import BY_KIND, RESOURCES, Resource
+from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
@@ -253,11 +252,6 @@ def _workers(resource: Resource | None) -> tuple[str, tuple[str, ...]]:
         return "", ()
     found = [c for c in REGISTERED.values() if c.kind is resource.type]
     return next((c.queue for c in found if c.queue), ""), tuple(c.agent for c in found)
-
-
-__getattr__ = tables_of(
-    __name__, WORKERS=lambda: {r.kind: _workers(r) for r in RESOURCES if _workers(r)[1]}
-)
 
 
 def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite._moved import tables_of
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.controllers.context import CONTROLLERS
@@ -45,9 +44,6 @@ def controller_agents() -> dict[str, str]:
 def agents() -> dict[str, str]:
     """Return the user agents of all clients, by name."""
     return {**controller_agents(), **{name: name for name in OTHERS}}
-
-
-__getattr__ = tables_of(__name__, CONTROLLER_AGENTS=controller_agents, AGENTS=agents)
 
 
 def object_key(text: str, path: str, problems: list[Problem], namespace: str) -> Key:
