@@ -17,7 +17,7 @@ settings.load_profile("same")
 @pytest.fixture(scope="session")
 def control_plane(tmp_path_factory):
     """An admin client of a real API server; its ``kubeconfig`` is for other clients."""
-    from tests.controlplane import control_plane
+    from tests.support.controlplane import control_plane
 
     with control_plane(tmp_path_factory.mktemp("control-plane")) as client:
         yield client

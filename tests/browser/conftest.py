@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, sync_playwright
 
-from tests.programs import chromium, unavailable
-from tests.tools_support import ROOT
+from tests.support.programs import chromium, unavailable
+from tests.support.tools import ROOT
 
 FLAGS = [
     "--headless",

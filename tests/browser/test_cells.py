@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.tools_support import ROOT
+from tests.support.tools import ROOT
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

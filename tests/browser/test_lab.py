@@ -20,7 +20,7 @@ from playwright.sync_api import Browser, Locator, Page
 
 from kcm_lite.viz._jupyter import HEIGHT
 from tests.notebook.support import copy_repository
-from tests.tools_support import ROOT, code, text, write_notebook
+from tests.support.tools import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
 

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import Browser
 
 from kcm_lite.viz.report import page
-from tests.sim_support import deployment, job, pod, replica_set, run
+from tests.support.sim import deployment, job, pod, replica_set, run
 
 pytestmark = pytest.mark.book
 

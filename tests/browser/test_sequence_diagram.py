@@ -5,7 +5,7 @@ from itertools import combinations
 import pytest
 
 from kcm_lite.viz.spacetime import Step, space_time, steps
-from tests.test_viz_spacetime import RECORDS
+from tests.viz.test_spacetime import RECORDS
 
 pytestmark = pytest.mark.book
 

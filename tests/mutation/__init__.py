@@ -1,5 +1,5 @@
 """Seeded mutation of valid manifests: no input may cause an internal error or a traceback.
 
-``tests/test_mutation.py`` runs a few hundred seeds. ``python -m tests.mutation FIRST LAST`` runs
+The test suite runs a few hundred seeds. ``python -m tests.mutation FIRST LAST`` runs
 any range.
 """

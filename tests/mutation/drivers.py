@@ -8,7 +8,7 @@ from unittest import mock
 
 from kcm_lite.cli import main
 from kcm_lite.serve._recovery import ErrorLog
-from tests.serve_support import APPLY, MERGE, STRATEGIC, TABLE, collection_of, served_cluster
+from tests.support.serve import APPLY, MERGE, STRATEGIC, TABLE, collection_of, served_cluster
 
 WRITES = ("create", "apply", "update", "merge", "strategic")
 

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
-from tests.serve_support import collection_of
+from tests.support.serve import collection_of
 
 GENERATED = {"creationTimestamp", "deletionTimestamp", "managedFields", "resourceVersion", "uid"}
 

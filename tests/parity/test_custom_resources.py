@@ -3,7 +3,7 @@
 import pytest
 
 from tests.parity.objects import crd, widget
-from tests.serve_support import MERGE, TABLE, collection_of
+from tests.support.serve import MERGE, TABLE, collection_of
 
 STRING = {"type": "string"}
 

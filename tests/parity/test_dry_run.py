@@ -11,8 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from kcm_lite.api.catalog import catalog
 from tests.parity.objects import config_map, crd, manifest, pod, widget, workload
-from tests.programs import require
-from tests.serve_support import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of
+from tests.support.programs import require
+from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of
 
 DRY = {"dryRun": ["All"]}
 OPEN = {"x-kubernetes-preserve-unknown-fields": True}

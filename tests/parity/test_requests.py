@@ -6,7 +6,7 @@ from datetime import datetime
 import pytest
 
 from tests.parity.objects import CONTAINER, config_map, manifest, pod, workload
-from tests.serve_support import APPLY, JSON_PATCH, MERGE, TABLE, collection_of
+from tests.support.serve import APPLY, JSON_PATCH, MERGE, TABLE, collection_of
 
 
 @pytest.fixture

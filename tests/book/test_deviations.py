@@ -1,0 +1,123 @@
+"""Limitations listed in book/deviations.md. If you remove one, update that page too."""
+
+from __future__ import annotations
+
+import logging
+import random
+from typing import ClassVar
+from unittest.mock import Mock
+
+import pytest
+
+from kcm_lite.api.core import ConfigMap, Event, Node, Pod
+from kcm_lite.api.errors import Forbidden
+from kcm_lite.api.meta import Object
+from kcm_lite.api.schemas import check
+from kcm_lite.api.scheme import register, unregister
+from kcm_lite.client.reflector import Reflector
+from kcm_lite.clock import VirtualClock
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch
+from tests.support.sim import replica_set
+
+WIDGET_CRD = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Widget, plural: widgets}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+          size: {type: integer, maximum: 5}
+"""
+
+
+class Widget(Object, frozen=True, kw_only=True):
+    API_VERSION: ClassVar[str] = "example.com/v1"
+
+    size: int = 0
+
+
+def test_new_nodes_are_not_tainted() -> None:
+    cluster = Cluster(nodes=0, controllers=[])
+    cluster.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "new"}})
+    (node,) = cluster.objects(Node)
+    assert not node.spec.taints
+
+
+def test_events_do_not_expire() -> None:
+    cluster = Cluster()
+    cluster.apply(replica_set(1))
+    cluster.run_for(10)
+    events = cluster.objects(Event)
+    cluster.run_for(2 * 3600)
+    assert events and cluster.objects(Event) == events
+
+
+def test_a_registered_class_overrides_the_crd_schema() -> None:
+    register(Widget, "widgets")
+    try:
+        cluster = Cluster(controllers=[])
+        cluster.apply(WIDGET_CRD)
+        cluster.apply("apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\nsize: 99")
+        assert cluster.object("widget/w").size == 99
+    finally:
+        unregister(Widget)
+
+
+@pytest.mark.parametrize(
+    ("value", "schema"),
+    [
+        ("soon", {"format": "date-time"}),
+        (9, {"allOf": [{"maximum": 5}]}),
+        (9, {"anyOf": [{"maximum": 5}]}),
+        (9, {"oneOf": [{"maximum": 5}]}),
+        (9, {"not": {"minimum": 5}}),
+        ({}, {"minProperties": 1}),
+        ([1, 1], {"x-kubernetes-list-type": "set"}),
+    ],
+)
+def test_unsupported_schema_keywords_are_ignored(value: object, schema: dict[str, object]) -> None:
+    assert not list(check(value, schema))
+
+
+def test_the_garbage_collector_has_no_initial_sync_timeout() -> None:
+    cluster = Cluster()
+    cluster.apply(replica_set(1))
+    # After the restart, the cache of an unrelated kind cannot sync until t=300.
+    cluster.inject(DropWatch(at=5, until=300, resource="cronjobs"))
+    cluster.inject(CallError(at=5, until=300, resource="cronjobs", error="internal"))
+    cluster.inject(CrashManager(at=10, restart_after=1))
+    cluster.run_for(20)
+    cluster.delete("rs/web")
+    cluster.run_for(250)
+    assert len(cluster.objects(Pod)) == 1
+    cluster.run_for(200)
+    assert not cluster.objects(Pod)
+
+
+def test_forbidden_lists_and_watches_are_retried_silently(
+    caplog: pytest.LogCaptureFixture, capsys: pytest.CaptureFixture[str]
+) -> None:
+    caplog.set_level(logging.DEBUG, logger="kcm_lite")
+    clock, source = VirtualClock(), Mock()
+    source.list.side_effect = source.watch.side_effect = Forbidden("pods is forbidden")
+    clock.spawn(Reflector(source, Mock(), clock, random.Random(0)).run(), name="reflector")
+    clock.run_for(60)
+    assert source.list.call_count > 1 and source.watch.call_count > 1
+    assert not caplog.records and not any(capsys.readouterr())
+
+
+def test_apply_accepts_generate_name() -> None:
+    cluster = Cluster(controllers=[])
+    for _ in range(2):
+        cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"generateName": "c-"}})
+    assert len(cluster.objects(ConfigMap)) == 2

@@ -1,0 +1,169 @@
+"""The README and the guides work as written. See test_manual.py for scenarios and faults."""
+
+import doctest
+import json
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from contextlib import ExitStack, contextmanager, redirect_stdout
+from pathlib import Path
+
+import pytest
+
+from kcm_lite import cli
+from tests.book import guides
+from tests.support.controlplane import control_plane
+from tests.support.programs import require, unavailable
+from tests.support.sim import Screen
+from tests.support.tools import ROOT, lay_book, text
+
+README = ROOT / "README.md"
+SIMULATIONS = [*guides.steps(README), *guides.steps("guide_simulate.md")]
+SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
+
+
+@pytest.fixture(autouse=True)
+def terminal(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path))  # kubectl and Helm keep their caches there
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setenv("NO_COLOR", "1")
+
+
+@contextmanager
+def running(command, directory):
+    """Start a server, wait for the output that the guide shows, and stop it with Ctrl-C on exit."""
+    words, env = shlex.split(command.line), guides.environment(directory)
+    log = directory / f"{words[1]}.log"
+    with (
+        log.open("wb") as file,
+        subprocess.Popen(words, cwd=directory, env=env, stdout=file, stderr=file) as process,
+    ):
+        try:
+            deadline = time.monotonic() + 120
+            while not guides.matches(command.shown, output := log.read_text(encoding="utf-8")):
+                assert process.poll() is None and time.monotonic() < deadline, output
+                time.sleep(0.1)
+            yield
+            process.send_signal(signal.SIGINT)
+            assert process.wait(60) == 0, log.read_text(encoding="utf-8")
+        finally:
+            process.kill()
+
+
+def follow_with_servers(steps, directory):
+    """Run a guide's steps. Each `kcm-lite serve` replaces the servers that came before it."""
+    env = {}
+    with ExitStack() as servers:
+        for step in steps:
+            line = step.line if isinstance(step, guides.Command) else ""
+            if line.startswith(SERVE):
+                servers.close()
+            if line.startswith((SERVE, MANAGER)):
+                servers.enter_context(running(step, directory))
+            elif line.startswith("export KUBECONFIG="):
+                env["KUBECONFIG"] = line.partition("=")[2]
+                assert (directory / env["KUBECONFIG"]).is_file()
+            else:
+                step.run(directory, env)
+
+
+@pytest.mark.parametrize(
+    "command", [c for c in SIMULATIONS if "|" not in c.line], ids=lambda c: c.line
+)
+def test_a_simulation_prints_what_is_shown_on_a_terminal(command):
+    with redirect_stdout(Screen()) as screen:
+        assert cli.main(shlex.split(command.line.removeprefix("kcm-lite "))) == 0
+    assert guides.matches(command.shown, screen.getvalue()), screen.getvalue()
+
+
+@pytest.mark.parametrize("command", [c for c in SIMULATIONS if "|" in c.line], ids=lambda c: c.line)
+def test_rendered_manifests_can_be_simulated(command, tmp_path):
+    require(command.line.split()[0])
+    manifest = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
+    for name, content in {
+        "chart/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0}",
+        "chart/templates/shop.yaml": manifest,
+        "overlay/kustomization.yaml": "resources: [shop.yaml]",
+        "overlay/shop.yaml": manifest,
+    }.items():
+        guides.File(name, content).run(tmp_path)
+    guides.Command(command.line, "...Deployment/shop finished...").run(tmp_path)
+
+
+@pytest.mark.parametrize("page", ["guide_serve.md", "guide_pytest.md", "guide_real_api_server.md"])
+def test_a_guide_works_with_a_served_cluster(page, tmp_path):
+    require("kubectl")
+    follow_with_servers(guides.steps(page), tmp_path)
+
+
+def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
+    require("kubectl")
+    steps = [s for s in guides.steps("guide_real_api_server.md") if not s.line.startswith(SERVE)]
+    # On the shared control plane, the controllers would modify the objects of other tests.
+    with control_plane(tmp_path):
+        follow_with_servers(steps, tmp_path)
+
+
+def test_the_library_guide_works():
+    source = "\n".join(block for _, block in guides.blocks("guide_library.md"))
+    examples = doctest.DocTestParser().get_doctest(source, {}, "guide_library.md", None, 0)
+    result = doctest.DocTestRunner().run(examples)
+    assert result.attempted and not result.failed
+
+
+def test_the_publish_guide_works_on_a_small_book(tmp_path):
+    if not shutil.which("make"):
+        unavailable("make is not on PATH")
+    lay_book(tmp_path, [text("title", "# Page")], index="# Book\n\n<!-- launch-links -->\n")
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/bin/jupyter-book").symlink_to(Path(sys.executable).with_name("jupyter-book"))
+    # The stamp file is the newest, so make installs nothing.
+    for name in ("requirements.txt", "pyproject.toml", "setup.py", ".venv/pyvenv.cfg"):
+        (tmp_path / name).touch()
+    (tmp_path / ".venv/book-ready").touch()
+    guides.follow("guide_publish.md", tmp_path, {"MAKEFLAGS": ""})
+
+
+def test_ci_runs_the_quick_start():
+    script = (ROOT / ".ci/run").read_text(encoding="utf-8")
+    _, quick_start = guides.blocks(README)[0]
+    for line in quick_start.splitlines():
+        command = re.escape(line.partition("#")[0].strip())
+        assert re.search(rf"^(\w+=\S+ )*{command}$", script, re.MULTILINE), line
+
+
+@pytest.mark.parametrize("name", ["README.md", "CHANGELOG.md"])
+def test_links_point_to_existing_files(name):
+    markdown = (ROOT / name).read_text(encoding="utf-8")
+    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', markdown)
+    assert paths and [path for path in paths if not (ROOT / path).exists()] == []
+
+
+def test_the_readme_reports_the_recorded_results():
+    calls, runs, faults = (
+        json.loads((guides.BOOK / f"data/{name}.json").read_bytes())
+        for name in ("fidelity_vectors", "fidelity_golden", "convergence")
+    )
+    same, different = (sum(call[key] for call in calls.values()) for key in ("passed", "failed"))
+    readme = " ".join(README.read_text(encoding="utf-8").split())
+    for claim in (
+        f"{same:,} of {same + different:,} calls recorded from Kubernetes {runs['release']}",
+        f"{runs['passed']} of {runs['passed'] + runs['failed']} scenarios",
+        f"In {sum(bool(run.get('exempt')) for run in runs['runs'])} of them",
+        f"{faults['points']:,} simulated runs",
+        f"{sum(cause['points'] for cause in faults['explained']):,} anomalies",
+    ):
+        assert claim in readme
+    assert faults["failed"] == 0, "the README says that all anomalies have known causes"
+
+
+def test_the_performance_page_lists_every_benchmark():
+    page = (guides.BOOK / "performance.md").read_text(encoding="utf-8")
+    scripts = {path.stem for path in (ROOT / "benchmarks").glob("*.py")} - {"runs"}
+    assert set(re.findall(r"benchmarks[/.](\w+)", page)) == scripts

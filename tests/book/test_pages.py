@@ -1,0 +1,183 @@
+"""The pages before they are built: nothing that is not there, and every part that must be."""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+from typing import Any
+
+import nbformat
+import pytest
+import yaml
+
+from kcm_lite.manager.descriptors import TABLE
+from kcm_lite.manager.purposes import PURPOSES
+from tests.notebook.support import MAIN_CHAPTERS
+
+ROOT = Path(__file__).parents[2]
+BOOK = ROOT / "book"
+NOTEBOOKS: dict[str, Any] = {
+    path.stem: nbformat.read(path, as_version=4) for path in sorted(BOOK.glob("*.ipynb"))
+}
+PARTS = (
+    "**You will be able to**",
+    "## Synopsis",
+    "## In Kubernetes",
+    "## Contract",
+    "## Quiz",
+    "## Exercises",
+    "## Lessons",
+)
+"""What a chapter must have; its order is in CONTRIBUTING."""
+WITHOUT = {
+    "09c_rollout_surprises": {"## In Kubernetes"},  # its neighbours say it
+    "12_cases": {"## In Kubernetes", "## Contract", "## Exercises"},  # a collection
+    "91_pods": {"## Quiz", "## Exercises"},  # an appendix
+    "92_code_of_1_22": {"## Quiz", "## Exercises"},  # too
+}
+LOOK_UP = {"fidelity", "live_cells", "lookup_conditions", "lookup_controllers", "lookup_numbers"}
+"""Pages that are not chapters."""
+
+
+def cells(page: str, kind: str) -> list[str]:
+    return [cell.source for cell in NOTEBOOKS[page].cells if cell.cell_type == kind]
+
+
+def test_every_deviation_names_existing_tests_or_says_it_has_none() -> None:
+    page = (BOOK / "deviations.md").read_text(encoding="utf-8")
+    entries = re.findall(r"^- .*(?:\n  .*)*", page, re.MULTILINE)
+    assert entries
+    for entry in entries:
+        tests = re.findall(r"`(tests/[\w/]+\.py)` \((.+?)\)", entry)
+        assert bool(tests) != entry.endswith("No dedicated test."), entry
+        for path, names in tests:
+            source = (ROOT / path).read_text(encoding="utf-8")
+            for name in re.findall(r"\w+", names):
+                assert f"def {name}(" in source, f"{name} is not in {path}"
+
+
+def test_every_glossary_entry_has_a_chinese_term_and_a_link() -> None:
+    """Entries are sorted, and each consists of a term, an indented definition and a blank line."""
+    body = (BOOK / "glossary.md").read_text(encoding="utf-8").split(":::")[1].splitlines()[1:]
+    terms, meanings, between = body[::3], body[1::3], body[2::3]
+    assert len(terms) == len(meanings) == len(between) + 1 > 100 and not any(between)
+    assert [x.lower() for x in terms] == sorted({x.lower() for x in terms})
+    assert not [x for x in terms if x.startswith((" ", ":"))]
+    for line in meanings:
+        assert re.match(r"  [^ .:][^.]*", line) and re.match(r"[^.]*[\u4e00-\u9fff]", line), line
+        assert re.search(r" See \[[^\]]+\]\(\w+\.(ipynb|md)\)\.$", line), line
+
+
+def files(node: object) -> list[str]:
+    if isinstance(node, dict):
+        own = [v for k, v in node.items() if k in ("root", "file")]
+        return own + [f for v in node.values() for f in files(v)]
+    return [f for v in node for f in files(v)] if isinstance(node, list) else []
+
+
+def test_every_page_is_in_the_table_of_contents() -> None:
+    toc = files(yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8")))
+    pages = {f"book/{p.stem}" for p in BOOK.iterdir() if p.suffix in (".ipynb", ".md")}
+    assert set(toc) == pages
+    assert len(toc) == len(set(toc))
+
+
+def test_an_old_address_leads_to_a_page_and_is_none() -> None:
+    config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
+    toc = files(yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8")))
+    moved = config["sphinx"]["config"]["kcm_moved"]
+    assert moved and set(moved.values()) <= set(toc) and not set(moved) & set(toc)
+
+
+@pytest.mark.parametrize("page", ["glossary.md", "deviations.md", "summary.md"])
+def test_pages_link_only_to_pages_that_exist(page: str) -> None:
+    targets = re.findall(r"\]\(([\w.]+)[#)]", (BOOK / page).read_text(encoding="utf-8"))
+    assert targets
+    assert not [target for target in targets if not (BOOK / target).exists()]
+
+
+@pytest.mark.parametrize("page", sorted(NOTEBOOKS.keys() - {"index"} - LOOK_UP))
+def test_a_chapter_has_all_its_parts(page: str) -> None:
+    text = "\n" + "\n".join(cells(page, "markdown"))
+    assert {part for part in PARTS if f"\n{part}" not in text} == WITHOUT.get(page, set())
+
+
+@pytest.mark.parametrize("page", MAIN_CHAPTERS)
+def test_a_main_chapter_says_where_a_real_cluster_shows_it(page: str) -> None:
+    (text,) = [cell for cell in cells(page, "markdown") if "## On a real cluster" in cell]
+    assert "$ kubectl " in text
+
+
+def test_every_controller_has_its_line() -> None:
+    assert list(PURPOSES) == [line.split()[0] for line in TABLE]
+    assert all(text.endswith(".") for text in PURPOSES.values())
+
+
+@pytest.mark.parametrize("page", NOTEBOOKS)
+def test_a_page_opens_itself_and_says_how_long_it_takes(page: str) -> None:
+    first = cells(page, "markdown")[page == "index"]  # there a picture comes before it
+    assert "\n<!-- launch-links -->\n" in first
+    assert re.search(r"\d+ minutes", first)
+
+
+def test_the_landing_page_starts_with_the_first_chapter() -> None:
+    toc = yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8"))
+    start = next(cell for cell in cells("index", "code") if "Start</a>" in cell)
+    first = next(part for part in toc["parts"] if part["caption"] == "The manager")
+    assert f'href="{first["chapters"][0]["file"].removeprefix("book/")}.' in start
+
+
+@pytest.mark.parametrize("page", sorted(NOTEBOOKS.keys() - {"index"}))
+def test_a_chapter_needs_only_what_comes_before_it(page: str) -> None:
+    toc = [f.removeprefix("book/") for f in files(yaml.safe_load((ROOT / "_toc.yml").read_text()))]
+    first = cells(page, "markdown")[0]
+    prerequisites = re.search(r"Prerequisites:(.*?)(?:\.\s|;|$)", first, re.DOTALL)
+    assert prerequisites or page in LOOK_UP
+    for target in re.findall(r"\]\((\w+)\.ipynb", prerequisites[1] if prerequisites else ""):
+        assert toc.index(target) < toc.index(page), f"{page} needs {target}, which comes later"
+
+
+@pytest.mark.parametrize("page", NOTEBOOKS)
+def test_no_cell_echoes_a_docstring(page: str) -> None:
+    """A notebook shows the value of a cell's last line: the string below a constant, too."""
+    for source in cells(page, "code"):
+        last = ast.parse(source).body[-1]
+        assert not (isinstance(last, ast.Expr) and isinstance(last.value, ast.Constant)), source
+
+
+@pytest.mark.parametrize("page", NOTEBOOKS)
+def test_each_figure_states_its_finding(page: str) -> None:
+    calls = [
+        node
+        for source in cells(page, "code")
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Call)
+        and isinstance(node.func, ast.Name)
+        and node.func.id in ("captioned", "Explorer")
+    ]
+    for call in calls:
+        named = [keyword.value for keyword in call.keywords if keyword.arg == "caption"]
+        value = (named or call.args[1:])[0]
+        if isinstance(value, ast.Lambda | ast.Name):  # it follows the controls
+            continue
+        caption = ast.unparse(value)
+        assert re.search(r"""\w+ .*\.['"]$""", caption), f"no sentence: {caption}"
+
+
+@pytest.mark.parametrize("page", NOTEBOOKS)
+def test_no_line_of_a_figure_is_nearly_black(page: str) -> None:
+    """On a dark page it would vanish; dark text in a light box may stay."""
+    for source in cells(page, "code"):
+        code = re.sub(r"""font["']?[=:] ?\{[^}]*\}""", "", source)
+        assert not re.search(r"""["'](black|#000|#000000|#333|#333333|#444|#444444)["']""", code)
+
+
+@pytest.mark.parametrize("page", NOTEBOOKS)
+def test_a_dollar_is_a_formula_or_code(page: str) -> None:
+    """Two dollars in a line of prose make a formula of what stands between them."""
+    for text in cells(page, "markdown"):
+        prose = re.sub(r"```.*?```|`[^`]*`", "", text, flags=re.DOTALL)
+        for formula in re.findall(r"\$([^$]*)\$", prose):
+            assert not re.search(r"[a-z]{3,} [a-z]{2,}", formula), formula
+        assert prose.count("$") % 2 == 0

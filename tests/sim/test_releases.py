@@ -1,0 +1,129 @@
+"""A release decides about the API, too: what it knows, refuses and drops."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from kcm_lite.api.apps import StatefulSet
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Pod
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.input.manifests import Inert, read_manifest
+from kcm_lite.sim.input.releases import admission_of, api_note
+from tests.support.sim import job, stateful_set
+
+
+def cluster(release: str) -> Cluster:
+    return Cluster(api=FeatureGates.for_release(release), controllers=[])
+
+
+def stored_job(release: str, **spec: Any) -> Any:
+    made = cluster(release)
+    made.apply(job(completionMode="Indexed", **spec))
+    return made.objects(Job)[0].spec
+
+
+def test_a_release_refuses_what_it_does_not_know() -> None:
+    with pytest.raises(BadInput, match=r"LimitPerIndex: unknown field in 1\.27: .* it in 1\.28"):
+        stored_job("1.27", backoffLimitPerIndex=1)
+
+
+def test_a_release_drops_fields_whose_gate_was_off() -> None:
+    rules = [
+        {"action": "FailIndex", "onExitCodes": {"operator": "In", "values": [3]}},
+        {"action": "Ignore", "onExitCodes": {"operator": "In", "values": [4]}},
+    ]
+    more: dict[str, Any] = {"backoffLimit": None, "podFailurePolicy": {"rules": rules}}
+    then = stored_job("1.28", backoffLimitPerIndex=1, maxFailedIndexes=1, **more)
+    assert (then.backoff_limit_per_index, then.max_failed_indexes) == (None, None)
+    assert then.backoff_limit == 6
+    assert [rule.action for rule in then.pod_failure_policy.rules] == ["Ignore"]
+    now = stored_job("1.29", backoffLimitPerIndex=1, maxFailedIndexes=1, **more)
+    assert (now.backoff_limit_per_index, now.max_failed_indexes) == (1, 1)
+    assert now.backoff_limit == 2**31 - 1
+    assert len(now.pod_failure_policy.rules) == 2
+
+
+def test_a_sidecar_was_an_init_container() -> None:
+    sidecar = {"name": "s", "image": "i", "restartPolicy": "Always"}
+    pod = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "p"},
+        "spec": {"containers": [{"name": "c", "image": "i"}], "initContainers": [sidecar]},
+    }
+    found = {}
+    for release in ("1.28", "1.29"):
+        made = cluster(release)
+        made.apply(pod)
+        found[release] = made.objects(Pod)[0].spec.init_containers[0].restart_policy
+    assert found == {"1.28": None, "1.29": "Always"}
+
+
+def test_claims_and_unready_pods_had_no_policies() -> None:
+    policy = {"whenDeleted": "Delete", "whenScaled": "Delete"}
+    budget = {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": {"name": "b"},
+        "spec": {"minAvailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow"},
+    }
+    found = {}
+    for release in ("1.26", "1.27"):
+        made = cluster(release)
+        made.apply([stateful_set(persistentVolumeClaimRetentionPolicy=policy), budget])
+        claims = made.objects(StatefulSet)[0].spec.persistent_volume_claim_retention_policy
+        evictions = made.objects(PodDisruptionBudget)[0].spec.unhealthy_pod_eviction_policy
+        found[release] = claims and claims.when_deleted, evictions
+    assert found == {"1.26": ("Retain", None), "1.27": ("Delete", "AlwaysAllow")}
+
+
+def test_today_one_field_is_dropped_and_before_1_25_nobody_knows() -> None:
+    dropping, *others = admission_of(FeatureGates())
+    assert dropping.types == {StatefulSet}, "maxUnavailable, whose gate is off"
+    assert others == [*admission_of(FeatureGates.for_release("1.24"))]
+    assert not api_note("1.25")
+    assert api_note("1.24") == ("only the controllers emulate 1.24; the API server emulates 1.36",)
+
+
+INGRESS: dict[str, Any] = {
+    "apiVersion": "networking.k8s.io/v1",
+    "kind": "Ingress",
+    "metadata": {"name": "web"},
+}
+
+
+def test_kinds_that_are_only_stored_are_checked() -> None:
+    backend = {"service": {"name": "web", "port": {"number": 80}}}
+    good = INGRESS | {"spec": {"defaultBackend": backend}}
+    assert isinstance(read_manifest(good, namespace="default"), Inert)
+    with pytest.raises(BadInput) as caught:
+        read_manifest(INGRESS | {"spec": {"rule": [], "ingressClassName": 1}}, namespace="default")
+    assert caught.value.lines() == [
+        'spec.rule: unknown field (did you mean "rules"?)',
+        'spec.ingressClassName: expected str, got int (1): write "1"',
+    ]
+    with pytest.raises(BadInput, match=r"^spec: Invalid value: .* must be specified$"):
+        read_manifest(INGRESS, namespace="default")
+
+
+def test_every_mistake_in_a_simulated_object_is_named() -> None:
+    raw = job(bakoffLimit=1, completions="3")
+    with pytest.raises(BadInput) as caught:
+        read_manifest(raw, namespace="default")
+    assert sorted(caught.value.lines()) == [
+        'spec.bakoffLimit: unknown field (did you mean "backoffLimit"?)',
+        'spec.completions: expected int, got str ("3"): write 3 without quotes',
+    ]
+
+
+def test_custom_resources_may_have_any_field() -> None:
+    raw = {"apiVersion": "example.org/v1", "kind": "Backup", "metadata": {"name": "b"}, "x": 1}
+    assert isinstance(read_manifest(raw, namespace="default"), Inert)
+    with pytest.raises(BadInput, match=r"^metadata.labels: expected map, got list"):
+        read_manifest(raw | {"metadata": {"name": "b", "labels": []}}, namespace="default")

@@ -1,0 +1,79 @@
+"""A real etcd and kube-apiserver on 127.0.0.1, with RBAC and without controllers or nodes."""
+
+import secrets
+import socket
+import subprocess
+import time
+from contextlib import ExitStack, contextmanager, suppress
+from datetime import UTC, datetime
+
+from kcm_lite.manager.files import self_signed
+from kcm_lite.serve.kubeconfig import kubeconfig
+from tests.parity.client import Client
+from tests.support.programs import require
+
+STARTUP_TIMEOUT = 180
+
+
+@contextmanager
+def control_plane(folder, *apiserver_flags):
+    """Run a control plane that keeps its data and logs in a folder; yield an admin `Client`."""
+    etcd, apiserver = require("etcd"), require("kube-apiserver")
+    token = secrets.token_hex()
+    chain, key = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
+    (folder / "server.crt").write_bytes(chain)
+    (folder / "server.key").write_bytes(key)
+    (folder / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        port = probe.getsockname()[1]
+    (folder / "kubeconfig").write_text(kubeconfig(f"https://127.0.0.1:{port}", chain, token))
+    # etcd has no authentication, so it listens on Unix sockets in the test's private folder.
+    clients, peers = "unix://clients:0", "unix://peers:0"
+    etcd_flags = [
+        "--unsafe-no-fsync",
+        "--enable-grpc-gateway=false",
+        f"--listen-client-urls={clients}",
+        f"--advertise-client-urls={clients}",
+        f"--listen-peer-urls={peers}",
+        f"--initial-advertise-peer-urls={peers}",
+        f"--initial-cluster=default={peers}",
+    ]
+    flags = [
+        f"--etcd-servers={clients}",
+        "--bind-address=127.0.0.1",
+        "--advertise-address=127.0.0.1",
+        f"--secure-port={port}",
+        "--endpoint-reconciler-type=none",
+        "--tls-cert-file=server.crt",
+        "--tls-private-key-file=server.key",
+        "--token-auth-file=tokens.csv",
+        "--authorization-mode=Node,RBAC",
+        "--allow-privileged",
+        "--service-account-key-file=server.crt",
+        "--service-account-signing-key-file=server.key",
+        "--service-account-issuer=https://kubernetes.default.svc.cluster.local",
+        "--service-cluster-ip-range=10.96.0.0/12",
+        *apiserver_flags,
+    ]
+    with ExitStack() as stack:
+        processes = []
+        for program, arguments in ((etcd, etcd_flags), (apiserver, flags)):
+            log = stack.enter_context((folder / f"{program.name}.log").open("wb"))
+            process = subprocess.Popen([program, *arguments], cwd=folder, stdout=log, stderr=log)
+            processes.append(stack.enter_context(process))
+            stack.callback(process.kill)
+        client = Client(folder / "kubeconfig")
+        _wait_until_ready(client, processes, folder)
+        yield client
+
+
+def _wait_until_ready(client, processes, folder):
+    deadline = time.monotonic() + STARTUP_TIMEOUT
+    while time.monotonic() < deadline and all(p.poll() is None for p in processes):
+        with suppress(OSError):
+            if client.request("GET", "/readyz").status == 200:
+                return
+        time.sleep(0.2)
+    logs = "\n".join(log.read_text(errors="replace")[-2000:] for log in folder.glob("*.log"))
+    raise RuntimeError(f"the control plane did not start:\n{logs}")

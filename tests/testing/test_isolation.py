@@ -1,0 +1,262 @@
+"""A test with ``kcm_served`` never reaches the user's own cluster, which a decoy plays here."""
+
+import json
+import os
+import subprocess
+import sys
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from importlib.util import find_spec
+from pathlib import Path
+from textwrap import dedent
+
+import pytest
+
+from kcm_lite.serve.kubeconfig import kubeconfig
+from tests.support.programs import require
+
+HELPERS = """
+import asyncio, os, subprocess, sys
+import pytest
+
+SERVED, DECOY = 3, 0  # node counts
+
+def nodes(api_client=None):
+    from kubernetes import client
+    api = client.CoreV1Api(api_client)
+    assert "127.0.0.1" in api.api_client.configuration.host  # never the default, localhost:80
+    return len(api.list_node().items)
+
+def blocked():
+    return pytest.raises(Exception, match="kcm_served")
+
+def kubectl():
+    command = ["kubectl", "get", "--raw=/api/v1/nodes"]
+    return subprocess.run(command, capture_output=True, text=True)
+"""
+
+
+class Decoy(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"  # so that clients keep their connections open
+
+    def do_GET(self):
+        self.server.requests.append(self.path)
+        body = json.dumps({"apiVersion": "v1", "kind": "NodeList", "items": []}).encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Run a test module, which must pass, and return how many requests the decoy received."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Decoy) as decoy:
+        decoy.requests = []
+        threading.Thread(target=decoy.serve_forever, args=(0.01,)).start()
+        url = f"http://127.0.0.1:{decoy.server_port}"
+        (tmp_path / ".kube").mkdir()
+        (tmp_path / ".kube" / "config").write_text(kubeconfig(url, b"", "token"))
+        environment = {
+            "HOME": str(tmp_path),
+            "PATH": os.environ["PATH"],
+            "PYTHONPATH": os.pathsep.join([str(Path(__file__).parents[2]), *sys.path]),
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+            "HELM_KUBEAPISERVER": url,
+            "KUBERNETES_SERVICE_HOST": "127.0.0.1",
+            "KUBERNETES_SERVICE_PORT": str(decoy.server_port),
+        }
+
+        def run_module(source):
+            (tmp_path / "test_it.py").write_text(HELPERS + dedent(source))
+            command = [sys.executable, "-m", "pytest", "-pkcm_lite.testing.plugin", "--tb=short"]
+            subprocess.run(command, cwd=tmp_path, env=environment, check=True, timeout=300)
+            return len(decoy.requests)
+
+        yield run_module
+        decoy.shutdown()
+
+
+def test_a_client_that_was_configured_at_import_time(run):
+    source = """
+    from urllib.request import urlopen
+    from kubernetes import client, config, stream
+
+    config.load_kube_config()
+    early, environment = client.ApiClient(), dict(os.environ)
+
+    def test_before():
+        assert nodes(early) == DECOY
+
+    @pytest.mark.parametrize("attempt", [1, 2])
+    def test_served(kcm_served, attempt):
+        assert nodes() == nodes(config.new_client_from_config()) == SERVED
+        for load in (config.load_kube_config, config.load_config):
+            load()
+            assert nodes() == SERVED
+        assert "HELM_KUBEAPISERVER" not in os.environ
+        assert "KUBERNETES_SERVICE_HOST" not in os.environ
+        with blocked():
+            nodes(early)
+        with blocked():
+            stream.stream(client.CoreV1Api(early).connect_get_namespaced_pod_exec, "a", "b")
+        with blocked():
+            urlopen(early.configuration.host)
+
+    def test_after():
+        assert nodes() == nodes(early) == nodes(config.new_client_from_config()) == DECOY
+        assert environment.items() <= os.environ.items() and "KUBECONFIG" not in os.environ
+    """
+    assert run(source) == 4
+
+
+def test_a_client_that_is_first_imported_during_a_test(run):
+    source = """
+    def test_served(request):
+        request.getfixturevalue("kcm_served")
+        assert "kubernetes" not in sys.modules
+        from kubernetes import config
+        assert nodes() == nodes(config.new_client_from_config()) == SERVED
+
+    def test_after():
+        from kubernetes import config
+        config.load_config()
+        assert nodes() == DECOY
+    """
+    assert run(source) == 1
+
+
+def test_an_asyncio_client(run):
+    package = "kubernetes_asyncio" if find_spec("kubernetes_asyncio") else "kubernetes.aio"
+    source = f"""
+    from {package} import client, config
+
+    asyncio.run(config.load_kube_config())
+    early = client.Configuration.get_default_copy()
+
+    async def count(configuration=None):
+        async with client.ApiClient(configuration) as api:
+            assert "127.0.0.1" in api.configuration.host
+            return len((await client.CoreV1Api(api).list_node()).items)
+
+    def test_served(kcm_served):
+        assert asyncio.run(count()) == SERVED
+        asyncio.run(config.load_kube_config())
+        assert asyncio.run(count()) == SERVED
+        with blocked():
+            asyncio.run(count(early))
+
+    def test_after():
+        assert asyncio.run(count()) == DECOY
+    """
+    assert run(source) == 1
+
+
+def test_wider_scoped_fixtures(run):
+    source = """
+    from kubernetes import client, config
+
+    setups = []
+
+    @pytest.fixture(scope="session", autouse=True)
+    def configured():
+        config.load_kube_config()
+
+    @pytest.fixture(scope="module")
+    def api():
+        api = client.ApiClient()
+        before = nodes(api)
+        yield api
+        assert nodes(api) == before
+
+    @pytest.fixture(scope="module")
+    def cleanup():
+        setups.append(1)
+        yield
+        with blocked():
+            nodes(config.new_client_from_config())
+
+    @pytest.fixture(scope="module")
+    def unrelated():
+        yield
+        assert nodes() == DECOY
+
+    def test_first(api, cleanup, kcm_served):
+        assert nodes(api) == SERVED
+
+    def test_plain(unrelated):
+        assert nodes() == DECOY
+
+    def test_last(api, cleanup, kcm_served):
+        assert nodes(api) == SERVED and setups == [1]
+    """
+    assert run(source) == 2
+
+
+def test_kubectl_in_fixtures(run):
+    require("kubectl")
+    source = """
+    OWN = os.path.expanduser("~/.kube/config")
+
+    @pytest.fixture(scope="module")
+    def wide():
+        assert "node-1" in kubectl().stdout
+        yield
+        assert "TheKcmServedClusterIsNotRunning" in kubectl().stderr
+
+    @pytest.fixture(scope="session", autouse=True)
+    def own_cluster():
+        os.environ["KUBECONFIG"] = OWN
+        yield
+        del os.environ["KUBECONFIG"]
+
+    @pytest.fixture
+    def earlier():
+        assert "node-1" in kubectl().stdout
+        yield
+        assert "node-1" in kubectl().stdout
+
+    @pytest.fixture
+    def unsets():
+        yield
+        del os.environ["KUBECONFIG"]
+
+    def test_served(wide, earlier, unsets, kcm_served):
+        assert "node-1" in kubectl().stdout
+
+    def test_after():
+        assert os.environ["KUBECONFIG"] == OWN
+    """
+    assert run(source) == 0
+
+
+def test_fixtures_that_prepare_or_replace_the_cluster(run):
+    source = """
+    from kcm_lite.testing.served import served
+
+    NODE = "{apiVersion: v1, kind: Node, metadata: {name: %s}}"
+    with open("nodes.yaml", "w") as file:
+        file.write(NODE % "a")
+
+    @pytest.fixture
+    def manifest():
+        with open("nodes.yaml", "a") as file:
+            file.write("\\n---\\n" + NODE % "b")
+
+    @pytest.mark.kcm_served("nodes.yaml")
+    def test_prepared(manifest, kcm_served):
+        from kubernetes import config
+        assert nodes() == 2
+        with served() as second:
+            assert nodes(config.new_client_from_config(str(second.kubeconfig))) == SERVED
+
+    class TestReplaced:
+        @pytest.fixture
+        def kcm_served(self):
+            pass
+
+        def test_it(self, kcm_served):
+            assert "KUBECONFIG" not in os.environ
+    """
+    assert run(source) == 0

@@ -1,0 +1,140 @@
+"""The pytest plugin in a pytest of its own, as users have it."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.programs import require
+
+ROOT = Path(__file__).parents[2]
+CHECK = ROOT / "examples" / "rollout_check"
+
+
+def run_pytest(folder: Path, *words: str, **environment: str) -> tuple[int, str]:
+    """Run pytest with nothing but the plugin; return exit code and output."""
+    only = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(ROOT), "COLUMNS": "100"}
+    flags = ["-p", "kcm_lite.testing.plugin", "-p", "no:cacheprovider", "--strict-markers"]
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir=.", *flags, *words],
+        cwd=folder,
+        env={**os.environ, **only, **environment},
+        capture_output=True,
+        text=True,
+    )
+    return done.returncode, done.stdout + done.stderr
+
+
+def test_plans_are_parameters_and_markers_hold_the_arguments(tmp_path: Path) -> None:
+    (tmp_path / "test_it.py").write_text(
+        """
+import pytest
+
+@pytest.mark.kcm_cluster(nodes=5, seed=3)
+@pytest.mark.kcm_faults(calm=[], crash={"fault": "crashManager", "at": 1})
+def test_it(kcm_cluster, kcm_faults):
+    kcm_cluster.run_for(5)
+    assert len(kcm_cluster.machines.by_name) == 5
+    assert ("crash" in str(kcm_cluster.timeline())) == bool(kcm_faults)
+
+def test_plain(kcm_cluster):
+    assert kcm_cluster.now == 0
+"""
+    )
+    code, said = run_pytest(tmp_path, "-v")
+    assert code == 0, said
+    assert "test_it[calm] PASSED" in said
+    assert "test_it[crash] PASSED" in said
+    assert "3 passed" in said
+
+
+@pytest.mark.parametrize(
+    ("marker", "message"),
+    [
+        ("kcm_faults({})", "takes plans as keyword arguments"),
+        ("kcm_faults(bad={'fault': 'crashManger'})", 'did you mean "crashManager"'),
+        ("kcm_cluster(profile={'strat': 1})", "strat"),
+    ],
+)
+def test_a_mistake_in_a_marker_is_named(tmp_path: Path, marker: str, message: str) -> None:
+    test = f"import pytest\n@pytest.mark.{marker}\ndef test_it(kcm_cluster): pass\n"
+    (tmp_path / "test_it.py").write_text(test)
+    code, said = run_pytest(tmp_path)
+    assert code != 0
+    assert message in said
+
+
+def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
+    (tmp_path / "test_it.py").write_text(
+        "import sys\ndef test_it():\n"
+        "    rooms = {m.split('.')[1] for m in sys.modules if m.startswith('kcm_lite.')}\n"
+        "    assert rooms == {'testing'} and 'msgspec' not in sys.modules\n"
+    )
+    code, said = run_pytest(tmp_path)
+    assert code == 0, said
+
+
+def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
+    def git(*words: str) -> None:
+        who = ("-c", "user.name=test", "-c", "user.email=test@example.com")
+        subprocess.run(
+            [require("git"), *who, *words], cwd=tmp_path, check=True, capture_output=True
+        )
+
+    manifest, test = tmp_path / "deploy" / "shop.yaml", CHECK / "test_rollouts.py"
+    text = (ROOT / "examples" / "deployment.yaml").read_text()
+    manifest.parent.mkdir()
+    manifest.write_text(text)
+    (tmp_path / test.name).write_text(test.read_text())
+    git("init", "-q")
+    git("add", ".")
+    git("commit", "-q", "-m", "first")
+    manifest.write_text(text.replace("shop:1", "shop:2"))
+    code, said = run_pytest(tmp_path, BASE="HEAD")
+    assert code == 0, said
+    bold = text.replace("shop:1", "shop:2").replace("maxUnavailable: 25%", "maxUnavailable: 100%")
+    manifest.write_text(bold)
+    code, said = run_pytest(tmp_path, BASE="HEAD")
+    assert code == 1
+    assert "available pods, expected at least 8" in said
+
+
+def test_a_served_cluster_is_where_kubeconfig_leads(tmp_path: Path) -> None:
+    (tmp_path / "test_it.py").write_text(
+        """
+import json, os, ssl, urllib.request
+import pytest
+from kcm_lite.remote.kubeconfig import read_access
+
+@pytest.mark.kcm_served(nodes=2)
+def test_it(kcm_served):
+    assert os.environ["KUBECONFIG"] == str(kcm_served.kubeconfig)
+    access = read_access(kcm_served.kubeconfig)
+    assert access.server.startswith("https://127.0.0.1:")
+    headers = {"Authorization": f"Bearer {access.token}"}
+    request = urllib.request.Request(access.server + "/api/v1/nodes", headers=headers)
+    context = ssl.create_default_context(cadata=access.authority.decode())
+    with urllib.request.urlopen(request, context=context) as answer:
+        assert len(json.load(answer)["items"]) == 2
+
+@pytest.mark.kcm_served("nowhere.yaml")
+def test_bad(kcm_served): pass
+"""
+    )
+    code, said = run_pytest(tmp_path)
+    assert code == 1
+    assert "1 passed, 1 error" in said, said
+    assert "RuntimeError: kcm-lite serve did not start: kcm-lite: nowhere.yaml" in said
+
+
+def test_a_test_fails_if_its_server_dies(tmp_path):
+    (tmp_path / "test_it.py").write_text(
+        "def test_it(kcm_served):\n    kcm_served.process.kill()\n    kcm_served.process.wait()\n"
+    )
+    code, said = run_pytest(tmp_path)
+    assert code == 1 and "1 failed in" in said, said
+    assert "kcm-lite serve died" in said and "Serving a simulated cluster" in said

@@ -1,0 +1,59 @@
+"""tools/collapse.py derives JupyterLab's collapsed state from the tags."""
+
+import json
+
+import pytest
+
+from tests.support.tools import code, text, write_notebook
+from tools.collapse import main, should_collapse
+
+
+@pytest.mark.parametrize(
+    ("source", "tags", "collapsed"),
+    [
+        ("x = 1", [], False),
+        ("", [], False),
+        ("%time x = 1", [], False),
+        ("x = 1", ["hide-input"], True),
+        ("x = 1", ["hide-output"], False),
+        ("x = 1", ["solution", "hide-cell"], True),
+        ("enable_live_cells()", ["remove-cell"], False),
+        ("captioned(figure, 'It grows.')", [], True),
+        ("Explorer(plot, grid)", ["opening"], True),
+        ("Explorer(plot, grid)", ["open"], False),
+        ("#| export clock\nx = 1", [], False),
+        ("#| export clock\nx = 1", ["hide-cell"], False),
+    ],
+)
+def test_which_cells_collapse(source, tags, collapsed):
+    assert should_collapse(code("a", source, *tags)) == collapsed
+
+
+def test_check_reports_what_a_run_then_fixes(tmp_path, capsys):
+    path = tmp_path / "page.ipynb"
+    stale, other = code("stale", "x = 1"), code("other", "x = 2")
+    stale["metadata"]["jupyter"] = {"source_hidden": True}
+    other["metadata"]["jupyter"] = {"source_hidden": True, "outputs_hidden": True}
+    write_notebook(
+        path, [text("title", "控制器"), code("rig", "x = 0", "hide-input"), stale, other]
+    )
+    before = path.read_bytes()
+    assert main(["--check", str(path)]) == 1
+    assert "rig, stale, other" in capsys.readouterr().out
+    assert path.read_bytes() == before
+
+    assert main([str(path)]) == 0
+    written = path.read_text(encoding="utf-8")
+    states = [cell["metadata"].get("jupyter") for cell in json.loads(written)["cells"]]
+    assert states == [None, {"source_hidden": True}, None, {"outputs_hidden": True}]
+    assert "控制器" in written
+    assert main(["--check", str(path)]) == 0
+
+
+@pytest.mark.parametrize("content", [None, "not JSON", "{}", "[]"])
+def test_an_unreadable_notebook_is_reported(tmp_path, capsys, content):
+    path = tmp_path / "page.ipynb"
+    if content is not None:
+        path.write_text(content)
+    assert main([str(path)]) == 2
+    assert f"{path}: cannot read the notebook" in capsys.readouterr().err

@@ -1,0 +1,51 @@
+"""Which code is folded on the site, and how each fold is labelled."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+sys.path.append(str(Path(__file__).parents[2] / "_ext"))
+from kcm_book.folding import summary
+
+CHAPTERS = sorted((Path(__file__).parents[2] / "book").glob("*.ipynb"))
+
+
+@pytest.mark.parametrize("path", CHAPTERS, ids=lambda path: path.stem)
+def test_a_chapter_opens_with_one_picture_at_most(path: Path) -> None:
+    cells = json.loads(path.read_text("utf-8"))["cells"]
+    tagged = [c for c in cells if "opening" in c["metadata"].get("tags", [])]
+    assert len(tagged) <= 1
+    for cell in tagged:
+        assert "question=" in "".join(cell["source"])
+
+
+@pytest.mark.parametrize(
+    ("code", "tags", "line"),
+    [
+        ("print(1)", [], ""),
+        ("def naive():\n    pass\nnaive()", [], ""),
+        ('#| export a.b\ndef f():\n    """Do `it`.\n\n    More."""', [], "f: Do it · 3 lines"),
+        ("#| export a.b\ndef f(): ...\n\n\nclass G: ...", [], "f, G · 2 lines"),
+        ("#| export a.b\ndef _f(): ...", [], "_f · 1 line"),
+        ("#| export a.b\nLIMIT = 3", [], "LIMIT · 1 line"),
+        ("#| export a.b\nimport os\nimport sys", [], "Imports · 2 lines"),
+        ("#| export a.b\ndef f(): ...", ["open"], ""),
+        ("x = plot()\ncaptioned(x, 'so')", [], "Plotting code · 2 lines"),
+        ("await f()\nExplorer(f, {})", [], "Plotting code · 2 lines"),
+        ("answer = 42\nprint(answer)", ["hide-cell"], "Code · 2 lines"),
+        ("# Test rig: a `Cluster`.\nx = 1", ["hide-input"], "Test rig: a Cluster · 2 lines"),
+        ("# The backoff plot\ncaptioned(x, 'so')", [], "The backoff plot · 2 lines"),
+        ("# Only a comment\nx = 1", [], ""),
+        ("#| export a.b\n# Why\nLIMIT = 3", [], "LIMIT · 2 lines"),
+        ("#| export a.b\nLIMIT = 3", ["live"], ""),
+        ("# It is 42\nprint(42)", ["hide-cell", "solution"], "Solution · 2 lines"),
+        ("%timeit f()", ["hide-input"], "Code · 1 line"),
+        ("def f(): ...", ["remove-input"], ""),
+    ],
+)
+def test_what_stands_for_folded_code(code: str, tags: list[str], line: str) -> None:
+    assert summary(code, tags) == line
