@@ -1,7 +1,12 @@
+# Generated from book/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+
 """Decide whether a node should run a DaemonSet pod, using the same rules as the scheduler.
 
 Resource requests are ignored, so the controller creates a pod even for a node that is full. That
-pod stays Pending. See: upstream ``NodeShouldRunDaemonPod`` and ``pkg/controller/daemon/util``.
+pod stays Pending.
+
+See: chapter *StatefulSet and DaemonSet*; upstream ``NodeShouldRunDaemonPod`` and
+``pkg/controller/daemon/util``.
 """
 
 from __future__ import annotations
@@ -17,13 +22,18 @@ from kcm_lite.api.scheduling.taints import tolerated, untolerated
 from kcm_lite.api.templategeneration import template_generation
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 
-GENERATION_LABEL = "pod-template-generation"
 
-
+# %% book/15_statefulset_daemonset.ipynb#sd-placement-imports
 def _toleration(taint: str, effect: str) -> Toleration:
     return Toleration(key=f"node.kubernetes.io/{taint}", operator="Exists", effect=effect)
 
 
+def _same_toleration(a: Toleration, b: Toleration) -> bool:
+    """Whether two tolerations are equal apart from ``tolerationSeconds``."""
+    return replace(a, toleration_seconds=None) == replace(b, toleration_seconds=None)
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-tolerations
 TOLERATIONS = (
     _toleration("not-ready", "NoExecute"),
     _toleration("unreachable", "NoExecute"),
@@ -37,6 +47,18 @@ TOLERATIONS = (
 ON_THE_HOST_NETWORK = _toleration("network-unavailable", "NoSchedule")
 
 
+@by_identity
+def with_tolerations(spec: PodSpec) -> PodSpec:
+    """Return a spec with the default DaemonSet tolerations, replacing any that match."""
+    tolerations = list(spec.tolerations)
+    for default in (*TOLERATIONS, *([ON_THE_HOST_NETWORK] if spec.host_network else ())):
+        tolerations = [default if _same_toleration(t, default) else t for t in tolerations]
+        if default not in tolerations:
+            tolerations.append(default)
+    return replace(spec, tolerations=tuple(tolerations))
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-verdict
 class Verdict(NamedTuple):
     """The placement decision for a DaemonSet on one node.
 
@@ -54,22 +76,7 @@ class Verdict(NamedTuple):
 FITS = Verdict(True, True)
 
 
-@by_identity
-def with_tolerations(spec: PodSpec) -> PodSpec:
-    """Return a spec with the default DaemonSet tolerations, replacing any that match."""
-    found = list(spec.tolerations)
-    for wanted in (*TOLERATIONS, *([ON_THE_HOST_NETWORK] if spec.host_network else ())):
-        found = [wanted if _matches(given, wanted) else given for given in found]
-        if wanted not in found:
-            found.append(wanted)
-    return replace(spec, tolerations=tuple(found))
-
-
-def _matches(a: Toleration, b: Toleration) -> bool:
-    """Whether two tolerations are equal apart from ``tolerationSeconds``."""
-    return replace(a, toleration_seconds=None) == replace(b, toleration_seconds=None)
-
-
+# %% book/15_statefulset_daemonset.ipynb#sd-node-should-run
 def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
     """Decide whether a node should run a DaemonSet's pod."""
     spec, meta = ds.spec.template.spec, node.metadata
@@ -88,6 +95,21 @@ def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
     return Verdict(False, stay, f"taint {taint.key}:{taint.effect} is not tolerated")
 
 
+# %% book/15_statefulset_daemonset.ipynb#sd-for-node
+def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
+    """Return a template whose node affinity pins its pods to one node."""
+    affinity: dict[str, Any] = dict(template.spec.affinity or {})
+    requirement = {"key": NODE_NAME, "operator": "In", "values": [name]}
+    # Terms are ORed, so the template's own must be replaced. `node_should_run` has checked them.
+    affinity["nodeAffinity"] = {
+        **(affinity.get("nodeAffinity") or {}),
+        "requiredDuringSchedulingIgnoredDuringExecution": {
+            "nodeSelectorTerms": [{"matchFields": [requirement]}]
+        },
+    }
+    return replace(template, spec=replace(template.spec, affinity=affinity))
+
+
 def target_node(pod: Pod) -> str:
     """Return the name of the node that a pod is bound to, or that its node affinity pins it to.
 
@@ -97,6 +119,10 @@ def target_node(pod: Pod) -> str:
         return pod.spec.node_name
     names = named_nodes(pod.spec) or ()
     return names[0] if len(names) == 1 else ""
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-pod-template
+GENERATION_LABEL = "pod-template-generation"
 
 
 def pod_template(ds: DaemonSet, digest: str) -> PodTemplateSpec:
@@ -109,24 +135,12 @@ def pod_template(ds: DaemonSet, digest: str) -> PodTemplateSpec:
     return replace(template, metadata=meta, spec=with_tolerations(template.spec))
 
 
-def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
-    """Return a template whose node affinity pins its pods to one node."""
-    affinity: dict[str, Any] = dict(template.spec.affinity or {})
-    field = {"key": NODE_NAME, "operator": "In", "values": [name]}
-    affinity["nodeAffinity"] = {
-        **(affinity.get("nodeAffinity") or {}),
-        "requiredDuringSchedulingIgnoredDuringExecution": {
-            "nodeSelectorTerms": [{"matchFields": [field]}]
-        },
-    }
-    return replace(template, spec=replace(template.spec, affinity=affinity))
-
-
 def is_updated(pod: Pod, ds: DaemonSet, digest: str) -> bool:
     """Whether a pod was created from the current template."""
     labels = pod.metadata.labels
     if labels.get(REVISION_LABEL) == digest != "":
         return True
+    # Pods that predate ControllerRevisions have only the generation label.
     return labels.get(GENERATION_LABEL) == _generation_label(ds) != ""
 
 

@@ -1,7 +1,11 @@
+# Generated from book/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+
 """DaemonSet rolling updates: replace old pods within ``maxUnavailable`` or ``maxSurge``.
 
 Without surge, the controller deletes an old pod and creates its replacement in a later sync. With
-surge, it creates the new pod first. See: upstream ``pkg/controller/daemon/update.go``.
+surge, it creates the new pod first.
+
+See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/daemon/update.go``.
 """
 
 from __future__ import annotations
@@ -18,6 +22,7 @@ from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode
 from kcm_lite.reconcile.podutil import is_pod_available
 
 
+# %% book/15_statefulset_daemonset.ipynb#sd-place
 class Place(NamedTuple):
     """A node's pods during a rolling update.
 
@@ -47,27 +52,6 @@ def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Plac
     return Place(name, new[0] if new else None, old[0] if old else None, clear)
 
 
-async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
-    """Perform the next step of a rolling update.
-
-    Raises:
-        ValueError: A limit is neither a number nor a percentage.
-        Exception: A pod could not be created or deleted.
-    """
-    ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
-    wanted = [name for name, node in nodes.items() if node_should_run(node, ds).run]
-    surge, away = surge_count(ds, len(wanted)), unavailable_count(ds, len(wanted))
-    if wanted and not surge and not away:
-        away = 1
-    names = dict.fromkeys([*pods, *wanted])
-    places = [place_of(name, pods.get(name, ()), ds, view.digest) for name in names]
-    if surge:
-        leaving, needing = with_surge(dsc, view, places, nodes, surge, len(wanted))
-    else:
-        leaving, needing = without_surge(dsc, view, places, away), []
-    await sync_nodes(dsc, view, leaving, needing)
-
-
 def unavailable_count(ds: DaemonSet, nodes: int) -> int:
     """Resolve ``maxUnavailable`` to the number of nodes that may lack an available pod."""
     rolling = ds.spec.update_strategy.rolling_update
@@ -76,29 +60,38 @@ def unavailable_count(ds: DaemonSet, nodes: int) -> int:
     return get_scaled_value_from_int_or_percent(rolling.max_unavailable, nodes, True)
 
 
+def _record_update(dsc: DaemonSetController, view: View, pod: str, why: str) -> None:
+    """Record why an old pod is deleted."""
+    decide(dsc, view.ds, "update", f"Pod/{view.ds.metadata.namespace}/{pod}", why)
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-without-surge
 def without_surge(
     dsc: DaemonSetController, view: View, places: Sequence[Place], limit: int
 ) -> list[str]:
     """Return the old pods to delete: all unavailable ones, plus others up to the limit."""
-    wait, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
-    away, broken, candidates = 0, list[str](), list[str]()
+    min_ready, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
+    unavailable, broken, candidates = 0, list[str](), list[str]()
     for place in places:
         if place.old is None or place.new is not None:
-            alone = place.new if place.old is None else None
-            away += alone is None or not is_pod_available(alone, wait, now)
-        elif not is_pod_available(place.old, wait, now):
+            # A node with no pod or with several counts as unavailable until `manage` fixes it.
+            new_pod = place.new if place.old is None else None
+            unavailable += new_pod is None or not is_pod_available(new_pod, min_ready, now)
+        elif not is_pod_available(place.old, min_ready, now):
             broken.append(place.old.metadata.name)
-            away += 1
+            unavailable += 1
         else:
             candidates.append(place.old.metadata.name)
-    room = max(0, limit - away)
+    budget = max(0, limit - unavailable)
     for name in broken:
-        tell(dsc, view, name, "it is outdated and already unavailable")
-    for name in candidates[:room]:
-        tell(dsc, view, name, f"it is outdated; {away} unavailable, maxUnavailable is {limit}")
-    return broken + candidates[:room]
+        _record_update(dsc, view, name, "it is outdated and already unavailable")
+    for name in candidates[:budget]:
+        reason = f"it is outdated; {unavailable} unavailable, maxUnavailable is {limit}"
+        _record_update(dsc, view, name, reason)
+    return broken + candidates[:budget]
 
 
+# %% book/15_statefulset_daemonset.ipynb#sd-with-surge
 def with_surge(
     dsc: DaemonSetController,
     view: View,
@@ -112,39 +105,59 @@ def with_surge(
     Raises:
         RuntimeError: An old pod's node is gone; the update waits until that pod is collected.
     """
-    wait, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
+    min_ready, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
 
     def available(pod: Pod | None) -> bool:
-        return pod is not None and is_pod_available(pod, wait, now)
+        return pod is not None and is_pod_available(pod, min_ready, now)
 
-    leaving, unwanted = list[str](), list[str]()
-    at_once, candidates = list[str](), list[str]()
-    both, working = 0, 0
+    to_delete, ineligible = list[str](), list[str]()
+    urgent, candidates = list[str](), list[str]()
+    surging, num_available = 0, 0
     for place in places:
         if not place.clear:
-            both += 1
+            surging += 1
             continue
-        working += available(place.old or place.new)
+        num_available += available(place.old or place.new)
         if place.old is None:
             continue
         name = place.old.metadata.name
         if place.new is not None:
             if available(place.new):
-                tell(dsc, view, name, "its successor is available")
-                leaving.append(name)
+                _record_update(dsc, view, name, "its successor is available")
+                to_delete.append(name)
             else:
-                both += 1
+                surging += 1
         elif place.name not in nodes:
             missing = f'node "{place.name}" not found'
             raise RuntimeError(f'couldn\'t get node for nodeName "{place.name}": {missing}')
         elif not node_should_run(nodes[place.name], view.ds).run:
-            (unwanted if available(place.old) else leaving).append(name)
+            (ineligible if available(place.old) else to_delete).append(name)
         else:
-            (candidates if available(place.old) else at_once).append(place.name)
-    leaving += unwanted[: max(0, working - wanted)]
-    return leaving, at_once + candidates[: max(0, limit - both)]
+            # A node whose old pod is already down gets its new pod regardless of the limit.
+            (candidates if available(place.old) else urgent).append(place.name)
+    # These pods get no successor, so they keep serving until enough other pods are available.
+    to_delete += ineligible[: max(0, num_available - wanted)]
+    return to_delete, urgent + candidates[: max(0, limit - surging)]
 
 
-def tell(dsc: DaemonSetController, view: View, pod: str, why: str) -> None:
-    """Record why an old pod is deleted."""
-    decide(dsc, view.ds, "update", f"Pod/{view.ds.metadata.namespace}/{pod}", why)
+# %% book/15_statefulset_daemonset.ipynb#sd-rolling-update
+async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
+    """Perform the next step of a rolling update.
+
+    Raises:
+        ValueError: A limit is neither a number nor a percentage.
+        Exception: A pod could not be created or deleted.
+    """
+    ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
+    eligible = [name for name, node in nodes.items() if node_should_run(node, ds).run]
+    max_surge = surge_count(ds, len(eligible))
+    max_unavailable = unavailable_count(ds, len(eligible))
+    if eligible and not max_surge and not max_unavailable:
+        max_unavailable = 1  # otherwise the update could never start
+    names = dict.fromkeys([*pods, *eligible])
+    places = [place_of(name, pods.get(name, ()), ds, view.digest) for name in names]
+    if max_surge:
+        to_delete, to_create = with_surge(dsc, view, places, nodes, max_surge, len(eligible))
+    else:
+        to_delete, to_create = without_surge(dsc, view, places, max_unavailable), []
+    await sync_nodes(dsc, view, to_delete, to_create)

@@ -1,6 +1,8 @@
+# Generated from book/19_endpoints.ipynb by tools/tangle.py; edit it there.
+
 """The contents of a Service's EndpointSlices: one endpoint per pod, ports, labels and hints.
 
-See: upstream ``k8s.io/endpointslice/utils.go`` and ``trafficdist``.
+See: chapter *Endpoints*; upstream ``k8s.io/endpointslice/utils.go`` and ``trafficdist``.
 """
 
 from __future__ import annotations
@@ -29,21 +31,18 @@ from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.servicepods import addresses_of, find_port, has_hostname
 
+# %% book/19_endpoints.ipynb#ep-content-imports
 ZONE = "topology.kubernetes.io/zone"
-RESERVED = (SERVICE_NAME, MANAGED_BY, IS_HEADLESS)
-NEAR = ("PreferClose", "PreferSameZone", "PreferSameNode")
-"""The ``trafficDistribution`` values that prefer nearby endpoints."""
-
-Ports = tuple[EndpointPort, ...]
 
 
+# %% book/19_endpoints.ipynb#ep-endpoint-of
 def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> Endpoint:
     """Build the endpoint for a pod."""
     meta = pod.metadata
     serving, terminating = is_pod_ready(pod), meta.deletion_timestamp is not None
     ready = service.spec.publish_not_ready_addresses or (serving and not terminating)
     zone = node.metadata.labels.get(ZONE) if node is not None else None
-    found = Endpoint(
+    endpoint = Endpoint(
         addresses=tuple(addresses_of(pod, family)),
         conditions=EndpointConditions(ready=ready, serving=serving, terminating=terminating),
         target_ref=ObjectReference(
@@ -55,56 +54,64 @@ def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> E
     )
     distribution = service.spec.traffic_distribution
     if distribution is None or _has_automatic_topology(service):
-        return found
-    return replace(found, hints=hints(found, distribution))
+        return endpoint
+    return replace(endpoint, hints=hints(endpoint, distribution))
+
+
+# %% book/19_endpoints.ipynb#ep-topology
+_TOPOLOGY_PREFERENCES = ("PreferClose", "PreferSameZone", "PreferSameNode")
+"""The ``trafficDistribution`` values that prefer nearby endpoints."""
 
 
 def _has_automatic_topology(service: Service) -> bool:
     """Whether an annotation overrides ``trafficDistribution``. The deprecated one wins."""
-    said = service.metadata.annotations
-    mode = said.get("service.kubernetes.io/topology-mode")
-    return said.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
+    annotations = service.metadata.annotations
+    mode = annotations.get("service.kubernetes.io/topology-mode")
+    return annotations.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
 
 
+# %% book/19_endpoints.ipynb#ep-hints
 def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None:
     """Return an endpoint's zone and node hints, if the Service prefers nearby endpoints."""
-    if distribution not in NEAR or not endpoint.conditions.ready:
+    if distribution not in _TOPOLOGY_PREFERENCES or not endpoint.conditions.ready:
         return None
-    out = {}
+    result = {}
     if endpoint.zone:
-        out["forZones"] = [{"name": endpoint.zone}]
+        result["forZones"] = [{"name": endpoint.zone}]
     if endpoint.node_name and distribution == "PreferSameNode":
-        out["forNodes"] = [{"name": endpoint.node_name}]
-    return out or None
+        result["forNodes"] = [{"name": endpoint.node_name}]
+    return result or None
+
+
+# %% book/19_endpoints.ipynb#ep-ports
+RESERVED = (SERVICE_NAME, MANAGED_BY, IS_HEADLESS)
+
+Ports = tuple[EndpointPort, ...]
 
 
 def ports_of(service: Service, pod: Pod) -> Ports:
     """Resolve a Service's target ports on a pod, omitting ports that the pod lacks."""
+    # A headless Service needs no ports, because it may exist only for its DNS records.
     if not service.spec.ports and service.spec.cluster_ip == HEADLESS:
         return ()
-    found = ((port, find_port(pod, port)) for port in service.spec.ports)
+    resolved = ((port, find_port(pod, port)) for port in service.spec.ports)
     return tuple(
         EndpointPort(
             name=port.name, protocol=port.protocol, port=number, app_protocol=port.app_protocol
         )
-        for port, number in found
+        for port, number in resolved
         if number is not None
     )
 
 
 def labels_of(service: Service) -> dict[str, str]:
     """Return the labels for a Service's slices: its own labels plus the reserved ones."""
-    own = {k: v for k, v in service.metadata.labels.items() if k not in RESERVED}
+    inherited = {k: v for k, v in service.metadata.labels.items() if k not in RESERVED}
     headless = {IS_HEADLESS: ""} if is_headless(service) else {}
-    return {**own, **headless, SERVICE_NAME: service.metadata.name, MANAGED_BY: MANAGER}
+    return {**inherited, **headless, SERVICE_NAME: service.metadata.name, MANAGED_BY: MANAGER}
 
 
-def has_labels_of(found: EndpointSlice, service: Service) -> bool:
-    """Whether a slice has the service's labels; the reserved ones are not compared."""
-    old = {k: v for k, v in found.metadata.labels.items() if k not in RESERVED}
-    return old == {k: v for k, v in service.metadata.labels.items() if k not in RESERVED}
-
-
+# %% book/19_endpoints.ipynb#ep-new-slice
 def new_slice(service: Service, ports: Ports, family: str) -> EndpointSlice:
     """Return an empty slice owned by the Service."""
     return slice_owned_by(service, labels_of(service), ports, family)
@@ -125,3 +132,9 @@ def slice_owned_by(
         address_type=family,
         ports=ports,
     )
+
+
+def has_labels_of(found: EndpointSlice, service: Service) -> bool:
+    """Whether a slice has the service's labels; the reserved ones are not compared."""
+    inherited = {k: v for k, v in found.metadata.labels.items() if k not in RESERVED}
+    return inherited == {k: v for k, v in service.metadata.labels.items() if k not in RESERVED}

@@ -1,8 +1,11 @@
+# Generated from book/19_endpoints.ipynb by tools/tangle.py; edit it there.
+
 """Assign endpoints to slices, minimizing writes first and the number of slices second.
 
 Every change is sent to every node. The controller therefore does not rebalance slices that lose
-endpoints, and it prefers to add new endpoints to slices that it must update anyway. See: upstream
-``k8s.io/endpointslice/reconciler.go``.
+endpoints, and it prefers to add new endpoints to slices that it must update anyway.
+
+See: chapter *Endpoints*; upstream ``k8s.io/endpointslice/reconciler.go``.
 """
 
 from __future__ import annotations
@@ -19,6 +22,7 @@ from kcm_lite.controllers.endpointslice.content import (
     new_slice,
 )
 
+# %% book/19_endpoints.ipynb#ep-plan
 Identity = tuple[tuple[str, ...], str | None, str]
 Wanted = dict[Identity, Endpoint]
 """The desired endpoints, keyed by addresses, hostname and pod name."""
@@ -40,6 +44,22 @@ class Plan:
     delete: list[EndpointSlice] = field(default_factory=list)
 
 
+def _pop_endpoints(desired: Wanted, limit: int) -> list[Endpoint]:
+    """Remove and return the first ``limit`` endpoints."""
+    return [desired.pop(key) for key in [*desired][: max(limit, 0)]]
+
+
+def _with_endpoints(
+    endpoint_slice: EndpointSlice, endpoints: Iterable[Endpoint], service: Service | None = None
+) -> EndpointSlice:
+    """Return a slice with these endpoints, and with the labels of its service."""
+    meta = endpoint_slice.metadata
+    if service is not None:
+        meta = replace(meta, labels=labels_of(service))
+    return replace(endpoint_slice, metadata=meta, endpoints=tuple(endpoints))
+
+
+# %% book/19_endpoints.ipynb#ep-pack
 def pack(
     plan: Plan,
     service: Service,
@@ -57,44 +77,35 @@ def pack(
         blank: An empty slice with these ports.
         most: The maximum number of endpoints per slice.
     """
-    same, changed = [], []
+    unchanged, changed = [], []
+    # 1. Leave every endpoint in its slice, because moving it would take two writes.
     for old in existing:
         kept = [wanted.pop(key) for e in old.endpoints if (key := identity(e)) in wanted]
         if old.endpoints and not kept:
             plan.delete.append(old)
         elif tuple(kept) != old.endpoints or not has_labels_of(old, service):
-            changed.append(_with(old, kept, service))
+            changed.append(_with_endpoints(old, kept, service))
         else:
-            same.append(old)
-    changed.sort(key=lambda s: -len(s.endpoints))  # fill the fullest slice first
+            unchanged.append(old)
+    # 2. Fill the slices that must be written anyway, starting with the fullest.
+    changed.sort(key=lambda s: -len(s.endpoints))
     for i, old in enumerate(changed):
-        changed[i] = _with(old, [*old.endpoints, *_take(wanted, most - len(old.endpoints))])
+        added = _pop_endpoints(wanted, most - len(old.endpoints))
+        changed[i] = _with_endpoints(old, [*old.endpoints, *added])
+    # 3. One new slice is cheaper than several updates, so use an old one only if the rest fit.
     while wanted:
-        room = [s for s in same if len(s.endpoints) + len(wanted) <= most]
-        if room and len(wanted) < most:  # use the fullest slice that has room for all of them
-            target = max(room, key=lambda s: len(s.endpoints))
-            same.remove(target)
-            changed.append(_with(target, [*target.endpoints, *_take(wanted, most)], service))
+        candidates = [s for s in unchanged if len(s.endpoints) + len(wanted) <= most]
+        if candidates and len(wanted) < most:
+            target = max(candidates, key=lambda s: len(s.endpoints))
+            unchanged.remove(target)
+            added = _pop_endpoints(wanted, most)
+            changed.append(_with_endpoints(target, [*target.endpoints, *added], service))
         else:
-            plan.create.append(_with(blank, _take(wanted, most)))
+            plan.create.append(_with_endpoints(blank, _pop_endpoints(wanted, most)))
     plan.update += changed
 
 
-def _take(wanted: Wanted, most: int) -> list[Endpoint]:
-    """Remove and return the first ``most`` endpoints."""
-    return [wanted.pop(key) for key in [*wanted][: max(most, 0)]]
-
-
-def _with(
-    found: EndpointSlice, endpoints: Iterable[Endpoint], service: Service | None = None
-) -> EndpointSlice:
-    """Return a slice with these endpoints, and with the labels of its service."""
-    meta = found.metadata
-    if service is not None:
-        meta = replace(meta, labels=labels_of(service))
-    return replace(found, metadata=meta, endpoints=tuple(endpoints))
-
-
+# %% book/19_endpoints.ipynb#ep-reuse
 def overwritten(old: EndpointSlice, new: EndpointSlice) -> EndpointSlice:
     """Return a slice with the labels and the content of another one."""
     meta = replace(old.metadata, labels=new.metadata.labels)
@@ -110,6 +121,16 @@ def reuse(
         plan.update.append(over(old, new))
 
 
+def _is_owned(endpoint_slice: EndpointSlice, service: Service) -> bool:
+    """Whether this Service owns a slice, rather than an earlier Service with the same name."""
+    return any(ref.uid == service.metadata.uid for ref in endpoint_slice.metadata.owner_references)
+
+
+def _is_placeholder(endpoint_slice: EndpointSlice) -> bool:
+    return not endpoint_slice.endpoints and not endpoint_slice.ports
+
+
+# %% book/19_endpoints.ipynb#ep-plan-writes
 def plan_writes(
     service: Service,
     existing: Sequence[EndpointSlice],
@@ -122,29 +143,21 @@ def plan_writes(
     A service without endpoints has one empty slice.
     """
     plan, by_ports = Plan(), dict[frozenset[EndpointPort], list[EndpointSlice]]()
-    slices = [old for old in existing if _is_owned(old, service)]
-    for old in slices:
+    owned = [old for old in existing if _is_owned(old, service)]
+    for old in owned:
         by_ports.setdefault(frozenset(old.ports), []).append(old)
     for ports, endpoints in wanted.items():
         blank = new_slice(service, ports, family)
         pack(plan, service, by_ports.pop(frozenset(ports), ()), endpoints, blank, most)
-    for old_ones in by_ports.values():
-        plan.delete += old_ones
-    if len(plan.delete) == len(slices) and not plan.create:
-        empty = new_slice(service, (), family)
-        if len(slices) == 1 and _is_empty(slices[0]) and has_labels_of(slices[0], service):
+    for obsolete in by_ports.values():
+        plan.delete += obsolete
+    if len(plan.delete) == len(owned) and not plan.create:
+        placeholder = new_slice(service, (), family)
+        if len(owned) == 1 and _is_placeholder(owned[0]) and has_labels_of(owned[0], service):
             plan.delete.clear()
         else:
-            plan.create.append(empty)
+            plan.create.append(placeholder)
     reuse(plan)
+    # These are added after `reuse`, because a reused slice would keep its previous owner.
     plan.delete += [old for old in existing if not _is_owned(old, service)]
     return plan
-
-
-def _is_owned(found: EndpointSlice, service: Service) -> bool:
-    """Whether this Service owns a slice, rather than an earlier Service with the same name."""
-    return any(ref.uid == service.metadata.uid for ref in found.metadata.owner_references)
-
-
-def _is_empty(found: EndpointSlice) -> bool:
-    return not found.endpoints and not found.ports

@@ -1,3 +1,5 @@
+# Generated from book/17_autoscaling.ipynb by tools/tangle.py; edit it there.
+
 """HPA scaling behavior: stabilization windows and scaling policies.
 
 A stabilization window takes recent recommendations into account, so that brief dips and spikes do
@@ -15,6 +17,54 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscalerBehavior, HPAScaling
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import MAX_INT32, int32
 from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
 
+
+# %% book/17_autoscaling.ipynb#hpa-record-sample
+def _record_sample(samples: list[Sample], sample: Sample, before: float) -> None:
+    """Add a sample to the history, overwriting an expired sample if there is one.
+
+    A sample has expired if its timestamp is earlier than the ``before`` argument.
+    """
+    expired = [i for i, s in enumerate(samples) if s.t < before]
+    if expired:
+        samples[expired[-1]] = sample
+    else:
+        samples.append(sample)
+
+
+# %% book/17_autoscaling.ipynb#hpa-highest-recent
+def highest_recent(memory: Memory, desired: int, now: float, window: float) -> int:
+    """Return the highest recommendation in the window, including the new one."""
+    recent = [s.pods for s in memory.recommendations if s.t >= now - window]
+    _record_sample(memory.recommendations, Sample(now, desired), now - window)
+    return max((*recent, desired))
+
+
+# %% book/17_autoscaling.ipynb#hpa-stabilize
+def stabilize(
+    memory: Memory,
+    up: HPAScalingRules,
+    down: HPAScalingRules,
+    current: int,
+    desired: int,
+    now: float,
+    window: float,
+) -> int:
+    """Apply the stabilization windows to the desired replica count.
+
+    A scale-up cannot exceed the lowest recommendation in the scale-up window. A scale-down cannot
+    go below the highest recommendation in the scale-down window.
+    """
+    down_window = down.stabilization_window_seconds
+    up_cutoff = now - (up.stabilization_window_seconds or 0)
+    down_cutoff = now - (window if down_window is None else down_window)
+    history = memory.recommendations
+    lowest = min((desired, *(s.pods for s in history if s.t > up_cutoff)))
+    highest = max((desired, *(s.pods for s in history if s.t > down_cutoff)))
+    _record_sample(history, Sample(now, desired), min(up_cutoff, down_cutoff))
+    return min(max(current, lowest), highest)
+
+
+# %% book/17_autoscaling.ipynb#hpa-reasons
 LOWEST_RECENT = (
     "recent recommendations were lower than current one, applying the lowest recent recommendation"
 )
@@ -56,6 +106,100 @@ class Limited(NamedTuple):
     is_limited: bool
 
 
+# %% book/17_autoscaling.ipynb#hpa-within-rules
+def within_rules(bounds: Bounds, desired: int) -> tuple[int, Why]:
+    """Clamp a replica count to its bounds, and limit scale-up to ``max(2 * current, 4)``."""
+    limit = int32(max(2 * bounds.current, 4))
+    if desired < bounds.least:
+        return bounds.least, TOO_FEW
+    if desired > min(bounds.most, limit):
+        return min(bounds.most, limit), TOO_FAST_UP if bounds.most > limit else TOO_MANY
+    return desired, WITHIN
+
+
+# %% book/17_autoscaling.ipynb#hpa-scale-up-limit
+def scale_up_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
+    """Return the highest replica count that the scale-up policies allow."""
+    if rules.select_policy == "Disabled":
+        return current
+    proposed = [
+        start + value if kind == "Pods" else int32(math.ceil(start * (1 + value / 100)))
+        for kind, value, start in _policy_baselines(memory, rules, current, now)
+    ]
+    if rules.select_policy == "Min":
+        return min(proposed, default=MAX_INT32)
+    return max(proposed, default=-MAX_INT32)
+
+
+def _policy_baselines(
+    memory: Memory, rules: HPAScalingRules, current: int, now: float
+) -> Iterable[tuple[str, int, int]]:
+    """Yield each policy's type and value, and the replica count at the start of its period."""
+    for policy in rules.policies or ():
+        cutoff = now - policy.period_seconds
+        added, removed = (
+            sum(s.pods for s in samples if s.t > cutoff) for samples in (memory.ups, memory.downs)
+        )
+        yield policy.type, policy.value, current - added + removed
+
+
+# %% book/17_autoscaling.ipynb#hpa-within-rate
+def scale_down_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
+    """Return the lowest replica count that the scale-down policies allow."""
+    if rules.select_policy == "Disabled":
+        return current
+    proposed = [
+        start - value if kind == "Pods" else int32(start * (1 - value / 100))
+        for kind, value, start in _policy_baselines(memory, rules, current, now)
+    ]
+    if rules.select_policy == "Min":
+        # "Min" selects the smallest change, which leaves the most pods.
+        return max(proposed, default=-MAX_INT32)
+    return min(proposed, default=MAX_INT32)
+
+
+def within_rate(
+    memory: Memory,
+    up: HPAScalingRules,
+    down: HPAScalingRules,
+    bounds: Bounds,
+    desired: int,
+    now: float,
+) -> tuple[int, Why]:
+    """Clamp a replica count to its bounds and to the scaling policies."""
+    current = bounds.current
+    if desired > current:
+        # After a change of policy, the limit can be below the current count. Do not scale down.
+        limit = max(scale_up_limit(memory, up, current, now), current)
+        maximum, reason = (limit, TOO_FAST_UP) if bounds.most > limit else (bounds.most, TOO_MANY)
+        return (maximum, reason) if desired > maximum else (desired, WITHIN)
+    if desired < current:
+        limit = min(scale_down_limit(memory, down, current, now), current)
+        minimum, reason = (
+            (limit, TOO_FAST_DOWN) if bounds.least < limit else (bounds.least, TOO_FEW)
+        )
+        return (minimum, reason) if desired < minimum else (desired, WITHIN)
+    return desired, WITHIN
+
+
+def note_scaling(
+    memory: Memory,
+    behavior: HorizontalPodAutoscalerBehavior | None,
+    before: int,
+    after: int,
+    now: float,
+) -> None:
+    """Record a scale event for use by the scaling policies."""
+    if behavior is None:
+        return
+    up = after > before
+    rules, samples = (behavior.scale_up, memory.ups) if up else (behavior.scale_down, memory.downs)
+    policies = () if rules is None else rules.policies or ()
+    longest_period = max((policy.period_seconds for policy in policies), default=0)
+    _record_sample(samples, Sample(now, abs(after - before)), now - longest_period)
+
+
+# %% book/17_autoscaling.ipynb#hpa-normalize
 def normalize(
     memory: Memory,
     behavior: HorizontalPodAutoscalerBehavior | None,
@@ -75,151 +219,16 @@ def normalize(
         window: The default scale-down stabilization window, in seconds.
     """
     if behavior is None:
-        steady, why = highest_recent(memory, desired, now, window), HIGHEST_RECENT
-        replicas, limited = within_rules(bounds, steady)
+        stabilized, message = highest_recent(memory, desired, now, window), HIGHEST_RECENT
+        replicas, limited = within_rules(bounds, stabilized)
         reason = "ScaleDownStabilized"
     else:
         up, down = behavior.scale_up, behavior.scale_down
         assert up is not None and down is not None  # filled in by the server
-        steady = stabilize(memory, up, down, bounds.current, desired, now, window)
-        rising = desired >= bounds.current
-        reason = "ScaleUpStabilized" if rising else "ScaleDownStabilized"
-        why = LOWEST_RECENT if rising else HIGHEST_RECENT
-        replicas, limited = within_rate(memory, up, down, bounds, steady, now)
-    stabilized = READY if steady == desired else (reason, why)
-    return Limited(replicas, stabilized, limited, replicas != steady)
-
-
-# ---- stabilization
-
-
-def remember(samples: list[Sample], sample: Sample, before: float) -> None:
-    """Add a sample to the history, overwriting an expired sample if there is one.
-
-    A sample has expired if its timestamp is earlier than the ``before`` argument.
-    """
-    old = [i for i, known in enumerate(samples) if known.t < before]
-    if old:
-        samples[old[-1]] = sample
-    else:
-        samples.append(sample)
-
-
-def highest_recent(memory: Memory, desired: int, now: float, window: float) -> int:
-    """Return the highest recommendation in the window, including the new one."""
-    recent = [s.pods for s in memory.recommendations if s.t >= now - window]
-    remember(memory.recommendations, Sample(now, desired), now - window)
-    return max((*recent, desired))
-
-
-def stabilize(
-    memory: Memory,
-    up: HPAScalingRules,
-    down: HPAScalingRules,
-    current: int,
-    desired: int,
-    now: float,
-    window: float,
-) -> int:
-    """Apply the stabilization windows to the desired replica count.
-
-    A scale-up cannot exceed the lowest recommendation in the scale-up window. A scale-down cannot
-    go below the highest recommendation in the scale-down window.
-    """
-    given = down.stabilization_window_seconds
-    since_up = now - (up.stabilization_window_seconds or 0)
-    since_down = now - (window if given is None else given)
-    known = memory.recommendations
-    lowest = min((desired, *(s.pods for s in known if s.t > since_up)))
-    highest = max((desired, *(s.pods for s in known if s.t > since_down)))
-    remember(known, Sample(now, desired), min(since_up, since_down))
-    return min(max(current, lowest), highest)
-
-
-# ---- scaling limits
-
-
-def within_rules(bounds: Bounds, desired: int) -> tuple[int, Why]:
-    """Clamp a replica count to its bounds, and limit scale-up to ``max(2 * current, 4)``."""
-    fastest = int32(max(2 * bounds.current, 4))
-    if desired < bounds.least:
-        return bounds.least, TOO_FEW
-    if desired > min(bounds.most, fastest):
-        return min(bounds.most, fastest), TOO_FAST_UP if bounds.most > fastest else TOO_MANY
-    return desired, WITHIN
-
-
-def within_rate(
-    memory: Memory,
-    up: HPAScalingRules,
-    down: HPAScalingRules,
-    bounds: Bounds,
-    desired: int,
-    now: float,
-) -> tuple[int, Why]:
-    """Clamp a replica count to its bounds and to the scaling policies."""
-    current = bounds.current
-    if desired > current:
-        fastest = max(scale_up_limit(memory, up, current, now), current)
-        most, why = (fastest, TOO_FAST_UP) if bounds.most > fastest else (bounds.most, TOO_MANY)
-        return (most, why) if desired > most else (desired, WITHIN)
-    if desired < current:
-        fastest = min(scale_down_limit(memory, down, current, now), current)
-        least, why = (fastest, TOO_FAST_DOWN) if bounds.least < fastest else (bounds.least, TOO_FEW)
-        return (least, why) if desired < least else (desired, WITHIN)
-    return desired, WITHIN
-
-
-def scale_up_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
-    """Return the highest replica count that the scale-up policies allow."""
-    if rules.select_policy == "Disabled":
-        return current
-    proposed = [
-        start + value if kind == "Pods" else int32(math.ceil(start * (1 + value / 100)))
-        for kind, value, start in _policies(memory, rules, current, now)
-    ]
-    if rules.select_policy == "Min":
-        return min(proposed, default=MAX_INT32)
-    return max(proposed, default=-MAX_INT32)
-
-
-def scale_down_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
-    """Return the lowest replica count that the scale-down policies allow."""
-    if rules.select_policy == "Disabled":
-        return current
-    proposed = [
-        start - value if kind == "Pods" else int32(start * (1 - value / 100))
-        for kind, value, start in _policies(memory, rules, current, now)
-    ]
-    if rules.select_policy == "Min":
-        return max(proposed, default=-MAX_INT32)
-    return min(proposed, default=MAX_INT32)
-
-
-def _policies(
-    memory: Memory, rules: HPAScalingRules, current: int, now: float
-) -> Iterable[tuple[str, int, int]]:
-    """Yield each policy's type and value, and the replica count at the start of its period."""
-    for policy in rules.policies or ():
-        since = now - policy.period_seconds
-        added, removed = (
-            sum(s.pods for s in samples if s.t > since) for samples in (memory.ups, memory.downs)
-        )
-        yield policy.type, policy.value, current - added + removed
-
-
-def note_scaling(
-    memory: Memory,
-    behavior: HorizontalPodAutoscalerBehavior | None,
-    before: int,
-    after: int,
-    now: float,
-) -> None:
-    """Record a scale event for use by the scaling policies."""
-    if behavior is None:
-        return
-    up = after > before
-    rules, samples = (behavior.scale_up, memory.ups) if up else (behavior.scale_down, memory.downs)
-    policies = () if rules is None else rules.policies or ()
-    longest = max((policy.period_seconds for policy in policies), default=0)
-    remember(samples, Sample(now, abs(after - before)), now - longest)
+        stabilized = stabilize(memory, up, down, bounds.current, desired, now, window)
+        scaling_up = desired >= bounds.current
+        reason = "ScaleUpStabilized" if scaling_up else "ScaleDownStabilized"
+        message = LOWEST_RECENT if scaling_up else HIGHEST_RECENT
+        replicas, limited = within_rate(memory, up, down, bounds, stabilized, now)
+    condition = READY if stabilized == desired else (reason, message)
+    return Limited(replicas, condition, limited, replicas != stabilized)

@@ -1,3 +1,5 @@
+# Generated from book/17_autoscaling.ipynb by tools/tangle.py; edit it there.
+
 """Calculate the desired replica count from a metric.
 
 The desired count is the one that brings the load per pod to its target. For pods that lack metrics
@@ -19,8 +21,65 @@ from kcm_lite.api.scheduling.resources import pod_requests
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.reconcile.podutil import is_pod_ready, pod_ready_condition
 
+
+# %% book/17_autoscaling.ipynb#hpa-requests
+class Usage(NamedTuple):
+    """Pod usage as a ratio to the target, as a percentage of requests, and as an average."""
+
+    ratio: float
+    utilization: int
+    average: int
+
+
+def requests_of(pods: Iterable[Pod], resource: str, container: str = "") -> dict[str, int]:
+    """Return each pod's request for a resource, optionally for only one container.
+
+    Raises:
+        ValueError: A container has no request for the resource, or the named container is missing.
+    """
+    return {pod.metadata.name: _pod_request(pod, resource, container) for pod in pods}
+
+
+def _pod_request(pod: Pod, resource: str, container: str) -> int:
+    name, spec = pod.metadata.name, pod.spec
+    pod_level = spec.extra.get("resources") if not container else None
+    if pod_level and pod_level.get("requests"):
+        if resource not in pod_requests(spec):
+            raise ValueError(f"missing pod-level request for {resource} in Pod {name}")
+        return pod_requests(spec)[resource].milli_value()
+    sidecars = (c for c in spec.init_containers if c.restart_policy == "Always")
+    containers = [c for c in (*spec.containers, *sidecars) if container in ("", c.name)]
+    if not containers:
+        raise ValueError(f"container {container} not found in Pod {name}")
+    total = 0
+    for each in containers:
+        if resource not in each.resources.requests:
+            missing = f"missing request for {resource} in container {each.name} of Pod {name}"
+            raise ValueError(missing)
+        total += parse_quantity(each.resources.requests[resource]).milli_value()
+    return total
+
+
+# %% book/17_autoscaling.ipynb#hpa-utilization
+def utilization_of(amounts: Mapping[str, int], requests: Mapping[str, int], target: int) -> Usage:
+    """Compute usage as a percentage of requests, and compare it with the target percentage."""
+    names = [name for name in amounts if name in requests]
+    used, requested = (sum(values[name] for name in names) for values in (amounts, requests))
+    if requested == 0:
+        raise ValueError("no metrics returned matched known pods")
+    # Upstream truncates to a whole percentage, so 55.9% is within the tolerance of a 50% target.
+    percent = used * 100 // requested
+    return Usage(percent / target, percent, used // len(names))
+
+
+def average_of(amounts: Mapping[str, int], target: int) -> Usage:
+    """Compute the average value per pod, and compare it with the target."""
+    average = sum(amounts.values()) // len(amounts)
+    return Usage(average / target, 0, average)
+
+
+# %% book/17_autoscaling.ipynb#hpa-groups
 MAX_INT32, MAX_INT64 = 2**31 - 1, 2**63 - 1
-NO_PODS = "no pods returned by selector while calculating replica count"
 
 
 def int32(value: float) -> int:
@@ -28,6 +87,16 @@ def int32(value: float) -> int:
     return int(value) if -(2**31) <= value <= MAX_INT32 else -(2**31)
 
 
+class Groups(NamedTuple):
+    """Pods grouped by whether their metrics are usable. Terminating or failed pods are ignored."""
+
+    ready: int
+    unready: frozenset[str]
+    missing: frozenset[str]
+    ignored: frozenset[str]
+
+
+# %% book/17_autoscaling.ipynb#hpa-replicas-for
 class Tolerances(NamedTuple):
     """How far the usage ratio can be from 1 without causing scaling. The bounds are inclusive."""
 
@@ -39,6 +108,52 @@ class Tolerances(NamedTuple):
         return 1.0 - self.down <= ratio <= 1.0 + self.up
 
 
+def replicas_for(
+    current: int,
+    metrics: Mapping[str, PodMetric],
+    groups: Groups,
+    tolerances: Tolerances,
+    usage_of: Callable[[Mapping[str, int]], Usage],
+    full: Callable[[str], int],
+) -> tuple[int, Usage]:
+    """Return the desired replica count for a per-pod metric, and the current usage.
+
+    Args:
+        current: The target's current ``spec.replicas``.
+        metrics: The samples, by pod name.
+        groups: The pods, as classified by `group_pods`.
+        tolerances: The range of usage ratios that does not cause scaling.
+        usage_of: Computes usage relative to the target from per-pod values.
+        full: Returns the usage to assume for a pod without metrics when scaling down.
+
+    Raises:
+        ValueError: No pod has a usable metric.
+    """
+    excluded = groups.ignored | groups.unready
+    values = {name: m.value for name, m in metrics.items() if name not in excluded}
+    if not values:
+        raise ValueError("did not receive metrics for targeted pods (pods might be unready)")
+    usage = usage_of(values)
+    # Unready pods will soon take some of the load, which matters only for a scale-up.
+    unready = groups.unready if usage.ratio > 1.0 else frozenset()
+    if not unready and not groups.missing:
+        if tolerances.has(usage.ratio):
+            return current, usage
+        return int32(math.ceil(usage.ratio * groups.ready)), usage
+    # Fill the gaps with the values that cause the least scaling, and calculate again.
+    if usage.ratio < 1.0:
+        values |= {name: full(name) for name in groups.missing}
+    elif usage.ratio > 1.0:
+        values |= dict.fromkeys((*groups.missing, *unready), 0)
+    ratio = usage_of(values).ratio
+    desired = int32(math.ceil(ratio * len(values)))
+    reverses = (usage.ratio < 1.0 < ratio) or (usage.ratio > 1.0 > ratio)
+    # The number of pods can differ from spec.replicas, for example during a rolling update.
+    contradicts = (ratio < 1.0 and desired > current) or (ratio > 1.0 and desired < current)
+    return (current if tolerances.has(ratio) or reverses or contradicts else desired), usage
+
+
+# %% book/17_autoscaling.ipynb#hpa-startup
 class StartUp(NamedTuple):
     """The periods after a pod starts during which its CPU usage is unreliable, in seconds.
 
@@ -52,23 +167,23 @@ class StartUp(NamedTuple):
     initial_readiness: float = 30.0
 
 
-class Usage(NamedTuple):
-    """Pod usage as a ratio to the target, as a percentage of requests, and as an average."""
+def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) -> bool:
+    """Whether a pod's CPU sample may reflect startup instead of real load."""
+    ready, started = pod_ready_condition(pod), pod.status.start_time
+    if ready is None or started is None:
+        return True
+    transition = ready.last_transition_time
+    if transition is None:  # treated as a transition in the distant past
+        return ready.status == "False"
+    if now - started < timedelta(seconds=start_up.cpu_initialization):
+        window = timedelta(seconds=metric.window)
+        return ready.status == "False" or metric.timestamp - transition < window
+    # A pod that became unready later may be overloaded, so its usage does count.
+    never_ready = transition - started < timedelta(seconds=start_up.initial_readiness)
+    return ready.status == "False" and never_ready
 
-    ratio: float
-    utilization: int
-    average: int
 
-
-class Groups(NamedTuple):
-    """Pods grouped by whether their metrics are usable. Terminating or failed pods are ignored."""
-
-    ready: int
-    unready: frozenset[str]
-    missing: frozenset[str]
-    ignored: frozenset[str]
-
-
+# %% book/17_autoscaling.ipynb#hpa-group-pods
 def group_pods(
     pods: Iterable[Pod],
     metrics: Mapping[str, PodMetric],
@@ -93,112 +208,8 @@ def group_pods(
     return Groups(ready, frozenset(unready), frozenset(missing), frozenset(ignored))
 
 
-def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) -> bool:
-    """Whether a pod's CPU sample may reflect startup instead of real load."""
-    ready, started = pod_ready_condition(pod), pod.status.start_time
-    if ready is None or started is None:
-        return True
-    since = ready.last_transition_time
-    if since is None:  # treated as a transition in the distant past
-        return ready.status == "False"
-    if now - started < timedelta(seconds=start_up.cpu_initialization):
-        window = timedelta(seconds=metric.window)
-        return ready.status == "False" or metric.timestamp - since < window
-    early = since - started < timedelta(seconds=start_up.initial_readiness)
-    return ready.status == "False" and early
-
-
-def replicas_for(
-    current: int,
-    metrics: Mapping[str, PodMetric],
-    groups: Groups,
-    tolerances: Tolerances,
-    usage_of: Callable[[Mapping[str, int]], Usage],
-    full: Callable[[str], int],
-) -> tuple[int, Usage]:
-    """Return the desired replica count for a per-pod metric, and the current usage.
-
-    Args:
-        current: The target's current ``spec.replicas``.
-        metrics: The samples, by pod name.
-        groups: The pods, as classified by `group_pods`.
-        tolerances: The range of usage ratios that does not cause scaling.
-        usage_of: Computes usage relative to the target from per-pod values.
-        full: Returns the usage to assume for a pod without metrics when scaling down.
-
-    Raises:
-        ValueError: No pod has a usable metric.
-    """
-    left_out = groups.ignored | groups.unready
-    amounts = {name: m.value for name, m in metrics.items() if name not in left_out}
-    if not amounts:
-        raise ValueError("did not receive metrics for targeted pods (pods might be unready)")
-    usage = usage_of(amounts)
-    unready = groups.unready if usage.ratio > 1.0 else frozenset()
-    if not unready and not groups.missing:
-        if tolerances.has(usage.ratio):
-            return current, usage
-        return int32(math.ceil(usage.ratio * groups.ready)), usage
-    if usage.ratio < 1.0:
-        amounts |= {name: full(name) for name in groups.missing}
-    elif usage.ratio > 1.0:
-        amounts |= dict.fromkeys((*groups.missing, *unready), 0)
-    ratio = usage_of(amounts).ratio
-    wanted = int32(math.ceil(ratio * len(amounts)))
-    turned = (usage.ratio < 1.0 < ratio) or (usage.ratio > 1.0 > ratio)
-    against = (ratio < 1.0 and wanted > current) or (ratio > 1.0 and wanted < current)
-    return (current if tolerances.has(ratio) or turned or against else wanted), usage
-
-
-# ---- per-pod metrics
-
-
-def utilization_of(amounts: Mapping[str, int], requests: Mapping[str, int], target: int) -> Usage:
-    """Compute usage as a percentage of requests, and compare it with the target percentage."""
-    known = [name for name in amounts if name in requests]
-    used, requested = (sum(of[name] for name in known) for of in (amounts, requests))
-    if requested == 0:
-        raise ValueError("no metrics returned matched known pods")
-    percent = used * 100 // requested
-    return Usage(percent / target, percent, used // len(known))
-
-
-def average_of(amounts: Mapping[str, int], target: int) -> Usage:
-    """Compute the average value per pod, and compare it with the target."""
-    average = sum(amounts.values()) // len(amounts)
-    return Usage(average / target, 0, average)
-
-
-def requests_of(pods: Iterable[Pod], resource: str, container: str = "") -> dict[str, int]:
-    """Return each pod's request for a resource, optionally for only one container.
-
-    Raises:
-        ValueError: A container has no request for the resource, or the named container is missing.
-    """
-    return {pod.metadata.name: _request(pod, resource, container) for pod in pods}
-
-
-def _request(pod: Pod, resource: str, container: str) -> int:
-    name, spec = pod.metadata.name, pod.spec
-    whole = spec.extra.get("resources") if not container else None
-    if whole and whole.get("requests"):  # pod-level requests
-        if resource not in pod_requests(spec):
-            raise ValueError(f"missing pod-level request for {resource} in Pod {name}")
-        return pod_requests(spec)[resource].milli_value()
-    sidecars = (c for c in spec.init_containers if c.restart_policy == "Always")
-    counted = [c for c in (*spec.containers, *sidecars) if container in ("", c.name)]
-    if not counted:
-        raise ValueError(f"container {container} not found in Pod {name}")
-    total = 0
-    for part in counted:
-        if resource not in part.resources.requests:
-            missing = f"missing request for {resource} in container {part.name} of Pod {name}"
-            raise ValueError(missing)
-        total += parse_quantity(part.resources.requests[resource]).milli_value()
-    return total
-
-
-# ---- object and external metrics
+# %% book/17_autoscaling.ipynb#hpa-total
+NO_PODS = "no pods returned by selector while calculating replica count"
 
 
 def replicas_for_total(
@@ -216,13 +227,14 @@ def replicas_for_total(
     return min(math.ceil(ratio * ready), MAX_INT32)
 
 
+# %% book/17_autoscaling.ipynb#hpa-share
 def replicas_for_share(
     current: int, total: int, target: int, tolerances: Tolerances
 ) -> tuple[int, int]:
     """Return the desired replica count for an ``AverageValue`` target, and the value per pod."""
     if current > 0 and tolerances.has(total / (target * current)):
-        wanted = current
+        desired = current
     else:
-        wanted = min(math.ceil(total / target), MAX_INT32)
-    share = MAX_INT64 if total >= MAX_INT64 else math.ceil(total / current) if current else total
-    return wanted, share
+        desired = min(math.ceil(total / target), MAX_INT32)
+    average = MAX_INT64 if total >= MAX_INT64 else math.ceil(total / current) if current else total
+    return desired, average

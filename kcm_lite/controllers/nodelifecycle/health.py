@@ -1,6 +1,8 @@
+# Generated from book/18_node_dies.ipynb by tools/tangle.py; edit it there.
+
 """Monitor node heartbeats, which are status updates and Lease renewals.
 
-See: upstream ``tryUpdateNodeHealth``.
+See: chapter *When a node dies*; upstream ``tryUpdateNodeHealth``.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
     node_condition,
 )
 
+# %% book/18_node_dies.ipynb#nd-leases
 NODE_LEASES = "kube-node-lease"
 """The namespace that contains node Leases."""
 
@@ -26,7 +29,39 @@ RENEWED_EVERY = "kcm-lite/renewed-every"
 It applies for as long as it is present, and saves 43 million writes per day with 5,000 nodes.
 """
 
-REPORTED = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
+
+def node_lease(nc: NodeLifecycleController, name: str) -> Lease | None:
+    """Return the lease of a node, if it has one."""
+    return nc.leases.indexer.get(f"{NODE_LEASES}/{name}")
+
+
+def _is_auto_renewed(lease: Lease | None) -> bool:
+    """Whether a Lease has the simulator's automatic renewal annotation."""
+    return lease is not None and RENEWED_EVERY in lease.metadata.annotations
+
+
+# %% book/18_node_dies.ipynb#nd-probe
+def probe_of_lease(
+    nc: NodeLifecycleController, lease: Lease | None, saved: Lease | None
+) -> float | None:
+    """Return the time at which a new Lease renewal was observed, or None if there is none."""
+    if lease is None:
+        return None
+    now, renewed = nc.clock.time(), lease.spec.renew_time
+    if _is_auto_renewed(lease):
+        return now
+    # Automatic renewal just stopped, so assume that the last renewal was observed on time.
+    if _is_auto_renewed(saved) and renewed is not None:
+        age = (nc.clock.now() - renewed).total_seconds()
+        return nc.ticks.at_or_after(now - age)
+    if saved is None:
+        return now
+    previous = saved.spec.renew_time
+    return now if renewed is not None and (previous is None or previous < renewed) else None
+
+
+# %% book/18_node_dies.ipynb#nd-conditions
+_KUBELET_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 """The conditions that become Unknown when a kubelet stops sending heartbeats."""
 
 
@@ -44,35 +79,7 @@ class Observed(NamedTuple):
     ready: Condition | None
 
 
-async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Observed:
-    """Check a node's heartbeats, and set its conditions to Unknown after the grace period.
-
-    Raises:
-        StatusError: The API server rejected the status update.
-        OSError: The API server is unreachable.
-    """
-    now, name = nc.clock.time(), node.metadata.name
-    ready, lease = node_condition(node.status, "Ready"), node_lease(nc, name)
-    before = nc.health.get(name)
-    health = nc.health[name] = heard_of(nc, node, ready, before)
-    renewed = probe_of_lease(nc, lease, before.lease if before else None)
-    if renewed is not None:
-        health.lease, health.probe = lease, renewed
-    grace = nc.settings.monitor_grace_period if ready else nc.settings.startup_grace_period
-    status = ready.status if ready else "Unknown"
-    if now <= health.probe + grace:
-        if not is_standing(lease):
-            nc.ticks.wake(health.probe + grace + 1e-6)
-        return Observed(node, status, ready)
-    node = lost(node, nc.clock.timestamp())
-    fresh = node_condition(node.status, "Ready")
-    if fresh != ready:
-        await nc.client.update_status(node)
-        nc.health[name] = NodeHealth(node.status, health.probe, lease)
-    return Observed(node, status, fresh)
-
-
-def heard_of(
+def _observe_status(
     nc: NodeLifecycleController, node: Node, ready: Condition | None, before: NodeHealth | None
 ) -> NodeHealth:
     """Return a node's health record, updated from its current status.
@@ -92,23 +99,23 @@ def heard_of(
     return before
 
 
-def lost(node: Node, now: datetime) -> Node:
+def _with_unknown_conditions(node: Node, now: datetime) -> Node:
     """Return a copy of a node with its kubelet-reported conditions set to Unknown."""
     conditions = {c.type: c for c in node.status.conditions}
-    for kind in REPORTED:
-        found = conditions.get(kind)
-        if found is None:
-            conditions[kind] = Condition(
-                type=kind,
+    for condition_type in _KUBELET_CONDITIONS:
+        condition = conditions.get(condition_type)
+        if condition is None:
+            conditions[condition_type] = Condition(
+                type=condition_type,
                 status="Unknown",
                 reason="NodeStatusNeverUpdated",
                 message="Kubelet never posted node status.",
                 last_heartbeat_time=node.metadata.creation_timestamp,
                 last_transition_time=now,
             )
-        elif found.status != "Unknown":
-            conditions[kind] = replace(
-                found,
+        elif condition.status != "Unknown":
+            conditions[condition_type] = replace(
+                condition,
                 status="Unknown",
                 reason="NodeStatusUnknown",
                 message="Kubelet stopped posting node status.",
@@ -117,33 +124,32 @@ def lost(node: Node, now: datetime) -> Node:
     return replace(node, status=replace(node.status, conditions=tuple(conditions.values())))
 
 
-# ---- leases
+# %% book/18_node_dies.ipynb#nd-health
+async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Observed:
+    """Check a node's heartbeats, and set its conditions to Unknown after the grace period.
 
-
-def node_lease(nc: NodeLifecycleController, name: str) -> Lease | None:
-    """Return the lease of a node, if it has one."""
-    return nc.leases.indexer.get(f"{NODE_LEASES}/{name}")
-
-
-def is_standing(lease: Lease | None) -> bool:
-    """Whether a Lease has the simulator's automatic renewal annotation."""
-    return lease is not None and RENEWED_EVERY in lease.metadata.annotations
-
-
-def probe_of_lease(
-    nc: NodeLifecycleController, lease: Lease | None, saved: Lease | None
-) -> float | None:
-    """Return the time at which a new Lease renewal was observed, or None if there is none."""
-    if lease is None:
-        return None
-    now, renewed = nc.clock.time(), lease.spec.renew_time
-    if is_standing(lease):
-        return now
-    # Automatic renewal just stopped, so assume that the last renewal was observed on time.
-    if is_standing(saved) and renewed is not None:
-        ago = (nc.clock.now() - renewed).total_seconds()
-        return nc.ticks.at_or_after(now - ago)
-    if saved is None:
-        return now
-    last = saved.spec.renew_time
-    return now if renewed is not None and (last is None or last < renewed) else None
+    Raises:
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
+    """
+    now, name = nc.clock.time(), node.metadata.name
+    ready, lease = node_condition(node.status, "Ready"), node_lease(nc, name)
+    previous = nc.health.get(name)
+    health = nc.health[name] = _observe_status(nc, node, ready, previous)
+    renewed = probe_of_lease(nc, lease, previous.lease if previous else None)
+    if renewed is not None:
+        health.lease, health.probe = lease, renewed
+    grace = nc.settings.monitor_grace_period if ready else nc.settings.startup_grace_period
+    status = ready.status if ready else "Unknown"
+    if now <= health.probe + grace:
+        if not _is_auto_renewed(lease):
+            # Checks are skipped while nothing changes, so request one for just after the deadline.
+            nc.ticks.wake(health.probe + grace + 1e-6)
+        return Observed(node, status, ready)
+    node = _with_unknown_conditions(node, nc.clock.timestamp())
+    new_ready = node_condition(node.status, "Ready")
+    if new_ready != ready:
+        await nc.client.update_status(node)
+        # Keep the probe time, because the controller's own write is not a heartbeat.
+        nc.health[name] = NodeHealth(node.status, health.probe, lease)
+    return Observed(node, status, new_ready)

@@ -1,8 +1,12 @@
+# Generated from book/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+
 """Decide which StatefulSet pod to create, wait for, delete or replace next.
 
 With the ``OrderedReady`` policy, the controller changes one pod at a time and waits for it. With
 ``Parallel``, it does not wait. A rolling update starts at the highest ordinal and, under either
-policy, waits for replaced pods before it continues. See: upstream ``stateful_set_control.go``.
+policy, waits for replaced pods before it continues.
+
+See: chapter *StatefulSet and DaemonSet*; upstream ``stateful_set_control.go``.
 """
 
 from __future__ import annotations
@@ -43,60 +47,93 @@ from kcm_lite.controllers.statefulset.types import (
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
+
+# %% book/15_statefulset_daemonset.ipynb#sd-availability
+def is_ordered(sts: StatefulSet) -> bool:
+    """Whether the pod management policy is ``OrderedReady``."""
+    return sts.spec.pod_management_policy != "Parallel"
+
+
+def is_available(view: View, pod: Pod) -> bool:
+    """Whether a pod has been ready for ``minReadySeconds``."""
+    return is_pod_available(pod, view.sts.spec.min_ready_seconds, view.now)
+
+
+def is_unavailable(view: View, pod: Pod) -> bool:
+    """Whether a pod is terminating or not available."""
+    return not is_available(view, pod) or pod.metadata.deletion_timestamp is not None
+
+
+def _blocking_reason(view: View, pod: Pod) -> str:
+    """Return why a pod blocks the following pods, or an empty string if it does not."""
+    if pod.metadata.deletion_timestamp is not None:
+        return "it is being deleted"
+    if not is_running_and_ready(pod):
+        return "it is not ready"
+    if not is_available(view, pod):
+        return f"it has not been ready for {view.sts.spec.min_ready_seconds} s"
+    return ""
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-process-replica
+async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> bool:
+    """Create, wait for or repair a pod whose ordinal is in the desired range."""
+    sts, ordered = view.sts, is_ordered(view.sts)
+    # The replacement needs the same name, so a finished pod must be deleted first.
+    if pod.status.phase in TERMINAL:
+        if pod.metadata.deletion_timestamp is None:
+            reason = f"its phase is {pod.status.phase}; it will be recreated"
+            decide(ssc, sts, "delete", pod, reason)
+            await delete_pod(ssc, sts, pod)
+        return True
+    if not is_created(pod):
+        if has_stale_claim(ssc, sts, pod):
+            decide(ssc, sts, "wait", pod, "its old PVC has not been deleted yet")
+            return True
+        decide(ssc, sts, "create", pod, f"it is missing; using revision {revision_of(pod)}")
+        await create_pod(ssc, sts, pod)
+        if ordered:
+            return True
+    if pod.status.phase == "Pending":
+        # A PVC may have been deleted since, and the pod cannot start without it.
+        await create_claims(ssc, sts, pod)
+        await update_owners(ssc, sts, pod)
+    if ordered and (reason := _blocking_reason(view, pod)):
+        decide(ssc, sts, "wait", pod, f"{reason}, which blocks the next pod")
+        return True
+    if not (
+        identity_matches(sts, pod) and storage_matches(sts, pod) and owners_match(ssc, sts, pod)
+    ):
+        await update_pod(ssc, sts, pod)
+    return False
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-process-condemned
+async def process_condemned(
+    ssc: StatefulSetController, view: View, pod: Pod, first_unwell: Pod | None
+) -> bool:
+    """Delete an excess pod. With ``OrderedReady``, it may have to wait for an unhealthy pod."""
+    sts, ordered = view.sts, is_ordered(view.sts)
+    if pod.metadata.deletion_timestamp is not None:
+        if ordered:
+            decide(ssc, sts, "wait", pod, "it is being deleted, which blocks the next deletion")
+        return ordered
+    # The lowest unhealthy pod is exempt, or a broken pod could never be scaled away.
+    if ordered and pod is not first_unwell and (reason := _blocking_reason(view, pod)):
+        decide(ssc, sts, "wait", pod, f"{reason}, and a pod with a lower ordinal is also unhealthy")
+        return True
+    decide(ssc, sts, "delete", pod, f"the desired replica count is {sts.spec.replicas}")
+    await delete_pod(ssc, sts, pod)
+    return True
+
+
+# %% book/15_statefulset_daemonset.ipynb#sd-run-for-all
 Step = Callable[[Pod], Awaitable[bool]]
 """Processes one pod, and returns whether an ``OrderedReady`` sync must stop there."""
 
 # Upstream builds every missing pod in one sync. Here that would block the API server, which shares
 # the thread, so a scale-up by more than _LARGE_SCALE_UP pods proceeds in syncs of _BURST pods.
 _LARGE_SCALE_UP, _BURST = 5000, 500
-
-
-async def manage_replicas(
-    ssc: StatefulSetController, view: View, pods: Sequence[Pod]
-) -> tuple[StatefulSetStatus, Exception | None]:
-    """Create, delete and update pods to move a StatefulSet toward its desired state.
-
-    Returns:
-        The resulting status, and the error if a step failed.
-    """
-    sts, wanted = view.sts, ordinals(view.sts)
-    if sts.metadata.deletion_timestamp is not None:
-        return calculate_status(view, pods), None
-    there = {ordinal(pod): pod for pod in pods}
-    missing = len(wanted) - sum(number in wanted for number in there)
-    burst = _BURST if missing > _LARGE_SCALE_UP else missing
-    creating = 1 if is_ordered(sts) else burst  # OrderedReady creates one pod per sync
-    for number in islice((n for n in wanted if n not in there), creating):
-        there[number] = new_pod(view, number)
-    replicas = [there[number] for number in sorted(there) if number in wanted]
-    condemned = [there[n] for n in sorted(there, reverse=True) if n not in wanted and n >= 0]
-    unwell = [pod for pod in [*replicas, *reversed(condemned)] if is_unavailable(view, pod)]
-
-    async def replica(pod: Pod) -> bool:
-        return await process_replica(ssc, view, pod)
-
-    async def claims(pod: Pod) -> bool:
-        if not owners_match(ssc, sts, pod):
-            await set_owners(ssc, sts, pod)
-        return False
-
-    async def surplus(pod: Pod) -> bool:
-        return await process_condemned(ssc, view, pod, unwell[0] if unwell else None)
-
-    steps: tuple[tuple[Sequence[Pod], Step], ...] = (
-        (replicas, replica),
-        (condemned, claims),
-        (condemned, surplus),
-    )
-    error: Exception | None = None
-    for group, step in steps:
-        stop, error = await run_for_all(sts, group, step)
-        if stop:
-            return calculate_status(view, [*replicas, *condemned]), error
-    status = calculate_status(view, [*replicas, *condemned])
-    if sts.spec.update_strategy.type == "OnDelete" or creating < missing:
-        return status, None
-    return await update_replicas(ssc, view, replicas, status)
 
 
 async def run_for_all(
@@ -115,86 +152,76 @@ async def run_for_all(
             except Exception as error:
                 return True, error
         return False, None
-    rest = iter(pods)
+    remaining = iter(pods)
     _, failure = await slow_start_batch(
-        len(pods), SLOW_START_INITIAL_BATCH_SIZE, lambda: step(next(rest))
+        len(pods), SLOW_START_INITIAL_BATCH_SIZE, lambda: step(next(remaining))
     )
     return failure is not None, failure
 
 
-def is_ordered(sts: StatefulSet) -> bool:
-    """Whether the pod management policy is ``OrderedReady``."""
-    return sts.spec.pod_management_policy != "Parallel"
+# %% book/15_statefulset_daemonset.ipynb#sd-manage-replicas
+async def manage_replicas(
+    ssc: StatefulSetController, view: View, pods: Sequence[Pod]
+) -> tuple[StatefulSetStatus, Exception | None]:
+    """Create, delete and update pods to move a StatefulSet toward its desired state.
+
+    Returns:
+        The resulting status, and the error if a step failed.
+    """
+    sts, desired = view.sts, ordinals(view.sts)
+    if sts.metadata.deletion_timestamp is not None:
+        return calculate_status(view, pods), None
+    by_ordinal = {ordinal(pod): pod for pod in pods}
+    missing = len(desired) - sum(number in desired for number in by_ordinal)
+    burst = _BURST if missing > _LARGE_SCALE_UP else missing
+    creating = 1 if is_ordered(sts) else burst  # OrderedReady creates one pod per sync
+    for number in islice((n for n in desired if n not in by_ordinal), creating):
+        by_ordinal[number] = new_pod(view, number)
+    replicas = [by_ordinal[number] for number in sorted(by_ordinal) if number in desired]
+    condemned = [
+        by_ordinal[n] for n in sorted(by_ordinal, reverse=True) if n not in desired and n >= 0
+    ]
+    unhealthy = [pod for pod in [*replicas, *reversed(condemned)] if is_unavailable(view, pod)]
+
+    async def sync_replica(pod: Pod) -> bool:
+        return await process_replica(ssc, view, pod)
+
+    async def sync_claim_owners(pod: Pod) -> bool:
+        if not owners_match(ssc, sts, pod):
+            await set_owners(ssc, sts, pod)
+        return False
+
+    async def scale_down(pod: Pod) -> bool:
+        return await process_condemned(ssc, view, pod, unhealthy[0] if unhealthy else None)
+
+    steps: tuple[tuple[Sequence[Pod], Step], ...] = (
+        (replicas, sync_replica),
+        # A pod must own its PVCs before it is deleted, or they are not garbage collected.
+        (condemned, sync_claim_owners),
+        (condemned, scale_down),
+    )
+    error: Exception | None = None
+    for group, step in steps:
+        stop, error = await run_for_all(sts, group, step)
+        if stop:
+            return calculate_status(view, [*replicas, *condemned]), error
+    status = calculate_status(view, [*replicas, *condemned])
+    if sts.spec.update_strategy.type == "OnDelete" or creating < missing:
+        return status, None
+    return await update_replicas(ssc, view, replicas, status)
 
 
-def is_available(view: View, pod: Pod) -> bool:
-    """Whether a pod has been ready for ``minReadySeconds``."""
-    return is_pod_available(pod, view.sts.spec.min_ready_seconds, view.now)
+# %% book/15_statefulset_daemonset.ipynb#sd-max-unavailable
+def max_unavailable(sts: StatefulSet) -> int:
+    """Resolve ``maxUnavailable`` to a number of pods, which is at least 1."""
+    rolling = sts.spec.update_strategy.rolling_update
+    if rolling is None or rolling.max_unavailable is None:
+        return 1
+    desired = sts.spec.replicas or 0
+    return max(1, get_scaled_value_from_int_or_percent(rolling.max_unavailable, desired, False))
 
 
-def is_unavailable(view: View, pod: Pod) -> bool:
-    """Whether a pod is terminating or not available."""
-    return not is_available(view, pod) or pod.metadata.deletion_timestamp is not None
-
-
-def holds_up(view: View, pod: Pod) -> str:
-    """Return why a pod blocks the following pods, or an empty string if it does not."""
-    if pod.metadata.deletion_timestamp is not None:
-        return "it is being deleted"
-    if not is_running_and_ready(pod):
-        return "it is not ready"
-    if not is_available(view, pod):
-        return f"it has not been ready for {view.sts.spec.min_ready_seconds} s"
-    return ""
-
-
-async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> bool:
-    """Create, wait for or repair a pod whose ordinal is in the desired range."""
-    sts, ordered = view.sts, is_ordered(view.sts)
-    if pod.status.phase in TERMINAL:
-        if pod.metadata.deletion_timestamp is None:
-            why = f"its phase is {pod.status.phase}; it will be recreated"
-            decide(ssc, sts, "delete", pod, why)
-            await delete_pod(ssc, sts, pod)
-        return True
-    if not is_created(pod):
-        if has_stale_claim(ssc, sts, pod):
-            decide(ssc, sts, "wait", pod, "its old PVC has not been deleted yet")
-            return True
-        decide(ssc, sts, "create", pod, f"it is missing; using revision {revision_of(pod)}")
-        await create_pod(ssc, sts, pod)
-        if ordered:
-            return True
-    if pod.status.phase == "Pending":
-        await create_claims(ssc, sts, pod)
-        await update_owners(ssc, sts, pod)
-    if ordered and (why := holds_up(view, pod)):
-        decide(ssc, sts, "wait", pod, f"{why}, which blocks the next pod")
-        return True
-    if not (
-        identity_matches(sts, pod) and storage_matches(sts, pod) and owners_match(ssc, sts, pod)
-    ):
-        await update_pod(ssc, sts, pod)
-    return False
-
-
-async def process_condemned(
-    ssc: StatefulSetController, view: View, pod: Pod, first_unwell: Pod | None
-) -> bool:
-    """Delete an excess pod. With ``OrderedReady``, it may have to wait for an unhealthy pod."""
-    sts, ordered = view.sts, is_ordered(view.sts)
-    if pod.metadata.deletion_timestamp is not None:
-        if ordered:
-            decide(ssc, sts, "wait", pod, "it is being deleted, which blocks the next deletion")
-        return ordered
-    if ordered and pod is not first_unwell and (why := holds_up(view, pod)):
-        decide(ssc, sts, "wait", pod, f"{why}, and a pod with a lower ordinal is also unhealthy")
-        return True
-    decide(ssc, sts, "delete", pod, f"the desired replica count is {sts.spec.replicas}")
-    await delete_pod(ssc, sts, pod)
-    return True
-
-
+# %% book/15_statefulset_daemonset.ipynb#sd-update-replicas
 async def update_replicas(
     ssc: StatefulSetController, view: View, replicas: Sequence[Pod], status: StatefulSetStatus
 ) -> tuple[StatefulSetStatus, Exception | None]:
@@ -204,35 +231,26 @@ async def update_replicas(
     """
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     partition = (rolling.partition or 0) if rolling is not None else 0
-    room = 1
+    budget = 1
     if ssc.gates.max_unavailable:
-        away = sum(is_unavailable(view, pod) for pod in replicas)
-        room = max_unavailable(sts) - away
+        unavailable = sum(is_unavailable(view, pod) for pod in replicas)
+        budget = max_unavailable(sts) - unavailable
         if ssc.metrics is not None:
-            ssc.metrics.unavailable.with_labels(*metric_labels(sts)).set(away)
+            ssc.metrics.unavailable.with_labels(*metric_labels(sts)).set(unavailable)
     for pod in reversed(replicas[partition:]):
-        if room <= 0:
+        if budget <= 0:
             break
-        old = revision_of(pod) != view.update.metadata.name
-        if old and pod.metadata.deletion_timestamp is None:
+        outdated = revision_of(pod) != view.update.metadata.name
+        if outdated and pod.metadata.deletion_timestamp is None:
             decide(ssc, sts, "update", pod, f"from {revision_of(pod)} to {status.update_revision}")
             try:
                 await delete_pod(ssc, sts, pod)
             except Exception as error:
                 return status, error
             status = replace(status, current_replicas=status.current_replicas - 1)
-            room -= 1
+            budget -= 1
         elif not ssc.gates.max_unavailable and is_unavailable(view, pod):
-            why = holds_up(view, pod)
-            decide(ssc, sts, "wait", pod, f"{why}, which blocks the rolling update")
+            reason = _blocking_reason(view, pod)
+            decide(ssc, sts, "wait", pod, f"{reason}, which blocks the rolling update")
             break
     return status, None
-
-
-def max_unavailable(sts: StatefulSet) -> int:
-    """Resolve ``maxUnavailable`` to a number of pods, which is at least 1."""
-    rolling = sts.spec.update_strategy.rolling_update
-    if rolling is None or rolling.max_unavailable is None:
-        return 1
-    wanted = sts.spec.replicas or 0
-    return max(1, get_scaled_value_from_int_or_percent(rolling.max_unavailable, wanted, False))
