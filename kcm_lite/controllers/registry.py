@@ -1,127 +1,23 @@
-"""Controller registration, and the context from which controllers are built.
+"""Controller registration.
 
 Startup has two phases. A controller is built first, so that it can request its informers, and it
 runs after the informers have started. `register_controller` makes a controller available to
 ``--controllers``, clusters and scenarios. See: upstream ``cmd/kube-controller-manager/app``
-(ControllerContext, ControllerDescriptor).
+(ControllerDescriptor).
 """
 
 from __future__ import annotations
 
-import random
 import re
-from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, Protocol, TypedDict, TypeVar
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import TypedDict
 
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
-from kcm_lite.client.resourcemetrics import NO_METRICS, MetricsClient
-from kcm_lite.clock import Clock
+from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.trace import Trace
-
-T = TypeVar("T")
-
-Run = Callable[[], Coroutine[Any, Any, None]]
-"""Starts a controller's workers once its caches have synced."""
-
-
-@dataclass(frozen=True, slots=True)
-class Idle:
-    """Returned by a build function when its controller has nothing to do and should not start.
-
-    Attributes:
-        reason: The reason shown in the controller manager's list of skipped controllers.
-    """
-
-    reason: str
-
-    async def __call__(self) -> None:
-        """Do nothing."""
-
-
-Sign = Callable[[Mapping[str, str]], str]
-"""Creates a signed JSON Web Token from a set of claims."""
-
-DebugHandler = Callable[[str, Mapping[str, Sequence[str]]], tuple[str, str] | None]
-"""Maps a path and query to a content type and body, or to None for an unknown path."""
-
-
-class Switches(Protocol):
-    """The feature gates that determine which Kubernetes version the controllers emulate."""
-
-    def of(self, switches: type[T], /) -> T:
-        """Return the feature gates of the given type. The defaults match v1.36."""
-
-
-@dataclass(frozen=True, slots=True)
-class MetricsGates:
-    """Version differences in the metrics of all controllers. The defaults match v1.36.
-
-    Attributes:
-        limiter: The name suffix of each controller's rate limiter gauge, or empty for no gauge. The
-            gauge was removed in v1.26 because it was never set.
-    """
-
-    limiter: str = ""
-
-
-METRICS_TODAY = MetricsGates()
-
-
-@dataclass(frozen=True, slots=True)
-class ControllerContext:
-    """The dependencies passed to a controller's build function.
-
-    Attributes:
-        clock: The real or virtual clock.
-        trace: The trace in which the controller records its actions.
-        client_for: Creates a client with the given user agent and its own rate limiter.
-        informers: The shared informer factory.
-        gates: The feature gates.
-        rng: The random number generator for jitter.
-        settings: Flag values by name. Empty if there was no command line.
-        metrics: The metrics registry, or None to disable metrics.
-        debug_handlers: Debug handlers by controller name. A controller can add its own.
-        resource_metrics: The client for pod usage metrics.
-        kinds: The kinds that the cluster serves.
-        root_ca: Returns the API server's PEM-encoded CA bundle, which may be empty.
-        token_signer: Loads the service account private key and returns a signing function, or None
-            if there is no key.
-    """
-
-    clock: Clock
-    trace: Trace | None
-    client_for: Callable[[str], Client]
-    informers: SharedInformerFactory
-    gates: Switches
-    rng: random.Random
-    settings: Mapping[str, Any] = field(default_factory=dict)
-    metrics: Registry | None = None
-    debug_handlers: dict[str, DebugHandler] = field(default_factory=dict)
-    resource_metrics: MetricsClient = NO_METRICS
-    kinds: Kinds = field(default_factory=Kinds)
-    root_ca: Callable[[], bytes] = bytes
-    token_signer: Callable[[], Sign | None] = lambda: None
-
-    def setting(self, flag: str, default: T) -> T:
-        """Return a flag's value, or ``default`` if the flag is not in ``settings``."""
-        value: T = self.settings.get(flag, default)
-        return value
-
-
-def new_client(context: ControllerContext, agent: str) -> Client:
-    """Return a controller's client. For v1.22, also add a rate limiter gauge that stays at 0."""
-    client, ending = context.client_for(agent), context.gates.of(MetricsGates).limiter
-    if context.metrics is not None and ending and client.qps > 0:
-        owner = agent.replace("-", "_")
-        text = f"A metric measuring the saturation of the rate limiter for {owner}"
-        context.metrics.gauge(f"{owner}_{ending}", text).with_labels()
-    return client
 
 
 class Told(TypedDict):
@@ -135,8 +31,6 @@ def told(context: ControllerContext) -> Told:
     """Return the context's trace and metrics registry as keyword arguments."""
     return {"trace": context.trace, "metrics": context.metrics}
 
-
-# ---- registration
 
 Build = Callable[[ControllerContext], Run]
 

@@ -1,21 +1,20 @@
-"""Event handlers that enqueue CronJobs.
+"""The CronJob controller's event handlers and startup.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
 
 from __future__ import annotations
 
+from functools import partial
+
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.cron import parse_schedule
-from kcm_lite.api.meta import controller_of, object_key
-from kcm_lite.client.cache import Tombstone, key_of, last_state
+from kcm_lite.api.meta import object_key
+from kcm_lite.client.metrics import exponential_buckets
 from kcm_lite.controllers.cronjob.schedule import format_schedule, next_schedule_time_duration
-from kcm_lite.controllers.cronjob.types import CronJobController
-
-
-def add_cron_job(cc: CronJobController, cron_job: CronJob, initial: bool = False) -> None:
-    """Enqueue a new CronJob."""
-    cc.queue.add(object_key(cron_job))
+from kcm_lite.controllers.cronjob.sync import CONTROLLER_NAME_INDEX, index_by_controller_name, sync
+from kcm_lite.controllers.cronjob.types import AGENT, CronJobController
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
 def update_cron_job(cc: CronJobController, old: CronJob, cur: CronJob) -> None:
@@ -37,35 +36,24 @@ def update_cron_job(cc: CronJobController, old: CronJob, cur: CronJob) -> None:
     cc.queue.add_after(object_key(cur), wait)
 
 
-def delete_cron_job(cc: CronJobController, obj: CronJob | Tombstone[CronJob]) -> None:
-    """Enqueue a deleted CronJob. The sync finds no object, so it does not requeue the key."""
-    cc.queue.add(key_of(obj))
+SKEW = (
+    "cronjob_controller_job_creation_skew_duration_seconds",
+    "Time between when a cronjob is scheduled to be run, and when the corresponding job is created",
+)
 
 
-def add_job(cc: CronJobController, job: Job, initial: bool = False) -> None:
-    """Enqueue the CronJob that owns a new Job."""
-    _wake_owner(cc, job)
-
-
-def update_job(cc: CronJobController, old: Job, cur: Job) -> None:
-    """Enqueue an updated Job's CronJob, and its previous owner if the owner changed."""
-    if old.metadata.resource_version == cur.metadata.resource_version:
-        return  # a resync, not a change
-    if controller_of(old) != controller_of(cur):
-        _wake_owner(cc, old)
-    _wake_owner(cc, cur)
-
-
-def delete_job(cc: CronJobController, obj: Job | Tombstone[Job]) -> None:
-    """Enqueue the CronJob that owned a deleted Job."""
-    _wake_owner(cc, last_state(obj))
-
-
-def _wake_owner(cc: CronJobController, job: Job) -> None:
-    """Enqueue the CronJob that controls a Job, if its UID still matches."""
-    ref = controller_of(job)
-    if ref is None or ref.kind != CronJob.KIND:
-        return
-    cron_job = cc.cron_jobs.indexer.get(f"{job.metadata.namespace}/{ref.name}")
-    if cron_job is not None and cron_job.metadata.uid == ref.uid:
-        cc.queue.add(object_key(cron_job))
+def build(context: ControllerContext) -> Run:
+    """Build the CronJob controller."""
+    loop = ControlLoop(context, AGENT)
+    loop.informer(Job).add_indexers({CONTROLLER_NAME_INDEX: index_by_controller_name})
+    cron_jobs = loop.reconciles(CronJob, on=("add", "delete"))
+    jobs = loop.owns(Job)
+    cc = CronJobController(
+        loop.client, loop.recorder, cron_jobs, jobs, loop.queue, loop.clock, loop.trace
+    )
+    if context.metrics is not None:
+        bounds = exponential_buckets(1, 2, 10)
+        cc.skew = context.metrics.histogram(*SKEW, bounds=bounds).with_labels()
+    cron_jobs.add_event_handler(on_update=partial(update_cron_job, cc))
+    loop.add_workers(partial(sync, cc), context.setting("concurrent-cron-job-syncs", 5))
+    return loop.run

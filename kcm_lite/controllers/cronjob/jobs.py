@@ -12,7 +12,7 @@ from kcm_lite.api.core import ObjectReference
 from kcm_lite.api.cron import load_location
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, ObjectMeta
-from kcm_lite.controllers.cronjob.types import CronJobController, View, set_status, warn
+from kcm_lite.controllers.cronjob.types import CronJobController, SyncState, set_status, warn
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 
 
@@ -45,7 +45,7 @@ def is_active(cron_job: CronJob, uid: str) -> bool:
     return any(ref.uid == uid for ref in cron_job.status.active)
 
 
-def add_active(view: View, job: Job, at: datetime) -> None:
+def add_active(view: SyncState, job: Job, at: datetime) -> None:
     """Add a new Job to ``status.active``, and set ``status.lastScheduleTime``."""
     meta = job.metadata
     ref = ObjectReference(
@@ -59,12 +59,12 @@ def add_active(view: View, job: Job, at: datetime) -> None:
     set_status(view, active=(*view.cron_job.status.active, ref), last_schedule_time=at)
 
 
-def drop_active(view: View, uid: str) -> None:
+def drop_active(view: SyncState, uid: str) -> None:
     """Remove a Job from ``status.active``."""
     set_status(view, active=tuple(r for r in view.cron_job.status.active if r.uid != uid))
 
 
-async def observe_jobs(cc: CronJobController, view: View, jobs: list[Job]) -> None:
+async def observe_jobs(cc: CronJobController, view: SyncState, jobs: list[Job]) -> None:
     """Update ``status.active`` and ``status.lastSuccessfulTime`` from the observed Jobs."""
     for job in jobs:
         if is_job_finished(job):
@@ -90,7 +90,7 @@ async def observe_jobs(cc: CronJobController, view: View, jobs: list[Job]) -> No
             drop_active(view, ref.uid)
 
 
-def _observe_finished(cc: CronJobController, view: View, job: Job) -> None:
+def _observe_finished(cc: CronJobController, view: SyncState, job: Job) -> None:
     meta, end = job.metadata, job.status.completion_time
     if is_active(view.cron_job, meta.uid):
         drop_active(view, meta.uid)
@@ -108,7 +108,7 @@ def finished_condition(job: Job) -> str:
     return next((end for end in ends if end in ("Complete", "Failed")), "")
 
 
-async def clean_up_finished_jobs(cc: CronJobController, view: View, jobs: list[Job]) -> None:
+async def clean_up_finished_jobs(cc: CronJobController, view: SyncState, jobs: list[Job]) -> None:
     """Delete the oldest finished Jobs that exceed the history limits."""
     spec = view.cron_job.spec
     for condition, limit in (
@@ -127,7 +127,7 @@ def _by_start(job: Job) -> tuple[bool, float, str]:
     return start is None, start.timestamp() if start else 0.0, job.metadata.name
 
 
-async def delete_job(cc: CronJobController, view: View, job: Job) -> bool:
+async def delete_job(cc: CronJobController, view: SyncState, job: Job) -> bool:
     """Delete a Job and its pods. Return False if the request failed."""
     meta = job.metadata
     try:

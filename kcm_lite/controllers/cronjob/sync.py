@@ -7,20 +7,12 @@ from __future__ import annotations
 
 from datetime import datetime
 from email.utils import format_datetime
-from functools import partial
 
-from kcm_lite.api.batch import FORBID, REPLACE, CronJob, Job
+from kcm_lite.api.batch import FORBID, REPLACE, Job
 from kcm_lite.api.cron import Schedule, load_location, parse_schedule
 from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import controller_of, object_key
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
-from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, exponential_buckets, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
-from kcm_lite.controllers.cronjob import handlers
 from kcm_lite.controllers.cronjob.jobs import (
     add_active,
     clean_up_finished_jobs,
@@ -37,13 +29,11 @@ from kcm_lite.controllers.cronjob.schedule import (
     most_recent_schedule_time,
     next_schedule_time_duration,
 )
-from kcm_lite.controllers.cronjob.types import AGENT, CronJobController, View, decide, warn
+from kcm_lite.controllers.cronjob.types import CronJobController, SyncState, decide, warn
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
 
 
-async def sync_cron_job(cc: CronJobController, view: View, jobs: list[Job]) -> float | None:
+async def sync_cron_job(cc: CronJobController, view: SyncState, jobs: list[Job]) -> float | None:
     """Create the Job for the latest due run, and return the seconds until the next run.
 
     A return value of None means that no requeue is needed until the CronJob or one of its Jobs
@@ -73,7 +63,7 @@ async def sync_cron_job(cc: CronJobController, view: View, jobs: list[Job]) -> f
     return next_schedule_time_duration(view.cron_job, now, schedule)
 
 
-def usable_schedule(cc: CronJobController, view: View) -> Schedule | None:
+def usable_schedule(cc: CronJobController, view: SyncState) -> Schedule | None:
     """Return the parsed schedule, or None if the CronJob is suspended or invalid.
 
     Validation rejects most invalid CronJobs, but a time zone can later be removed from the time
@@ -102,7 +92,7 @@ def usable_schedule(cc: CronJobController, view: View) -> Schedule | None:
 
 
 def next_schedule_time(
-    cc: CronJobController, view: View, now: datetime, schedule: Schedule
+    cc: CronJobController, view: SyncState, now: datetime, schedule: Schedule
 ) -> datetime | None:
     """Return the latest run that is due. Earlier missed runs are skipped."""
     due = most_recent_schedule_time(view.cron_job, now, schedule, with_deadline=True)
@@ -112,7 +102,7 @@ def next_schedule_time(
     return due.latest
 
 
-def may_start(cc: CronJobController, view: View, at: datetime, now: datetime) -> bool:
+def may_start(cc: CronJobController, view: SyncState, at: datetime, now: datetime) -> bool:
     """Whether a due run is new, within its deadline and allowed by the concurrency policy."""
     cron_job, run = view.cron_job, format_datetime(at)
     spec, status, lateness = cron_job.spec, cron_job.status, allowed_lateness(cron_job)
@@ -130,7 +120,7 @@ def may_start(cc: CronJobController, view: View, at: datetime, now: datetime) ->
     return True
 
 
-async def delete_active_jobs(cc: CronJobController, view: View) -> None:
+async def delete_active_jobs(cc: CronJobController, view: SyncState) -> None:
     """Delete the active Jobs, for the ``Replace`` concurrency policy."""
     for ref in view.cron_job.status.active:
         try:
@@ -142,7 +132,7 @@ async def delete_active_jobs(cc: CronJobController, view: View) -> None:
             raise RuntimeError(f"could not replace job {object_key(job)}")
 
 
-async def start_job(cc: CronJobController, view: View, at: datetime) -> bool:
+async def start_job(cc: CronJobController, view: SyncState, at: datetime) -> bool:
     """Create a run's Job and add it to the status.
 
     Return False if the Job already exists and either has another owner or is already listed.
@@ -176,7 +166,7 @@ async def sync(cc: CronJobController, key: str) -> None:
     cron_job = cc.cron_jobs.indexer.get(key)
     if cron_job is None:
         return
-    view, jobs = View(cron_job), cc.jobs.indexer.by_index(CONTROLLER_NAME_INDEX, key)
+    view, jobs = SyncState(cron_job), cc.jobs.indexer.by_index(CONTROLLER_NAME_INDEX, key)
     await clean_up_finished_jobs(cc, view, jobs)
     failure: Exception | None = None
     try:
@@ -199,59 +189,3 @@ def index_by_controller_name(job: Job) -> tuple[str, ...]:
     """Index a Job under the key of its controller."""
     ref = controller_of(job)
     return () if ref is None else (f"{job.metadata.namespace}/{ref.name}",)
-
-
-SKEW = (
-    "cronjob_controller_job_creation_skew_duration_seconds",
-    "Time between when a cronjob is scheduled to be run, and when the corresponding job is created",
-)
-
-
-def new_cron_job_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> CronJobController:
-    """Build the controller and add its event handlers. ``run`` starts it."""
-    jobs, cron_jobs = informers.informer(Job), informers.informer(CronJob)
-    told = queue_metrics(metrics, "cronjob", clock)
-    cc = CronJobController(
-        client=client,
-        recorder=EventRecorder(client, clock, AGENT),
-        cron_jobs=cron_jobs,
-        jobs=jobs,
-        queue=RateLimitingQueue("cronjob", clock=clock, trace=trace, metrics=told),
-        clock=clock,
-        trace=trace,
-    )
-    if metrics is not None:
-        cc.skew = metrics.histogram(*SKEW, bounds=exponential_buckets(1, 2, 10)).with_labels()
-    jobs.add_indexers({CONTROLLER_NAME_INDEX: index_by_controller_name})
-    jobs.add_event_handler(
-        partial(handlers.add_job, cc),
-        partial(handlers.update_job, cc),
-        partial(handlers.delete_job, cc),
-    )
-    cron_jobs.add_event_handler(
-        partial(handlers.add_cron_job, cc),
-        partial(handlers.update_cron_job, cc),
-        partial(handlers.delete_cron_job, cc),
-    )
-    return cc
-
-
-async def run(cc: CronJobController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the two caches have synced."""
-    for filled in (cc.jobs, cc.cron_jobs):
-        await filled.processor.synced.wait()
-    start_workers(
-        cc.queue,
-        partial(sync, cc),
-        workers,
-        clock=cc.clock,
-        trace=cc.trace,
-        controller=AGENT,
-    )

@@ -45,7 +45,7 @@ class CronJobController:
 
 
 @dataclass(slots=True)
-class View:
+class SyncState:
     """The working state of a single sync.
 
     Attributes:
@@ -57,13 +57,13 @@ class View:
     changed: bool = False
 
 
-def set_status(view: View, **values: Any) -> None:
+def set_status(view: SyncState, **values: Any) -> None:
     """Change the status; it is written once, at the end of the sync."""
     status = replace(view.cron_job.status, **values)
     view.cron_job, view.changed = replace(view.cron_job, status=status), True
 
 
-def warn(cc: CronJobController, view: View, reason: str, message: str) -> None:
+def warn(cc: CronJobController, view: SyncState, reason: str, message: str) -> None:
     """Record a warning event for the CronJob."""
     cc.recorder.event(view.cron_job, "Warning", reason, message)
 

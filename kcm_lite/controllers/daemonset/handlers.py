@@ -13,7 +13,7 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.daemonset.placement import node_should_run
 from kcm_lite.controllers.daemonset.types import DaemonSetController
-from kcm_lite.reconcile.owners import owner_of, takers_of
+from kcm_lite.reconcile._owners import controlling_owner, potential_adopters
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 POD_NODE_INDEX = "daemonPodNode"
@@ -50,20 +50,20 @@ def delete_daemon_set(dsc: DaemonSetController, obj: DaemonSet | Tombstone[Daemo
 
 def wake_for_orphan(dsc: DaemonSetController, obj: Object) -> None:
     """Enqueue the DaemonSets that could adopt an orphan."""
-    for ds in takers_of(obj, dsc.sets):
+    for ds in potential_adopters(obj, dsc.sets):
         dsc.queue.add(object_key(ds))
 
 
 def wake_owners(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
     """Enqueue an object's current, previous and potential owners; return the current owner."""
     old_ref, ref = controller_of(old), controller_of(cur)
-    if old_ref != ref and (last := owner_of(old, DaemonSet, dsc.sets)):
+    if old_ref != ref and (last := controlling_owner(old, dsc.sets)):
         dsc.queue.add(object_key(last))
     if ref is None:
         if old.metadata.labels != cur.metadata.labels or old_ref is not None:
             wake_for_orphan(dsc, cur)
         return None
-    ds = owner_of(cur, DaemonSet, dsc.sets)
+    ds = controlling_owner(cur, dsc.sets)
     if ds is not None:
         dsc.queue.add(object_key(ds))
     return ds
@@ -90,7 +90,7 @@ def delete_revision(
     dsc: DaemonSetController, obj: ControllerRevision | Tombstone[ControllerRevision]
 ) -> None:
     """Enqueue the owner of a deleted revision, which may need to recreate it."""
-    if (ds := owner_of(last_state(obj), DaemonSet, dsc.sets)) is not None:
+    if (ds := controlling_owner(last_state(obj), dsc.sets)) is not None:
         dsc.queue.add(object_key(ds))
 
 
@@ -104,7 +104,7 @@ def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
         return
     if controller_of(pod) is None:
         wake_for_orphan(dsc, pod)
-    elif (ds := owner_of(pod, DaemonSet, dsc.sets)) is not None:
+    elif (ds := controlling_owner(pod, dsc.sets)) is not None:
         key = object_key(ds)
         dsc.expectations.creation_observed(key)
         dsc.queue.add(key)
@@ -130,7 +130,7 @@ def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
 def delete_pod(dsc: DaemonSetController, obj: Pod | Tombstone[Pod]) -> None:
     """Observe a deleted or terminating pod and enqueue its DaemonSet. Orphans are ignored."""
     pod = last_state(obj)
-    ds = owner_of(pod, DaemonSet, dsc.sets)
+    ds = controlling_owner(pod, dsc.sets)
     if ds is not None:
         key = object_key(ds)
         dsc.expectations.deletion_observed(key)

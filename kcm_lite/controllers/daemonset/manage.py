@@ -24,7 +24,7 @@ from kcm_lite.controllers.daemonset.types import (
     BURST_REPLICAS,
     DaemonSetController,
     PodsByNode,
-    View,
+    SyncState,
     decide,
 )
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
@@ -33,7 +33,7 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
 
-async def manage(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
+async def manage(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
     """Ensure that every eligible node has a pod, and delete pods that should not be running.
 
     Raises:
@@ -65,7 +65,11 @@ async def manage(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None
 
 
 def pods_should_be_on_node(
-    dsc: DaemonSetController, view: View, node: Node, pods: Sequence[Pod] | None, verdict: Verdict
+    dsc: DaemonSetController,
+    view: SyncState,
+    node: Node,
+    pods: Sequence[Pod] | None,
+    verdict: Verdict,
 ) -> tuple[bool, list[str]]:
     """Return whether a node needs a pod, and the names of the pods to delete from it.
 
@@ -151,7 +155,7 @@ def surge_count(ds: DaemonSet, nodes: int) -> int:
 
 
 async def sync_nodes(
-    dsc: DaemonSetController, view: View, leaving: Sequence[str], needing: Sequence[str]
+    dsc: DaemonSetController, view: SyncState, leaving: Sequence[str], needing: Sequence[str]
 ) -> None:
     """Set expectations, create pods in slow-start batches, and then delete pods.
 

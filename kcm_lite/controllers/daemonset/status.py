@@ -12,13 +12,15 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.daemonset.manage import seniority
 from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
-from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, View
+from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, SyncState
 from kcm_lite.reconcile.podutil import is_pod_available, is_pod_ready
 
 STATUS_UPDATE_RETRIES = 1
 
 
-def calculate_status(dsc: DaemonSetController, view: View, pods: PodsByNode) -> DaemonSetStatus:
+def calculate_status(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode
+) -> DaemonSetStatus:
     """Calculate the status. On a node with several pods, only the oldest counts."""
     ds, now = view.ds, dsc.clock.now()
     counts: dict[str, Any] = dict.fromkeys(
@@ -48,7 +50,7 @@ def calculate_status(dsc: DaemonSetController, view: View, pods: PodsByNode) -> 
 
 
 async def update_status(
-    dsc: DaemonSetController, view: View, pods: PodsByNode, *, processed: bool
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, *, processed: bool
 ) -> None:
     """Write the status if it changed. On failure, reread the DaemonSet and retry once.
 

@@ -36,7 +36,7 @@ from kcm_lite.controllers.daemonset.types import (
     DaemonSetController,
     DaemonSetGates,
     PodsByNode,
-    View,
+    SyncState,
     decide,
 )
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
@@ -81,7 +81,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
     revisions = await claim_revisions(dsc, ds, selector)
     current, old = await construct_history(dsc, ds, revisions)
     digest = current.metadata.labels.get(REVISION_LABEL, current.metadata.name)
-    view = View(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
+    view = SyncState(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
     may_act = dsc.expectations.satisfied_expectations(key)
     error: Exception | None = None
     if may_act:
@@ -100,7 +100,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
         raise error
 
 
-async def update_daemon_set(dsc: DaemonSetController, view: View, selector: Selector) -> None:
+async def update_daemon_set(dsc: DaemonSetController, view: SyncState, selector: Selector) -> None:
     """Create and delete pods, then continue the rolling update if expectations are met."""
     ds, key = view.ds, object_key(view.ds)
     await manage(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))

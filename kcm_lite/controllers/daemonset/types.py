@@ -85,7 +85,7 @@ class DaemonSetController:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class SyncState:
     """The working state of a single sync.
 
     Attributes:

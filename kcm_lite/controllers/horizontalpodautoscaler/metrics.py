@@ -34,7 +34,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.calculator import (
     requests_of,
     utilization_of,
 )
-from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, View
+from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, SyncState
 
 
 class Proposal(NamedTuple):
@@ -57,7 +57,7 @@ class MetricFailure(ValueError):
         self.reason = reason
 
 
-async def propose(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
+async def propose(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
     """Return the recommendation for one metric.
 
     Raises:
@@ -96,7 +96,7 @@ def quantity(thousandths: int, style: str = "decimal") -> str:
 # ---- per-pod metrics
 
 
-async def _resource(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
+async def _resource(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a CPU or memory metric for whole pods or for one container in each."""
     source = metric.resource or metric.container_resource
     assert source is not None
@@ -123,7 +123,7 @@ async def _resource(hc: HorizontalController, view: View, metric: MetricSpec) ->
 
 
 async def _pod_metrics(
-    hc: HorizontalController, view: View, name: str, container: str
+    hc: HorizontalController, view: SyncState, name: str, container: str
 ) -> Mapping[str, PodMetric]:
     try:
         return await hc.metrics.resource(
@@ -135,7 +135,7 @@ async def _pod_metrics(
 
 def _of_pods(
     hc: HorizontalController,
-    view: View,
+    view: SyncState,
     metrics: Mapping[str, PodMetric],
     target: MetricTarget,
     resource: str = "",
@@ -159,7 +159,7 @@ def _of_pods(
     return calculate(utilization, lambda name: requests[name] * max(100, percent) // 100)
 
 
-async def _pods(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
+async def _pods(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a custom per-pod metric."""
     source = metric.pods
     assert source is not None
@@ -178,7 +178,7 @@ async def _pods(hc: HorizontalController, view: View, metric: MetricSpec) -> Pro
 # ---- object and external metrics
 
 
-async def _object(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
+async def _object(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a metric that describes a single object."""
     source = metric.object
     assert source is not None
@@ -206,7 +206,7 @@ def _object_target(target: MetricTarget) -> str | int | float | None:
     return {"Value": target.value, "AverageValue": target.average_value}.get(target.type)
 
 
-async def _external(hc: HorizontalController, view: View, metric: MetricSpec) -> Proposal:
+async def _external(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate an external metric, summing its values if there are several."""
     source = metric.external
     assert source is not None
@@ -225,7 +225,7 @@ async def _external(hc: HorizontalController, view: View, metric: MetricSpec) ->
 
 
 def _of_total(
-    view: View, total: int, target: MetricTarget, *, shared: bool
+    view: SyncState, total: int, target: MetricTarget, *, shared: bool
 ) -> tuple[int, MetricValueStatus]:
     """Return the replica count for an ``AverageValue`` (``shared``) or ``Value`` target."""
     if shared:
@@ -245,7 +245,7 @@ class Source(NamedTuple):
         title: Returns the metric's name for error messages.
     """
 
-    compute: Callable[[HorizontalController, View, MetricSpec], Awaitable[Proposal]]
+    compute: Callable[[HorizontalController, SyncState, MetricSpec], Awaitable[Proposal]]
     title: Callable[[Any], str]
 
 

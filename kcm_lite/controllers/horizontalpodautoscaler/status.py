@@ -15,14 +15,14 @@ from kcm_lite.api.autoscaling import (
 )
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Condition, replace
-from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, View
+from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, SyncState
 
 ABLE_TO_SCALE, SCALING_ACTIVE = "AbleToScale", "ScalingActive"
 SCALING_LIMITED = "ScalingLimited"
 
 
 def set_condition(
-    hc: HorizontalController, view: View, kind: str, status: bool, reason: str, message: str
+    hc: HorizontalController, view: SyncState, kind: str, status: bool, reason: str, message: str
 ) -> None:
     """Set a condition. Its transition time changes only when its status changes."""
     view.hpa = with_condition(hc, view.hpa, kind, status, reason, message)
@@ -55,7 +55,7 @@ def with_condition(
 
 def set_replicas(
     hc: HorizontalController,
-    view: View,
+    view: SyncState,
     desired: int | None,
     metrics: Iterable[MetricStatus],
     *,

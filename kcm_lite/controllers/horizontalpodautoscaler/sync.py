@@ -51,7 +51,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     Memory,
     Sample,
     Settings,
-    View,
+    SyncState,
     decide,
 )
 from kcm_lite.reconcile.worker import start_workers
@@ -91,7 +91,7 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
     await update_status(hc, hpa, view.hpa)
 
 
-async def wanted_replicas(hc: HorizontalController, view: View, memory: Memory) -> Wish:
+async def wanted_replicas(hc: HorizontalController, view: SyncState, memory: Memory) -> Wish:
     """Return the desired replica count after applying the bounds and scaling behavior."""
     spec, current = view.hpa.spec, view.scale.spec.replicas
     least = 1 if spec.min_replicas is None else spec.min_replicas
@@ -123,7 +123,7 @@ async def wanted_replicas(hc: HorizontalController, view: View, memory: Memory) 
     return Wish(found.replicas, reason, asked.metrics)
 
 
-async def ask_metrics(hc: HorizontalController, view: View) -> Wish:
+async def ask_metrics(hc: HorizontalController, view: SyncState) -> Wish:
     """Return the highest replica count that any metric recommends, and that metric's name.
 
     Failed metrics are tolerated unless the remaining metrics recommend scaling down.
@@ -167,7 +167,7 @@ TRIES, PAUSE = 5, 0.01
 
 
 async def rescale(
-    hc: HorizontalController, old: HorizontalPodAutoscaler, view: View, wish: Wish
+    hc: HorizontalController, old: HorizontalPodAutoscaler, view: SyncState, wish: Wish
 ) -> None:
     """Update the target's replica count through its scale subresource."""
     scale: Scale = view.scale

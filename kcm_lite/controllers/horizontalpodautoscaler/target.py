@@ -28,11 +28,11 @@ from kcm_lite.controllers.horizontalpodautoscaler.status import (
 from kcm_lite.controllers.horizontalpodautoscaler.types import (
     HorizontalController,
     Memory,
-    View,
+    SyncState,
 )
 
 
-async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> View:
+async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:
     """Read the target's scale."""
     meta, ref = hpa.metadata, hpa.spec.scale_target_ref
     try:
@@ -45,7 +45,7 @@ async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Vie
         raise
     message = "the HPA controller was able to get the target's current scale"
     able = with_condition(hc, hpa, ABLE_TO_SCALE, True, "SucceededGetScale", message)
-    return View(able, scale, tolerances_of(hc, hpa))
+    return SyncState(able, scale, tolerances_of(hc, hpa))
 
 
 def target_kind(
@@ -68,7 +68,7 @@ read_selector = lru_cache(maxsize=1024)(parse_selector)
 """Parses a selector. Results are cached because a target has the same selector in every sync."""
 
 
-def find_pods(hc: HorizontalController, view: View) -> None:
+def find_pods(hc: HorizontalController, view: SyncState) -> None:
     """Find the target's pods.
 
     Raises:
@@ -97,7 +97,7 @@ def find_pods(hc: HorizontalController, view: View) -> None:
     view.selector, view.pods = selector, pods
 
 
-def _unusable(hc: HorizontalController, view: View, reason: str, message: str) -> ValueError:
+def _unusable(hc: HorizontalController, view: SyncState, reason: str, message: str) -> ValueError:
     hc.recorder.event(view.hpa, "Warning", reason, message)
     said = message
     if reason == "SelectorRequired":

@@ -120,7 +120,7 @@ NOTHING = label_selector_as_selector(None)
 
 
 @dataclass(slots=True)
-class View:
+class SyncState:
     """The working state of a single sync.
 
     Attributes:

@@ -10,7 +10,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.client.cache import Tombstone, key_of, last_state
 from kcm_lite.controllers.statefulset.types import StatefulSetController
-from kcm_lite.reconcile.owners import owner_of, takers_of
+from kcm_lite.reconcile._owners import controlling_owner, potential_adopters
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 
@@ -21,13 +21,13 @@ def set_changed(ssc: StatefulSetController, obj: StatefulSet | Tombstone[Statefu
 
 def wake(ssc: StatefulSetController, obj: Object) -> None:
     """Enqueue the StatefulSet that owns an object."""
-    if (sts := owner_of(obj, StatefulSet, ssc.sets)) is not None:
+    if (sts := controlling_owner(obj, ssc.sets)) is not None:
         ssc.queue.add(object_key(sts))
 
 
 def wake_for_orphan(ssc: StatefulSetController, pod: Pod) -> None:
     """Enqueue the StatefulSets that could adopt an orphan."""
-    for sts in takers_of(pod, ssc.sets):
+    for sts in potential_adopters(pod, ssc.sets):
         ssc.queue.add(object_key(sts))
 
 
@@ -59,7 +59,7 @@ def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
         if before.labels != after.labels or old_ref is not None:
             wake_for_orphan(ssc, cur)
         return
-    sts = owner_of(cur, StatefulSet, ssc.sets)
+    sts = controlling_owner(cur, ssc.sets)
     if sts is None:
         return
     key, wait = object_key(sts), sts.spec.min_ready_seconds

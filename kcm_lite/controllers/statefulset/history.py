@@ -14,7 +14,7 @@ from kcm_lite.api.defaults import default_pod_template
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.controllers.statefulset.identity import revision_of
-from kcm_lite.controllers.statefulset.types import StatefulSetController, View, decide
+from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, decide
 from kcm_lite.reconcile.refmanager import adoption_patch, recheck_deletion_timestamp
 from kcm_lite.reconcile.revisions import (
     Revisions,
@@ -55,7 +55,7 @@ async def adopt_orphan_revisions(
 
 async def get_revisions(
     ssc: StatefulSetController, sts: StatefulSet, revisions: Revisions, now: datetime
-) -> View:
+) -> SyncState:
     """Find the current revision, and find or create the update revision."""
     data, collisions = template_data(sts.spec.template), sts.status.collision_count or 0
     number = revisions[-1].revision + 1 if revisions else 1
@@ -74,7 +74,7 @@ async def get_revisions(
     current = next((r for r in revisions if r.metadata.name == name), update)
     if current.metadata.name == update.metadata.name:
         current = update
-    return View(sts, current, update, collisions, now)
+    return SyncState(sts, current, update, collisions, now)
 
 
 def _same_after_defaults(revision: ControllerRevision, sts: StatefulSet) -> bool:
@@ -109,7 +109,7 @@ async def create_revision(
 
 
 async def truncate_history(
-    ssc: StatefulSetController, view: View, pods: Iterable[Pod], revisions: Revisions
+    ssc: StatefulSetController, view: SyncState, pods: Iterable[Pod], revisions: Revisions
 ) -> None:
     """Delete the oldest unused revisions until ``revisionHistoryLimit`` is met."""
     sts, limit = view.sts, view.sts.spec.revision_history_limit

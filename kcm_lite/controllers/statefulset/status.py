@@ -14,7 +14,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.statefulset.identity import revision_of
-from kcm_lite.controllers.statefulset.types import StatefulSetController, View, wrote
+from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, wrote
 from kcm_lite.reconcile.podutil import (
     find_min_next_availability_check,
     is_pod_available,
@@ -42,7 +42,7 @@ def is_running_and_ready(pod: Pod) -> bool:
     return pod.status.phase == "Running" and is_pod_ready(pod)
 
 
-def calculate_status(view: View, pods: Iterable[Pod]) -> StatefulSetStatus:
+def calculate_status(view: SyncState, pods: Iterable[Pod]) -> StatefulSetStatus:
     """Count the existing pods by readiness, availability and revision.
 
     A terminating pod counts as ready until it becomes unready, but it no longer counts toward

@@ -95,7 +95,7 @@ class StatefulSetController:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class SyncState:
     """The working state of a single sync.
 
     Attributes:

@@ -1,0 +1,47 @@
+"""A context for building one controller without a controller manager."""
+
+from __future__ import annotations
+
+import random
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from kcm_lite.api.kinds import Kinds
+from kcm_lite.client.clientset import Client
+from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.clock import Clock
+from kcm_lite.reconcile.loop import ControllerContext
+from kcm_lite.trace import Trace
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class _OwnGates:
+    gates: object
+
+    def of(self, switches: type[T], /) -> T:
+        return self.gates if isinstance(self.gates, switches) else switches()
+
+
+def standalone_context(
+    client: Client,
+    informers: SharedInformerFactory,
+    clock: Clock,
+    *,
+    gates: object = None,
+    trace: Trace | None = None,
+    kinds: Kinds | None = None,
+    **fields: Any,
+) -> ControllerContext:
+    """Return a context with one client, one controller's feature gates, and any other fields."""
+    return ControllerContext(
+        clock=clock,
+        trace=trace,
+        client_for=lambda agent: client,
+        informers=informers,
+        gates=_OwnGates(gates),
+        rng=random.Random(0),
+        kinds=kinds or Kinds(),
+        **fields,
+    )

@@ -1,0 +1,58 @@
+"""Find an object's controlling owner, or the owners that could adopt an orphan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from kcm_lite.api.meta import Object, OwnerReference, controller_of, object_key
+from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
+from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.client.informer import Cache
+from kcm_lite.client.workqueue import RateLimitingQueue
+
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def resolve_owner(cache: Cache[O], namespace: str, ref: OwnerReference | None) -> O | None:
+    """Return the cached object that an owner reference in ``namespace`` points to, or None.
+
+    The UID must match, because a recreated owner does not inherit its predecessor's dependents.
+    """
+    if ref is None or ref.kind != cache.kind.KIND:
+        return None
+    cached = cache.indexer.items
+    owner = cached.get(f"{namespace}/{ref.name}") or cached.get(ref.name)  # or cluster-scoped
+    return owner if owner is not None and owner.metadata.uid == ref.uid else None
+
+
+def controlling_owner(obj: Object, cache: Cache[O]) -> O | None:
+    """Return the cached object that controls ``obj``, or None."""
+    return resolve_owner(cache, obj.metadata.namespace, controller_of(obj))
+
+
+def enqueue_owners(
+    queue: RateLimitingQueue[str], cache: Cache[O], obj: Object, old: Object | None = None
+) -> None:
+    """Enqueue an object's controlling owner, and its previous one if an update replaced it."""
+    if old is not None:
+        if old.metadata.resource_version == obj.metadata.resource_version:
+            return  # a resync, not a change
+        if controller_of(old) != controller_of(obj):
+            enqueue_owners(queue, cache, old)
+    if (owner := controlling_owner(obj, cache)) is not None:
+        queue.add(object_key(owner))
+
+
+def potential_adopters(orphan: Object, cache: Cache[O]) -> Iterator[O]:
+    """Yield the owners whose selectors match an orphan. An empty selector matches nothing."""
+    meta = orphan.metadata
+    if not meta.labels:
+        return
+    owner: Any
+    for owner in cache.indexer.by_index(NAMESPACE_INDEX, meta.namespace):
+        with suppress(SelectorError):
+            selector = label_selector_as_selector(owner.spec.selector)
+            if not selector.empty and selector.matches(meta.labels):
+                yield owner
