@@ -10,13 +10,19 @@ See: chapter *Patches, admission and latency*; upstream ``k8s.io/apiserver/pkg/a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
-from kcm_lite.api._timestamps import add_seconds
-from kcm_lite.api.claims import PersistentVolumeClaim
+from kcm_lite.api._quota import (
+    calculate_status,
+    changes_scope,
+    matches_scopes,
+    missing_resources,
+    resource_matcher,
+    usage,
+)
+from kcm_lite.api.claims import PROTECTION, PersistentVolumeClaim
 from kcm_lite.api.core import (
-    Event,
     LimitRange,
     Namespace,
     Pod,
@@ -31,19 +37,9 @@ from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import BY_TYPE, RESOURCES, resource_of
+from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.limitranger import violations, with_defaults
-from kcm_lite.apiserver.objectquota import kind_behind, special_usage
-from kcm_lite.apiserver.podquota import (
-    changes_scope,
-    claim_in_scope,
-    compute_usage,
-    in_scope,
-    is_pod_resource,
-    unstated,
-)
-from kcm_lite.apiserver.protection import protected
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
 from kcm_lite.apiserver.serviceaddresses import addressed
 from kcm_lite.apiserver.store import commit, listing
@@ -126,6 +122,15 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
     return replace(obj, spec=prioritised(obj.spec))
 
 
+# %% book/04b_admission_and_the_wire.ipynb#e25a8b14
+def protected(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+    """Add the protection finalizer to a new PersistentVolumeClaim."""
+    meta = obj.metadata
+    if PROTECTION in meta.finalizers:
+        return obj
+    return replace(obj, metadata=replace(meta, finalizers=(*meta.finalizers, PROTECTION)))
+
+
 # %% book/04b_admission_and_the_wire.ipynb#7be0d913
 def ranges_of(reg: Registry, pod: Pod) -> list[LimitRange]:
     """Return the LimitRanges in a pod's namespace."""
@@ -149,108 +154,12 @@ def within_limits(reg: Registry, request: Request, obj: Object, old: Object | No
         raise forbidden(obj, wrong)
 
 
-# %% book/04b_admission_and_the_wire.ipynb#6c33baeb
-COUNTED = frozenset(
-    {
-        "configmaps",
-        "persistentvolumeclaims",
-        "replicationcontrollers",
-        "resourcequotas",
-        "secrets",
-        "services",
-    }
-)
-"""The resources that a quota can limit without the ``count/`` prefix."""
-
-
-def usage_of(obj: Object, now: datetime) -> dict[str, int]:
-    """Return the object counts that an object adds to quota usage.
-
-    Each object counts toward ``count/<resource>``, and an active pod also counts toward ``pods``.
-    Events are not counted. ``now`` is used to detect pods that are stuck terminating.
-    """
-    resource = resource_of(obj)
-    if isinstance(obj, Event):
-        return {}
-    used = {f"count/{resource.group_resource}": 1}
-    if isinstance(obj, Pod):
-        if lives(obj, now):
-            used["pods"] = 1
-    elif not resource.group and resource.plural in COUNTED:
-        used[resource.plural] = 1
-    return used
-
-
-def amounts_of(obj: Object, now: datetime) -> dict[str, Quantity]:
-    """Return an object's total quota usage, including an active pod's compute resources."""
-    used = {name: parse_quantity(count) for name, count in usage_of(obj, now).items()}
-    if isinstance(obj, Pod) and "pods" in used:
-        used.update(compute_usage(obj.spec))
-    return used | special_usage(obj)
-
-
-def lives(pod: Pod, now: datetime) -> bool:
-    """Return whether a pod counts toward quota: it is neither finished nor stuck terminating."""
-    meta = pod.metadata
-    if pod.status.phase in ("Failed", "Succeeded"):
-        return False
-    grace = meta.deletion_grace_period_seconds
-    if meta.deletion_timestamp is None or grace is None:
-        return True
-    return now <= add_seconds(meta.deletion_timestamp, grace)
-
-
 # %% book/04b_admission_and_the_wire.ipynb#c2b6d3ce
-def countable() -> set[str]:
-    """Return the resource names that an object count quota can limit."""
-    counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
-    return {"pods", "count/secrets", *COUNTED} | counts
-
-
-def usage_names(kind: type[Object]) -> Callable[[str], bool]:
-    """Return a predicate that tests whether a quota resource name applies to a kind."""
-    resource = BY_TYPE[kind]
-    plain = {resource.plural, f"count/{resource.group_resource}"}
-    return lambda name: (
-        name in plain or kind_behind(name) is kind or (kind is Pod and is_pod_resource(name))
-    )
-
-
-def concerns(quota: ResourceQuota, obj: Object) -> bool:
-    """Return whether a quota applies to an object. Scoped quotas match only pods and PVCs."""
-    spec = quota.spec
-    if isinstance(obj, PersistentVolumeClaim):
-        return claim_in_scope(obj, spec)
-    return in_scope(obj, spec) if isinstance(obj, Pod) else not (spec.scopes or spec.scope_selector)
-
-
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
     """Recalculate a quota's status from the objects in the server's store."""
     kinds = (kind for kind in reg.store.tables.values() if kind.resource.namespaced)
     objects = (obj for kind in kinds for obj in listing(kind, quota.metadata.namespace))
-    return counted(quota, objects, reg.clock.now())
-
-
-def counted(quota: ResourceQuota, objects: Iterable[Object], now: datetime) -> ResourceQuotaStatus:
-    """Return a quota's hard limits and the total usage of the given objects.
-
-    Limits on kinds that the simulator does not model are omitted, so they are not enforced.
-    """
-    spec, known = quota.spec, countable()
-    used = {n: Quantity(0) for n in spec.hard if n in known or is_pod_resource(n) or kind_behind(n)}
-    alike: dict[object, list[Object]] = {}  # active pods that share a spec have equal usage
-    for obj in objects:
-        if not (spec.scopes or spec.scope_selector) or concerns(quota, obj):
-            sort = (id(obj.spec), lives(obj, now)) if isinstance(obj, Pod) else id(obj)
-            alike.setdefault(sort, []).append(obj)
-    for group in alike.values():
-        for name, amount in amounts_of(group[0], now).items():
-            if name in used:
-                used[name] += Quantity(amount.nanos * len(group), amount.style)
-    return ResourceQuotaStatus(
-        hard={name: spec.hard[name] for name in used},
-        used={name: str(amount) for name, amount in used.items()},
-    )
+    return calculate_status(quota, objects, reg.clock.now())
 
 
 # %% book/04b_admission_and_the_wire.ipynb#8a41c7d2
@@ -265,8 +174,8 @@ def charge(
     quota: ResourceQuota, obj: Object, old: Object | None, now: datetime
 ) -> dict[str, Quantity]:
     """Return the usage that a write adds to a quota. Updates are charged only for increases."""
-    paid = amounts_of(old, now) if old is not None and concerns(quota, old) else {}
-    more = {n: q - paid[n] if n in paid else q for n, q in amounts_of(obj, now).items()}
+    paid = usage(old, now) if old is not None and matches_scopes(quota, old) else {}
+    more = {n: q - paid[n] if n in paid else q for n, q in usage(obj, now).items()}
     return {name: amount for name, amount in more.items() if amount > Quantity(0)}
 
 
@@ -277,10 +186,10 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
     if not table.objects or not namespace or not may_cost(obj, old):
         return
     found = [q for q in listing(table, namespace) if isinstance(q, ResourceQuota)]
-    found = [q for q in found if concerns(q, obj)]
+    found = [q for q in found if matches_scopes(q, obj)]
     if isinstance(obj, Pod):
         for quota in found:
-            if missing := unstated(obj.spec, quota.status.hard):
+            if missing := missing_resources(obj.spec, quota.status.hard):
                 raise forbidden(obj, f"failed quota: {quota.metadata.name}: {missing}")
     totals = []
     for quota in found:
@@ -302,7 +211,7 @@ def total_of(
         Forbidden: The quota would be exceeded, or its usage has not been calculated yet.
     """
     name, hard, used = quota.metadata.name, quota.status.hard, quota.status.used
-    about = sorted({*names, *filter(usage_names(type(obj)), hard)})
+    about = sorted({*names, *filter(resource_matcher(type(obj)), hard)})
     if any(n not in used for n in about):
         why = f"status unknown for quota: {name}, resources: {','.join(about)}"
         raise forbidden(obj, why)

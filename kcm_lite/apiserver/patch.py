@@ -12,10 +12,12 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._patchmeta import patch_meta
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api.structs import type_of
 from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver.registry import Registry, check_name, find, write
 from kcm_lite.apiserver.store import Table
@@ -36,41 +38,13 @@ def merge_patch(target: Any, patch: Any) -> Any:
 
 
 # %% book/04b_admission_and_the_wire.ipynb#c169bcdc
-MERGE_KEYS: dict[str, str] = {
-    "addresses": "type",
-    "allocatedResourcesStatus": "name",
-    "conditions": "type",
-    "containers": "name",
-    "env": "name",
-    "ephemeralContainers": "name",
-    "hostAliases": "ip",
-    "hostIPs": "ip",
-    "imagePullSecrets": "name",
-    "initContainers": "name",
-    "metadata.finalizers": "",
-    "ownerReferences": "uid",
-    "podCIDRs": "",
-    "podIPs": "ip",
-    "ports": "containerPort",
-    "resourceClaimStatuses": "name",
-    "resourceClaims": "name",
-    "schedulingGates": "name",
-    "secrets": "name",
-    "spec.ports": "port",
-    "topologySpreadConstraints": "topologyKey",
-    "volumeDevices": "devicePath",
-    "volumeMounts": "mountPath",
-    "volumes": "name",
-}
-"""The merge key of each mergeable list. An empty key means that items are compared by value.
-
-All other lists are replaced as a whole. See the ``patchMergeKey`` tags of ``k8s.io/api``.
-"""
-
-
 def merge_key(path: str) -> str | None:
-    """Return the merge key of a list at ``parent.field``, or None if it is replaced whole."""
-    return MERGE_KEYS.get(path, MERGE_KEYS.get(path.rpartition(".")[2]))
+    """Return the merge key of the list at ``type.field``, or None if a patch replaces the list.
+
+    An empty key means that items are compared by value.
+    """
+    parent, _, name = path.rpartition(".")
+    return patch_meta(parent, name).merge_key
 
 
 # %% book/04b_admission_and_the_wire.ipynb#5f1d0c3a
@@ -102,7 +76,13 @@ def retained(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
 
 # %% book/04b_admission_and_the_wire.ipynb#0de8bd97
 def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str = "") -> Any:
-    """Apply a strategic merge patch. ``at`` is the name of the field that contains ``target``.
+    """Apply a strategic merge patch.
+
+    Args:
+        target: The value to patch, in wire format.
+        patch: The patch.
+        at: The type of ``target``, such as ``core.v1.Pod``. If it is unknown, pass the name of the
+            enclosing field or nothing; merge keys are then inferred from field names.
 
     Raises:
         BadRequest: A directive or list item is invalid.
@@ -123,29 +103,31 @@ def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str
         if value is None or (is_directive(value) and not isinstance(old, Mapping)):
             merged.pop(key, None)
         elif isinstance(value, Mapping) and isinstance(old, Mapping):
-            merged[key] = strategic_merge(old, value, key)
+            field = patch_meta(at, key)
+            merged[key] = plain(value) if field.replace else strategic_merge(old, value, field.type)
         elif isinstance(value, list | tuple) and isinstance(old, list | tuple):
             merged[key] = merge_lists(old, value, f"{at}.{key}")
         else:
             merged[key] = plain(value)
     for key, value in patch.items():
-        directive, _, field = key.partition("/")
-        if directive in ("$deleteFromPrimitiveList", "$setElementOrder") and field in merged:
+        directive, _, name = key.partition("/")
+        if directive in ("$deleteFromPrimitiveList", "$setElementOrder") and name in merged:
             if not isinstance(value, list | tuple):
                 raise BadRequest(f"{key}: expected a list, got {type(value).__name__}")
             if directive == "$setElementOrder":
-                path, items = f"{at}.{field}", merged[field]
-                live = before_patch(target.get(field, ()), items, path)
-                merged[field] = ordered(items, value, path, live)
+                path, items = f"{at}.{name}", merged[name]
+                live = before_patch(target.get(name, ()), items, path)
+                merged[name] = ordered(items, value, path, live)
             else:
-                merged[field] = [item for item in merged[field] if item not in value]
+                merged[name] = [item for item in merged[name] if item not in value]
     return merged
 
 
 # %% book/04b_admission_and_the_wire.ipynb#a8258525
 def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[Any]:
-    """Apply a list from a strategic merge patch to the target list."""
-    key, field = merge_key(path), path.rpartition(".")[2]
+    """Apply a list from a strategic merge patch to the target list at ``type.field``."""
+    parent, _, field = path.rpartition(".")
+    key, item_type = merge_key(path), patch_meta(parent, field).type
     if key is None or any(is_directive(i) and i["$patch"] == "replace" for i in patch):
         return [item for item in patch if not is_directive(item)]
     gone = {identity(item, key) for item in patch if is_directive(item)}
@@ -164,7 +146,7 @@ def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[
             index[name] = len(merged)
             merged.append(plain(item))
         elif key:
-            merged[index[name]] = strategic_merge(merged[index[name]], item, field)
+            merged[index[name]] = strategic_merge(merged[index[name]], item, item_type)
     return ordered(merged, patch, path, target)
 
 
@@ -367,12 +349,13 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
         raise BadRequest(f"cannot read a {patch_type} patch from {type(body).__name__}")
     apply = PATCHES[patch_type]
     try:
+        # Most patches touch only the metadata or status, so avoid encoding the rest.
         if patch_type != "json" and all(
             isinstance(change, Mapping) and isinstance(getattr(old, key, None), Struct | OpenStruct)
             for key, change in body.items()
         ):
             return replace(old, **{key: part(old, key, apply, body[key]) for key in body})
-        return decode(apply(encode(old), body, ""), type(old))
+        return decode(apply(encode(old), body, type_of(old.API_VERSION, old.KIND)), type(old))
     except JSONPatchError as error:
         message = "the server rejected our request due to an error in our request"
         raise Invalid(message) from error
@@ -385,8 +368,9 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
 def part(old: Object, key: str, apply: Apply, change: Mapping[str, Any]) -> Any:
     """Patch an object's metadata, spec or status, reusing the instance if nothing changes."""
     was = getattr(old, key)
+    field = patch_meta(type_of(old.API_VERSION, old.KIND), key)
     try:
-        new = convert(apply(to_wire(was), change, key), type(was))
+        new = convert(apply(to_wire(was), change, field.type), type(was))
     except DecodeError as error:
         raise error.inside(key) from None
     return was if new == was else new
@@ -400,7 +384,7 @@ def well_formed(patch_type: str, body: Any) -> bool:
 
 
 Apply = Callable[[Any, Any, str], Any]
-# The function for each patch type. It takes the target, the patch and the enclosing field's name.
+# The function for each patch type. It takes the target, the patch and the target's type.
 PATCHES: dict[str, Apply] = {
     "merge": lambda target, change, at: merge_patch(target, change),
     "strategic": strategic_merge,

@@ -14,7 +14,7 @@ from typing import Any
 
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
 from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
-from kcm_lite.api.errors import BadRequest
+from kcm_lite.api.errors import BadRequest, NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import (
@@ -26,13 +26,15 @@ from kcm_lite.api.meta import (
     OpenObject,
     replace,
 )
+from kcm_lite.api.paths import value_at
 from kcm_lite.api.request import Request
+from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver.budgets import ask_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
-from kcm_lite.apiserver.patch import patched
+from kcm_lite.apiserver.patch import merge_patch, patched
 from kcm_lite.apiserver.registry import (
     Registry,
     chain,
@@ -44,7 +46,6 @@ from kcm_lite.apiserver.registry import (
     update,
     write,
 )
-from kcm_lite.apiserver.scaling import scale_of_custom, with_replicas
 from kcm_lite.apiserver.store import Table, commit
 
 
@@ -58,13 +59,16 @@ def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
 def scale_of(obj: Any) -> Scale:
     """Return the Scale object for a workload or a scalable custom resource."""
     if isinstance(obj, OpenObject):
-        return scale_of_custom(obj)
-    meta, selector = obj.metadata, obj.spec.selector
-    match selector:
-        case LabelSelector() | None:
-            text = str(label_selector_as_selector(selector))
-        case _:
-            text = str(selector_from_set(selector))
+        paths = _scale_paths(obj)
+        desired, current = value_at(obj, paths.wanted), value_at(obj, paths.actual)
+        selector = (paths.selector and value_at(obj, paths.selector)) or ""
+    else:
+        desired, current = obj.spec.replicas, obj.status.replicas
+        if isinstance(obj.spec.selector, LabelSelector | None):
+            selector = str(label_selector_as_selector(obj.spec.selector))
+        else:  # a ReplicationController's selector is a plain map
+            selector = str(selector_from_set(obj.spec.selector))
+    meta = obj.metadata
     return Scale(
         metadata=ObjectMeta(
             name=meta.name,
@@ -73,9 +77,28 @@ def scale_of(obj: Any) -> Scale:
             resource_version=meta.resource_version,
             creation_timestamp=meta.creation_timestamp,
         ),
-        spec=ScaleSpec(replicas=obj.spec.replicas or 0),
-        status=ScaleStatus(replicas=obj.status.replicas, selector=text),
+        spec=ScaleSpec(replicas=desired or 0),
+        status=ScaleStatus(replicas=current or 0, selector=selector),
     )
+
+
+# %% book/04b_admission_and_the_wire.ipynb#a61c9e37
+def with_replicas(obj: Any, replicas: int) -> Any:
+    """Return a copy of a workload or custom resource with a new desired replica count."""
+    if not isinstance(obj, OpenObject):
+        return replace(obj, spec=replace(obj.spec, replicas=replicas))
+    change: Any = replicas
+    for name in reversed(_scale_paths(obj).wanted.split(".")):
+        change = {name: change}
+    return replace(obj, extra=merge_patch(obj.extra, change))
+
+
+def _scale_paths(obj: OpenObject) -> Scaling:
+    """Return the field paths that a CRD declares for its scale subresource."""
+    paths = resource_of(obj).scaling
+    if paths is None:
+        raise NotFound("the server could not find the requested resource")
+    return paths
 
 
 # %% book/04b_admission_and_the_wire.ipynb#e9993606
@@ -97,11 +120,8 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
             f"Precondition failed: UID in precondition: {meta.uid},"
             f" UID in object meta: {old.metadata.uid}",
         )
-    wanted = replace(old.metadata, resource_version=meta.resource_version)
-    if isinstance(old, OpenObject):
-        new: Any = replace(with_replicas(old, replicas), metadata=wanted)
-    else:
-        new = replace(old, metadata=wanted, spec=replace(old.spec, replicas=replicas))
+    metadata = replace(old.metadata, resource_version=meta.resource_version)
+    new = replace(with_replicas(old, replicas), metadata=metadata)
     return scale_of(write(reg, table, request, old, new))
 
 

@@ -5,10 +5,18 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.apps import ReplicaSet
-from kcm_lite.api.core import ConfigMap, Pod
+from kcm_lite.api.catalog import catalog
+from kcm_lite.api.core import ConfigMap, Container, Pod, PodSpec
 from kcm_lite.api.errors import BadRequest, Conflict, Invalid, NotFound
-from kcm_lite.api.meta import OwnerReference, replace
-from kcm_lite.apiserver.patch import JSONPatchError, json_patch, merge_patch, strategic_merge
+from kcm_lite.api.meta import Object, OwnerReference, replace
+from kcm_lite.api.structs import fields_of, type_of
+from kcm_lite.apiserver.patch import (
+    JSONPatchError,
+    json_patch,
+    merge_patch,
+    patched,
+    strategic_merge,
+)
 from tests.support.apiserver import Box, bind, config, pod, replica_set, with_meta
 
 # --- merge patch: the cases of RFC 7386, appendix A
@@ -229,6 +237,43 @@ def test_strategic_patches_that_make_no_sense(patch: Any, message: str) -> None:
     target = {"metadata": {"finalizers": ["a"], "ownerReferences": owners("a")}}
     with pytest.raises(BadRequest, match=message):
         strategic_merge(target, patch)
+
+
+def list_fields() -> list[tuple[str, Any]]:
+    """Return every list field that a built-in kind can contain, with the type that declares it."""
+    types = [type_of(entry.api_version, entry.kind) for entry in catalog().values()]
+    for name in types:
+        types += sorted({f.kind.lstrip("[]{}") for f in fields_of(name).values()} - {*types})
+    return [(name, f) for name in types for f in fields_of(name).values() if f.kind[:2] == "[]"]
+
+
+def test_every_list_is_merged_as_its_type_declares() -> None:
+    fields = list_fields()
+    assert len(fields) > 200
+    for parent, field in fields:
+        old, new = ({field.merge: name} if field.merge else name for name in ("old", "new"))
+        result = strategic_merge({field.name: [old]}, {field.name: [new]}, parent)
+        assert result[field.name] == ([new] if field.merge is None else [new, old]), (parent, field)
+
+
+def test_the_type_is_carried_into_list_items() -> None:
+    def webhook(*names: str) -> dict[str, Any]:
+        return {"webhooks": [{"name": "w", "matchConditions": [{"name": n} for n in names]}]}
+
+    kind = "admissionregistration.v1.ValidatingWebhookConfiguration"
+    assert strategic_merge(webhook("a"), webhook("b"), kind) == webhook("b", "a")
+
+
+def test_a_registered_class_merges_the_built_in_types_that_it_embeds() -> None:
+    class Sandbox(Object, frozen=True):
+        API_VERSION = "example.com/v1"
+        spec: PodSpec = PodSpec()
+
+    old = Sandbox(spec=PodSpec(containers=(Container(name="a"),)))
+    change = {"metadata": {"finalizers": ["y"]}, "spec": {"containers": [{"name": "b"}]}}
+    new = patched(with_meta(old, finalizers=("x",)), "strategic", change)
+    assert new.metadata.finalizers == ("y", "x")
+    assert [container.name for container in new.spec.containers] == ["b", "a"]
 
 
 # --- JSON patch: after RFC 6902, appendix A
