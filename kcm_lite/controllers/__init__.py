@@ -1,4 +1,6 @@
-"""The controllers, one per package. `kcm_lite.controllers.context` registers them.
+"""The controllers, one per module or package. `kcm_lite.controllers.context` registers them.
+
+Each has a ``build`` function, which declares its `ControlLoop`.
 
 Most packages have the same layout: ``types`` (state and feature gates), ``handlers`` (informer
 event handlers), ``sync`` (the reconcile logic) and ``status`` (status updates). Shared code is in

@@ -1,7 +1,6 @@
 """The built-in controllers, and the feature gates that select a Kubernetes version's behavior.
 
-Each controller's ``wiring`` module calls `register_controller`. Importing that module here makes
-the controller part of the default set.
+Importing this module registers the controllers.
 """
 
 from __future__ import annotations
@@ -9,91 +8,51 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TypeVar
 
-from kcm_lite.controllers.claimprotection.wiring import build as build_claim_protection
-from kcm_lite.controllers.cronjob.wiring import build as build_cron_job
-from kcm_lite.controllers.daemonset import types as daemonset_types
-from kcm_lite.controllers.daemonset.wiring import build as build_daemon_set
-from kcm_lite.controllers.deployment import types as deployment_types
-from kcm_lite.controllers.deployment.wiring import build as build_deployment
-from kcm_lite.controllers.disruption.wiring import build as build_disruption
-from kcm_lite.controllers.endpoints.wiring import build as build_endpoints
-from kcm_lite.controllers.endpointslice.wiring import build as build_endpoint_slice
-from kcm_lite.controllers.endpointslicemirroring.wiring import build as build_mirroring
-from kcm_lite.controllers.horizontalpodautoscaler import types as autoscaler_types
-from kcm_lite.controllers.horizontalpodautoscaler.wiring import build as build_autoscaler
-from kcm_lite.controllers.job import types as job_types
-from kcm_lite.controllers.job.wiring import build as build_job
-from kcm_lite.controllers.namespace import types as namespace_types
-from kcm_lite.controllers.namespace.wiring import build as build_namespace
-from kcm_lite.controllers.nodelifecycle.wiring import build as build_node_lifecycle
-from kcm_lite.controllers.podgc.wiring import build as build_pod_gc
-from kcm_lite.controllers.registry import (
-    CONTROLLERS,
-    METRICS_TODAY,
-    ControllerContext,
-    DebugHandler,
-    Idle,
-    MetricsGates,
-    Run,
-    Told,
-    new_client,
-    told,
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.claims import PersistentVolumeClaim
+from kcm_lite.api.core import Namespace, Node, Pod, ReplicationController, ResourceQuota
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.api.services import Endpoints, Service, ServiceAccount
+from kcm_lite.controllers import (
+    claimprotection,
+    disruption,
+    endpoints,
+    namespace,
+    podgc,
+    replication,
+    resourcequota,
+    rootcacertpublisher,
+    serviceaccount,
+    serviceaccounttoken,
+    tainteviction,
+    ttlafterfinished,
 )
+from kcm_lite.controllers import endpointslicemirroring as mirroring
+from kcm_lite.controllers.cronjob import handlers as cronjob
+from kcm_lite.controllers.daemonset import sync as daemonset
+from kcm_lite.controllers.daemonset import types as daemonset_types
+from kcm_lite.controllers.deployment import sync as deployment
+from kcm_lite.controllers.deployment import types as deployment_types
+from kcm_lite.controllers.endpointslice import handlers as endpointslice
+from kcm_lite.controllers.garbagecollector import attempts
+from kcm_lite.controllers.garbagecollector import sync as garbagecollector
+from kcm_lite.controllers.horizontalpodautoscaler import sync as autoscaler
+from kcm_lite.controllers.horizontalpodautoscaler import types as autoscaler_types
+from kcm_lite.controllers.job import sync as job
+from kcm_lite.controllers.job import types as job_types
+from kcm_lite.controllers.nodelifecycle import handlers as nodelifecycle
+from kcm_lite.controllers.nodelifecycle import types as nodelifecycle_types
+from kcm_lite.controllers.registry import CONTROLLERS, register_controller
+from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types
-from kcm_lite.controllers.replicaset.wiring import build as build_replica_set
-from kcm_lite.controllers.replication.wiring import build as build_replication_manager
-from kcm_lite.controllers.rootcacertpublisher.wiring import build as build_root_ca_publisher
-from kcm_lite.controllers.serviceaccount.wiring import build as build_service_account
-from kcm_lite.controllers.serviceaccounttoken.wiring import build as build_token_controller
+from kcm_lite.controllers.statefulset import sync as statefulset
 from kcm_lite.controllers.statefulset import types as statefulset_types
-from kcm_lite.controllers.statefulset.wiring import build as build_stateful_set
-from kcm_lite.controllers.tainteviction.wiring import build as build_taint_eviction
-from kcm_lite.controllers.ttlafterfinished.wiring import build as build_ttl_after_finished
+from kcm_lite.reconcile.loop import METRICS_TODAY, MetricsGates
 
-# isort: split
-# These come last because they watch every kind, and share the informers that the others create.
-from kcm_lite.controllers.resourcequota.wiring import build as build_resource_quota
-
-# isort: split
-from kcm_lite.controllers.garbagecollector.wiring import build as build_garbage_collector
-
-__all__ = [
-    "CONTROLLERS",
-    "RELEASE_1_22",
-    "TODAY",
-    "ControllerContext",
-    "DebugHandler",
-    "Gates",
-    "Idle",
-    "MetricsGates",
-    "Run",
-    "Told",
-    "build_autoscaler",
-    "build_claim_protection",
-    "build_cron_job",
-    "build_daemon_set",
-    "build_deployment",
-    "build_disruption",
-    "build_endpoint_slice",
-    "build_endpoints",
-    "build_garbage_collector",
-    "build_job",
-    "build_mirroring",
-    "build_namespace",
-    "build_node_lifecycle",
-    "build_pod_gc",
-    "build_replica_set",
-    "build_replication_manager",
-    "build_resource_quota",
-    "build_root_ca_publisher",
-    "build_service_account",
-    "build_stateful_set",
-    "build_taint_eviction",
-    "build_token_controller",
-    "build_ttl_after_finished",
-    "new_client",
-    "told",
-]
+# Importing CONTROLLERS from here guarantees that it includes the built-in controllers.
+__all__ = ["CONTROLLERS", "RELEASE_1_22", "TODAY", "Gates"]
 
 T = TypeVar("T")
 
@@ -106,7 +65,7 @@ class Gates:
     deployment: deployment_types.DeploymentGates = deployment_types.TODAY
     job: job_types.JobGates = job_types.TODAY
     metrics: MetricsGates = METRICS_TODAY
-    namespace: namespace_types.NamespaceGates = namespace_types.TODAY
+    namespace: namespace.NamespaceGates = namespace.TODAY
     stateful_set: statefulset_types.StatefulSetGates = statefulset_types.TODAY
     autoscaler: autoscaler_types.AutoscalerGates = autoscaler_types.TODAY
     daemon_set: daemonset_types.DaemonSetGates = daemonset_types.TODAY
@@ -125,8 +84,135 @@ RELEASE_1_22 = Gates(
     deployment_types.RELEASE_1_22,
     job_types.RELEASE_1_22,
     MetricsGates(limiter="rate_limiter_use"),
-    namespace=namespace_types.RELEASE_1_22,
+    namespace=namespace.RELEASE_1_22,
     stateful_set=statefulset_types.RELEASE_1_22,
     autoscaler=autoscaler_types.RELEASE_1_22,
     daemon_set=daemonset_types.RELEASE_1_22,
 )
+
+
+# A cluster builds the controllers in this order, which is also the order of their event handlers.
+register_controller(
+    "persistentvolumeclaim-protection-controller",
+    claimprotection.build,
+    agent=claimprotection.AGENT,
+    kind=PersistentVolumeClaim,
+    queue="pvcprotection",
+)
+register_controller("cronjob-controller", cronjob.build, kind=CronJob, queue="cronjob")
+register_controller(
+    "daemonset-controller",
+    daemonset.build,
+    agent=daemonset_types.AGENT,
+    kind=DaemonSet,
+    queue="daemonset",
+)
+register_controller("deployment-controller", deployment.build, kind=Deployment, queue="deployment")
+register_controller(
+    "disruption-controller", disruption.build, kind=PodDisruptionBudget, queue=disruption.QUEUE
+)
+register_controller(
+    "endpoints-controller",
+    endpoints.build,
+    agent=endpoints.AGENT,
+    kind=Endpoints,
+    queue=endpoints.QUEUE,
+    flags=(endpoints.WORKERS, endpoints.PERIOD),
+)
+register_controller(
+    "endpointslice-controller",
+    endpointslice.build,
+    kind=Service,
+    queue=endpointslice.QUEUE,
+    flags=(endpointslice.WORKERS, endpointslice.MOST, endpointslice.PERIOD),
+)
+register_controller(
+    "endpointslice-mirroring-controller",
+    mirroring.build,
+    agent=mirroring.AGENT,
+    kind=Endpoints,
+    queue=mirroring.QUEUE,
+    flags=(mirroring.WORKERS, mirroring.MOST, mirroring.PERIOD),
+)
+register_controller(
+    "horizontal-pod-autoscaler-controller",
+    autoscaler.build,
+    agent=autoscaler_types.AGENT,
+    kind=HorizontalPodAutoscaler,
+    queue="horizontalpodautoscaler",
+    flags=(
+        "horizontal-pod-autoscaler-sync-period",
+        "horizontal-pod-autoscaler-downscale-stabilization",
+        "horizontal-pod-autoscaler-tolerance",
+        "horizontal-pod-autoscaler-cpu-initialization-period",
+        "horizontal-pod-autoscaler-initial-readiness-delay",
+    ),
+)
+register_controller("job-controller", job.build, kind=Job, queue="job")
+register_controller(
+    "namespace-controller",
+    namespace.build,
+    kind=Namespace,
+    queue=namespace.QUEUE,
+    flags=(namespace.WORKERS, namespace.PERIOD),
+)
+register_controller(
+    "node-lifecycle-controller",
+    nodelifecycle.build,
+    agent=nodelifecycle_types.AGENT,
+    kind=Node,
+    queue=nodelifecycle_types.QUEUE,
+    flags=nodelifecycle.FLAGS,
+)
+register_controller(
+    "pod-garbage-collector-controller",
+    podgc.build,
+    agent=podgc.AGENT,
+    kind=Pod,
+    flags=(podgc.THRESHOLD,),
+)
+register_controller("replicaset-controller", replicaset.build, kind=ReplicaSet, queue="replicaset")
+register_controller(
+    "replicationcontroller-controller",
+    replication.build,
+    agent=replication.REPLICATION_CONTROLLER.agent,
+    kind=ReplicationController,
+    queue=replication.REPLICATION_CONTROLLER.queue,
+)
+register_controller(
+    "root-ca-certificate-publisher-controller",
+    rootcacertpublisher.build,
+    agent=rootcacertpublisher.AGENT,
+    queue=rootcacertpublisher.QUEUE,
+)
+register_controller(
+    "serviceaccount-controller",
+    serviceaccount.build,
+    agent=serviceaccount.AGENT,
+    kind=ServiceAccount,
+)
+register_controller(
+    "serviceaccount-token-controller",
+    serviceaccounttoken.build,
+    agent=serviceaccounttoken.AGENT,
+    queue=serviceaccounttoken.QUEUE,
+)
+register_controller(
+    "statefulset-controller", statefulset.build, kind=StatefulSet, queue="statefulset"
+)
+register_controller(
+    "taint-eviction-controller",
+    tainteviction.build,
+    agent=tainteviction.AGENT,
+    queue=tainteviction.QUEUE,
+)
+register_controller("ttl-after-finished-controller", ttlafterfinished.build, kind=Job)
+# These come last because they watch every kind, and share the informers that the others create.
+register_controller(
+    "resourcequota-controller",
+    resourcequota.build,
+    kind=ResourceQuota,
+    queue=resourcequota.QUEUE,
+    flags=(resourcequota.WORKERS, resourcequota.PERIOD),
+)
+register_controller("garbage-collector-controller", garbagecollector.build, agent=attempts.NAME)

@@ -11,26 +11,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import TypedDict
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.client.metrics import Registry
 from kcm_lite.reconcile.loop import ControllerContext, Run
-from kcm_lite.trace import Trace
-
-
-class Told(TypedDict):
-    """The ``trace`` and ``metrics`` keyword arguments of a controller's constructor."""
-
-    trace: Trace | None
-    metrics: Registry | None
-
-
-def told(context: ControllerContext) -> Told:
-    """Return the context's trace and metrics registry as keyword arguments."""
-    return {"trace": context.trace, "metrics": context.metrics}
-
 
 Build = Callable[[ControllerContext], Run]
 

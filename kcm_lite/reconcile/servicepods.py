@@ -14,11 +14,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
-from kcm_lite.reconcile.worker import Sync, is_panic
-from kcm_lite.trace import Decision, Trace
 
 V = TypeVar("V")
 
@@ -205,21 +201,3 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
 
 MAX_RETRIES = 15
 """The number of consecutive retries before a Service is dropped until its next event."""
-
-
-def giving_up(
-    sync: Sync[str], queue: RateLimitingQueue[str], clock: Clock, trace: Trace | None, agent: str
-) -> Sync[str]:
-    """Wrap a sync function so that a key is dropped after `MAX_RETRIES` retries."""
-
-    async def limited(key: str) -> None:
-        try:
-            await sync(key)
-        except Exception as error:
-            if is_panic(error) or queue.num_requeues(key) < MAX_RETRIES:
-                raise
-            if trace is not None and trace.detail:
-                why = f"failed {MAX_RETRIES + 1} times in a row: {error}"
-                trace.write(Decision(clock.time(), agent, key, "give up", key, why))
-
-    return limited

@@ -2,15 +2,13 @@
 
 Start reading at the `sync` module.
 
-- `types`: the controller's state and feature gates.
+- `types`: the controller's state, feature gates and backoff for failed pods.
 - `handlers`: event handlers for DaemonSets, revisions, pods and nodes.
 - `placement`: node eligibility, using the scheduler's rules.
-- `sync`: reconciles one DaemonSet.
+- `sync`: reconciles one DaemonSet, and updates its status.
 - `manage`: creates missing pods and deletes excess or failed ones.
 - `rolling`: rolling updates.
 - `history`: the ControllerRevisions of the pod template.
-- `status`: status updates.
-- `backoff`: the delay before a failed pod is replaced.
 
 See: upstream ``pkg/controller/daemon``.
 """

@@ -13,7 +13,7 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.daemonset.placement import node_should_run
 from kcm_lite.controllers.daemonset.types import DaemonSetController
-from kcm_lite.reconcile._owners import controlling_owner, potential_adopters
+from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners, potential_adopters
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 POD_NODE_INDEX = "daemonPodNode"
@@ -90,8 +90,7 @@ def delete_revision(
     dsc: DaemonSetController, obj: ControllerRevision | Tombstone[ControllerRevision]
 ) -> None:
     """Enqueue the owner of a deleted revision, which may need to recreate it."""
-    if (ds := controlling_owner(last_state(obj), dsc.sets)) is not None:
-        dsc.queue.add(object_key(ds))
+    enqueue_owners(dsc.queue, dsc.sets, last_state(obj))
 
 
 # --- pods ---------------------------------------------------------------------------------------

@@ -9,30 +9,24 @@ from collections.abc import Collection
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.apps import ControllerRevision, DaemonSet
+from kcm_lite.api.apps import ControllerRevision, DaemonSet, DaemonSetStatus
 from kcm_lite.api.core import Node, Pod
-from kcm_lite.api.meta import controller_of, object_key
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.controllers.daemonset import handlers
 from kcm_lite.controllers.daemonset.history import (
     claim_revisions,
     cleanup_history,
     construct_history,
 )
-from kcm_lite.controllers.daemonset.manage import manage
-from kcm_lite.controllers.daemonset.placement import target_node
+from kcm_lite.controllers.daemonset.manage import manage, seniority
+from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run, target_node
 from kcm_lite.controllers.daemonset.rolling import rolling_update
-from kcm_lite.controllers.daemonset.status import update_status
 from kcm_lite.controllers.daemonset.types import (
     AGENT,
     COMPONENT,
-    TODAY,
     DaemonSetController,
     DaemonSetGates,
     PodsByNode,
@@ -41,12 +35,15 @@ from kcm_lite.controllers.daemonset.types import (
 )
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl
 from kcm_lite.reconcile.podutil import (
     POD_CONTROLLER_INDEX,
     filter_claimed_pods,
     filter_pods_by_owner,
     index_by_pod_controller,
+    is_pod_available,
+    is_pod_ready,
     is_pod_terminal,
 )
 from kcm_lite.reconcile.refmanager import (
@@ -55,8 +52,6 @@ from kcm_lite.reconcile.refmanager import (
     recheck_deletion_timestamp,
 )
 from kcm_lite.reconcile.revisions import REVISION_LABEL, REVISION_OWNER_INDEX, index_by_owner
-from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
 
 
 async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
@@ -145,51 +140,76 @@ def pods_by_node(
     return found
 
 
-def new_daemon_set_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    gates: DaemonSetGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> DaemonSetController:
-    """Build the controller and add its event handlers. ``run`` starts it."""
-    sets, pods = informers.informer(DaemonSet), informers.informer(Pod)
-    caches = {
-        "pods": lambda: pods.last_resource_version,
-        "daemonsets.apps": lambda: sets.last_resource_version,
-    }
-    consistency = ConsistencyStore(caches if gates.stale_controller_consistency else {})
-    recorder = EventRecorder(client, clock, COMPONENT)
+# ---- status
 
-    def queue(name: str) -> RateLimitingQueue[str]:
-        told = queue_metrics(metrics, name, clock)
-        return RateLimitingQueue(name, clock=clock, trace=trace, metrics=told)
+STATUS_UPDATE_RETRIES = 1
 
-    dsc = DaemonSetController(
-        client=client,
-        recorder=recorder,
-        pod_control=RealPodControl(client, recorder, partial(note_write, consistency)),
-        sets=sets,
-        pods=pods,
-        nodes=informers.informer(Node),
-        revisions=informers.informer(ControllerRevision),
-        queue=queue("daemonset"),
-        node_queue=queue("daemonset-node-updates"),
-        expectations=ControllerExpectations(clock, trace=trace, controller=AGENT),
-        consistency=consistency,
-        clock=clock,
-        trace=trace,
+
+def calculate_status(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode
+) -> DaemonSetStatus:
+    """Calculate the status. On a node with several pods, only the oldest counts."""
+    ds, now = view.ds, dsc.clock.now()
+    counts: dict[str, Any] = dict.fromkeys(
+        (
+            *("desired_number_scheduled", "current_number_scheduled", "number_misscheduled"),
+            *("number_ready", "number_available", "updated_number_scheduled"),
+        ),
+        0,
     )
-    if metrics is not None:
-        dsc.stale_syncs = metrics.counter(
-            "daemonset_controller_stale_sync_skips_total",
-            "DaemonSet syncs that were put off because a cache was behind.",
-            ("group", "resource"),
-        )
-    subscribe(dsc, informers)
-    return dsc
+    for node in view.nodes:
+        there = pods.get(node.metadata.name)
+        if not node_should_run(node, ds).run:
+            counts["number_misscheduled"] += bool(there)
+            continue
+        counts["desired_number_scheduled"] += 1
+        if not there:
+            continue
+        pod = there[0] if len(there) == 1 else min(there, key=seniority)
+        counts["current_number_scheduled"] += 1
+        if is_pod_ready(pod):
+            counts["number_ready"] += 1
+            available = is_pod_available(pod, ds.spec.min_ready_seconds, now)
+            counts["number_available"] += available
+        counts["updated_number_scheduled"] += is_updated(pod, ds, view.digest)
+    away = counts["desired_number_scheduled"] - counts["number_available"]
+    return replace(ds.status, number_unavailable=away, **counts)
+
+
+async def update_status(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, *, processed: bool
+) -> None:
+    """Write the status if it changed. On failure, reread the DaemonSet and retry once.
+
+    Args:
+        processed: Whether this sync acted on the current spec.
+
+    Raises:
+        StatusError: The fresh read or the second write failed.
+    """
+    ds, status = view.ds, calculate_status(dsc, view, pods)
+    generation, seen = ds.metadata.generation, ds.status.observed_generation
+    if status != ds.status or seen < generation:
+        live = ds
+        for attempt in range(STATUS_UPDATE_RETRIES + 1):
+            kept = generation if processed else live.status.observed_generation
+            collisions = live.status.collision_count
+            new = replace(status, observed_generation=kept, collision_count=collisions)
+            try:
+                stored = await dsc.client.update_status(replace(live, status=new))
+                break
+            except (StatusError, OSError):
+                if attempt == STATUS_UPDATE_RETRIES:
+                    raise
+                live = await dsc.client.get(DaemonSet, ds.metadata.namespace, ds.metadata.name)
+        meta = stored.metadata
+        dsc.consistency.wrote_at(object_key(ds), meta.uid, "daemonsets.apps", meta.resource_version)
+    wait = ds.spec.min_ready_seconds
+    if wait > 0 and status.number_ready != status.number_available:
+        dsc.queue.add_after(object_key(ds), wait)
+
+
+# ---- startup
 
 
 def subscribe(dsc: DaemonSetController, informers: SharedInformerFactory) -> None:
@@ -222,11 +242,39 @@ def subscribe(dsc: DaemonSetController, informers: SharedInformerFactory) -> Non
     )
 
 
-async def run(dsc: DaemonSetController, workers: int = 2) -> None:
-    """Start ``workers`` workers for each queue once the caches have synced."""
-    for cache in (dsc.sets, dsc.pods, dsc.nodes, dsc.revisions):
-        await cache.processor.synced.wait()
-    for queue, sync in ((dsc.queue, sync_daemon_set), (dsc.node_queue, handlers.sync_node)):
-        start_workers(
-            queue, partial(sync, dsc), workers, clock=dsc.clock, trace=dsc.trace, controller=AGENT
+def build(context: ControllerContext) -> Run:
+    """Build the DaemonSet controller."""
+    loop = ControlLoop(context, AGENT, queue="daemonset", event_source=COMPONENT)
+    sets, pods = loop.informer(DaemonSet), loop.informer(Pod)
+    guarded = context.gates.of(DaemonSetGates).stale_controller_consistency
+    caches = {
+        "pods": lambda: pods.last_resource_version,
+        "daemonsets.apps": lambda: sets.last_resource_version,
+    }
+    consistency = ConsistencyStore(caches if guarded else {})
+    dsc = DaemonSetController(
+        client=loop.client,
+        recorder=loop.recorder,
+        pod_control=RealPodControl(loop.client, loop.recorder, partial(note_write, consistency)),
+        sets=sets,
+        pods=pods,
+        nodes=loop.informer(Node),
+        revisions=loop.informer(ControllerRevision),
+        queue=loop.queue,
+        node_queue=loop.new_queue("daemonset-node-updates"),
+        expectations=ControllerExpectations(loop.clock, trace=loop.trace, controller=AGENT),
+        consistency=consistency,
+        clock=loop.clock,
+        trace=loop.trace,
+    )
+    if context.metrics is not None:
+        dsc.stale_syncs = context.metrics.counter(
+            "daemonset_controller_stale_sync_skips_total",
+            "DaemonSet syncs that were put off because a cache was behind.",
+            ("group", "resource"),
         )
+    subscribe(dsc, context.informers)
+    workers = context.setting("concurrent-daemonset-syncs", 2)
+    loop.add_workers(partial(sync_daemon_set, dsc), workers)
+    loop.add_workers(partial(handlers.sync_node, dsc), workers, queue=dsc.node_queue)
+    return loop.run

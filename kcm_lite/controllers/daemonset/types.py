@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
 from kcm_lite.api.core import Node, Pod
@@ -17,7 +18,6 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers.daemonset.backoff import Backoff
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
@@ -48,6 +48,40 @@ class DaemonSetGates:
 
 TODAY = DaemonSetGates()  # the v1.36 defaults
 RELEASE_1_22 = DaemonSetGates(stale_controller_consistency=False)
+
+
+FIRST, LONGEST = 1.0, 900.0
+"""The initial and maximum delay before a failed pod is replaced, in seconds."""
+
+
+class Backoff:
+    """Tracks the current delay and its start time for each node (``flowcontrol.Backoff``)."""
+
+    __slots__ = ("_entries",)
+
+    def __init__(self) -> None:
+        self._entries: dict[str, tuple[float, datetime]] = {}  # oldest first
+
+    def waiting(self, key: str, now: datetime) -> float:
+        """Return the current backoff delay, or 0 if the delay has already elapsed."""
+        delay, since = self._entries.get(key, (0.0, now))
+        return delay if now - since < timedelta(seconds=delay) else 0.0
+
+    def next(self, key: str, now: datetime) -> float:
+        """Start and return the next delay, which is twice the previous one, up to the maximum.
+
+        Entries expire after twice the maximum delay without a failure.
+        """
+        quiet = now - timedelta(seconds=2 * LONGEST)
+        while self._entries:
+            oldest = next(iter(self._entries))
+            if self._entries[oldest][1] >= quiet:
+                break
+            del self._entries[oldest]
+        before = self._entries.pop(key, None)
+        delay = FIRST if before is None else min(2 * before[0], LONGEST)
+        self._entries[key] = delay, now
+        return delay
 
 
 @dataclass(slots=True, eq=False)

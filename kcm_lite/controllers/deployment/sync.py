@@ -18,12 +18,7 @@ from kcm_lite.api.meta import LabelSelector, controller_of, object_key, replace
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.api.validation.deployment import RECREATE, ROLLING_UPDATE
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, index_by_controller_uid
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
-from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
+from kcm_lite.client.informer import SharedInformer
 from kcm_lite.controllers.deployment import handlers
 from kcm_lite.controllers.deployment.history import rollback, rollback_to
 from kcm_lite.controllers.deployment.limits import by_creation
@@ -33,12 +28,12 @@ from kcm_lite.controllers.deployment.sets import get_all_replica_sets_and_sync_r
 from kcm_lite.controllers.deployment.status import sync_deployment_status
 from kcm_lite.controllers.deployment.types import (
     AGENT,
-    TODAY,
     DeploymentController,
     DeploymentGates,
     View,
     decide,
 )
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, index_by_pod_controller
 from kcm_lite.reconcile.refmanager import (
@@ -46,8 +41,7 @@ from kcm_lite.reconcile.refmanager import (
     claim_objects,
     recheck_deletion_timestamp,
 )
-from kcm_lite.reconcile.worker import is_panic, start_workers
-from kcm_lite.trace import Trace
+from kcm_lite.reconcile.worker import is_panic
 
 
 # %% book/09_deployment.ipynb#d3d730e4
@@ -179,43 +173,24 @@ def index_orphans(rs: ReplicaSet) -> tuple[str, ...]:
     return (rs.metadata.namespace,) if controller_of(rs) is None else ()
 
 
-def new_deployment_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    gates: DeploymentGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> DeploymentController:
-    """Build the controller and register its event handlers. Call ``run`` to start it."""
-    deployments, sets = informers.informer(Deployment), informers.informer(ReplicaSet)
-    pods, instruments = informers.informer(Pod), queue_metrics(metrics, "deployment", clock)
+# %% book/09_deployment.ipynb#38f99165
+def build(context: ControllerContext) -> Run:
+    """Build the Deployment controller."""
+    loop = ControlLoop(context, AGENT)
+    deployments, sets = loop.informer(Deployment), loop.informer(ReplicaSet)
+    pods = loop.informer(Pod)
     dc = DeploymentController(
-        client=client,
-        recorder=EventRecorder(client, clock, AGENT),
+        client=loop.client,
+        recorder=loop.recorder,
         deployments=deployments,
         sets=sets,
         pods=pods,
-        queue=RateLimitingQueue("deployment", clock=clock, trace=trace, metrics=instruments),
-        clock=clock,
-        gates=gates,
-        trace=trace,
+        queue=loop.queue,
+        clock=loop.clock,
+        gates=context.gates.of(DeploymentGates),
+        trace=loop.trace,
     )
     subscribe(dc, deployments, sets, pods)
-    return dc
-
-
-# %% book/09_deployment.ipynb#38f99165
-async def run(dc: DeploymentController, workers: int = 5) -> None:
-    """Wait for the three caches to sync, then start the workers."""
-    for cache in (dc.deployments, dc.sets, dc.pods):
-        await cache.processor.synced.wait()
-    start_workers(
-        dc.queue,
-        partial(sync_or_give_up, dc),
-        workers,
-        clock=dc.clock,
-        trace=dc.trace,
-        controller=AGENT,
-    )
+    workers = context.setting("concurrent-deployment-syncs", 5)
+    loop.add_workers(partial(sync_or_give_up, dc), workers)
+    return loop.run

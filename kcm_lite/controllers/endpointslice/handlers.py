@@ -3,88 +3,34 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
+from kcm_lite.client.clientset import MAX_RETRIES
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
 from kcm_lite.client.ratelimit import (
     BucketRateLimiter,
     ItemExponentialFailureRateLimiter,
     MaxOfRateLimiter,
 )
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
+from kcm_lite.controllers.endpointslice.sync import sync_service
 from kcm_lite.controllers.endpointslice.types import (
+    AGENT,
     MANAGER,
     EndpointSliceController,
     Written,
     is_ours,
     service_key,
 )
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.servicepods import services_to_update
-from kcm_lite.trace import Trace
 
 QUEUE = "endpoint_slice"
 SLICE_DELAY = 1.0
 """Seconds to delay a sync after another client modifies a slice."""
-
-
-def new_endpoint_slice_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    most: int = 100,
-    period: float = 0.0,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> EndpointSliceController:
-    """Build the controller and add its event handlers. ``sync.run`` starts it.
-
-    Args:
-        most: The maximum number of endpoints per slice.
-        period: Seconds to delay a sync after a pod change.
-
-    Raises:
-        ValueError: ``most`` is less than 1.
-    """
-    if most < 1:
-        raise ValueError(f"--max-endpoints-per-slice: got {most}, want a number >= 1")
-    queue = patient_queue(QUEUE, 1000.0, clock, trace, metrics)
-    ec = EndpointSliceController(
-        client,
-        informers.informer(Service),
-        informers.informer(Pod),
-        informers.informer(Node),
-        informers.informer(EndpointSlice),
-        queue,
-        EventRecorder(client, clock, "endpoint-slice-controller"),
-        clock,
-        most,
-        period,
-        trace,
-    )
-    subscribe(ec, informers)
-    return ec
-
-
-def patient_queue(
-    name: str, longest: float, clock: Clock, trace: Trace | None, metrics: Registry | None
-) -> RateLimitingQueue[str]:
-    """Return a work queue whose backoff starts at one second and is capped at ``longest``.
-
-    Retries are slow because one sync may write many slices, and every node watches all of them.
-    """
-    limiter = MaxOfRateLimiter[str](
-        ItemExponentialFailureRateLimiter(1.0, longest), BucketRateLimiter(10, 100, clock)
-    )
-    measured = queue_metrics(metrics, name, clock)
-    return RateLimitingQueue(name, clock=clock, limiter=limiter, trace=trace, metrics=measured)
 
 
 def subscribe(ec: EndpointSliceController, informers: SharedInformerFactory) -> None:
@@ -134,3 +80,43 @@ def watch_slices(
             look_again(found)
 
     slices.add_event_handler(lambda found, initial: on_slice(found, found), on_slice, on_slice_gone)
+
+
+WORKERS = "concurrent-service-endpoint-syncs"
+MOST = "max-endpoints-per-slice"
+PERIOD = "endpointslice-updates-batch-period"
+
+
+def build(context: ControllerContext) -> Run:
+    """Build the EndpointSlice controller.
+
+    Raises:
+        ValueError: ``--max-endpoints-per-slice`` is less than 1.
+    """
+    most = context.setting(MOST, 100)
+    if most < 1:
+        raise ValueError(f"--{MOST}: got {most}, want a number >= 1")
+    # Retries are slow because one sync may write many slices, and every node watches all of them.
+    limiter = MaxOfRateLimiter[str](
+        ItemExponentialFailureRateLimiter(1.0, 1000.0), BucketRateLimiter(10, 100, context.clock)
+    )
+    loop = ControlLoop(
+        context, AGENT, queue=QUEUE, limiter=limiter, event_source="endpoint-slice-controller"
+    )
+    ec = EndpointSliceController(
+        client=loop.client,
+        services=loop.informer(Service),
+        pods=loop.informer(Pod),
+        nodes=loop.informer(Node),
+        slices=loop.informer(EndpointSlice),
+        queue=loop.queue,
+        recorder=loop.recorder,
+        clock=loop.clock,
+        most=most,
+        period=context.setting(PERIOD, 0.0),
+        trace=loop.trace,
+    )
+    subscribe(ec, context.informers)
+    workers = context.setting(WORKERS, 5)
+    loop.add_workers(partial(sync_service, ec), workers, max_retries=MAX_RETRIES)
+    return loop.run

@@ -29,14 +29,7 @@ from kcm_lite.controllers.endpointslice.types import (
     service_key,
 )
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.servicepods import (
-    annotated,
-    can_be_reached,
-    giving_up,
-    has_endpoints,
-    pods_of,
-)
-from kcm_lite.reconcile.worker import start_workers
+from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
 from kcm_lite.trace import Decision, Trace
 
 
@@ -197,11 +190,3 @@ def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Plan) -> Non
             ready = sum(bool(e.conditions.ready) for e in found.endpoints)
             text = f"{what}: {len(found.endpoints)} endpoints, {ready} ready"
             trace.write(Decision(t, agent, key, "slice", key, text))
-
-
-async def run(ec: EndpointSliceController, workers: int = 5) -> None:
-    """Start the workers once the caches have synced."""
-    for cache in (ec.services, ec.pods, ec.nodes, ec.slices):
-        await cache.processor.synced.wait()
-    sync = giving_up(partial(sync_service, ec), ec.queue, ec.clock, ec.trace, AGENT)
-    start_workers(ec.queue, sync, workers, clock=ec.clock, trace=ec.trace, controller=AGENT)

@@ -6,6 +6,7 @@ See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 """
 
 import asyncio
+from functools import partial
 from typing import Any
 
 from kcm_lite.api.core import Event
@@ -14,11 +15,12 @@ from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.client.cache import Tombstone
 from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
+from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._standalone import standalone_context
+from kcm_lite.controllers.garbagecollector import dump
 from kcm_lite.controllers.garbagecollector.attempts import (
     NAME,
     GarbageCollector,
@@ -35,7 +37,7 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_delete,
     process_update,
 )
-from kcm_lite.reconcile.worker import start_workers
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 
 # %% book/11a_garbage_collection.ipynb#c40d744a
@@ -43,6 +45,39 @@ SYNC_ERRORS = (
     "garbagecollector_controller_resources_sync_error_total",
     "Number of garbage collector resources sync errors",
 )
+
+
+def _new_collector(context: ControllerContext) -> tuple[ControlLoop, GarbageCollector]:
+    """Create the graph and its queues, and register handlers for every kind except Event."""
+    client = context.client_for(NAME)  # in v1.22, this client has no rate limiter gauge
+    loop = ControlLoop(context, NAME, client=client, event_source="garbage-collector-controller")
+    delete: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_delete")
+    orphan: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_orphan")
+
+    def invalid_namespace(node: Node, ref: OwnerReference) -> None:
+        here = node.identity.namespace
+        wrong = coordinates(ref, here)
+        text = f'ownerRef {wrong} does not exist in namespace "{here}"'
+        loop.recorder.event(
+            stand_in(node.identity, gc.kinds), "Warning", "OwnerRefInvalidNamespace", text
+        )
+
+    if context.metrics is not None:
+        # The counter is always 0, because we skip API discovery.
+        context.metrics.counter(*SYNC_ERRORS).with_labels()
+    graph = Graph(delete.add, orphan.add, delete.add_rate_limited, invalid_namespace)
+    gc = GarbageCollector(
+        client,
+        loop.clock,
+        graph,
+        delete,
+        orphan,
+        loop.trace,
+        context.informers,
+        kinds=context.kinds,
+    )
+    watch_kinds(gc, context.informers)
+    return loop, gc
 
 
 def new_garbage_collector(
@@ -54,31 +89,11 @@ def new_garbage_collector(
     metrics: Registry | None = None,
     kinds: Kinds | None = None,
 ) -> GarbageCollector:
-    """Build the garbage collector, and register handlers for every kind except Event."""
-    queues = [
-        RateLimitingQueue[Node](
-            name, clock=clock, trace=trace, metrics=queue_metrics(metrics, name, clock)
-        )
-        for name in ("garbage_collector_attempt_to_delete", "garbage_collector_attempt_to_orphan")
-    ]
-    recorder = EventRecorder(client, clock, "garbage-collector-controller")
-
-    def invalid_namespace(node: Node, ref: OwnerReference) -> None:
-        here = node.identity.namespace
-        wrong = coordinates(ref, here)
-        text = f'ownerRef {wrong} does not exist in namespace "{here}"'
-        recorder.event(
-            stand_in(node.identity, gc.kinds), "Warning", "OwnerRefInvalidNamespace", text
-        )
-
-    if metrics is not None:
-        metrics.counter(*SYNC_ERRORS).with_labels()  # always 0, because we skip API discovery
-    delete, orphan = queues
-    graph = Graph(delete.add, orphan.add, delete.add_rate_limited, invalid_namespace)
-    gc = GarbageCollector(client, clock, graph, delete, orphan, trace, informers)
-    gc.kinds = kinds or gc.kinds
-    watch_kinds(gc, informers)
-    return gc
+    """Return a garbage collector without workers, so that you can inspect its graph."""
+    context = standalone_context(
+        client, informers, clock, trace=trace, metrics=metrics, kinds=kinds
+    )
+    return _new_collector(context)[1]
 
 
 # %% book/11a_garbage_collection.ipynb#cd68ad30
@@ -133,21 +148,12 @@ async def discover(gc: GarbageCollector, informers: SharedInformerFactory) -> No
         joined.clear()
 
 
-def run(gc: GarbageCollector, workers: int = 20) -> None:
-    """Start ``workers`` for each of the two queues (``--concurrent-gc-syncs``)."""
-
-    async def delete_one(node: Node) -> None:
-        await attempt_to_delete(gc, node)
-
-    async def orphan_one(node: Node) -> None:
-        await attempt_to_orphan(gc, node)
-
-    clock, trace = gc.clock, gc.trace
-    start_workers(
-        gc.attempt_to_delete, delete_one, workers, clock=clock, trace=trace, controller=NAME
-    )
-    start_workers(
-        gc.attempt_to_orphan, orphan_one, workers, clock=clock, trace=trace, controller=NAME
-    )
-    if gc.informers is not None:
-        clock.spawn(discover(gc, gc.informers), name="garbage collector discovery")
+def build(context: ControllerContext) -> Run:
+    """Build the garbage collector."""
+    loop, gc = _new_collector(context)
+    context.debug_handlers["garbage-collector-controller"] = partial(dump.answer, gc.graph)
+    workers = context.setting("concurrent-gc-syncs", 20)
+    loop.add_workers(partial(attempt_to_delete, gc), workers, queue=gc.attempt_to_delete)
+    loop.add_workers(partial(attempt_to_orphan, gc), workers, queue=gc.attempt_to_orphan)
+    loop.on_start(partial(discover, gc, context.informers))
+    return loop.run

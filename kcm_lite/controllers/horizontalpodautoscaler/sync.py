@@ -12,21 +12,15 @@ from typing import NamedTuple
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricStatus, Scale
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Conflict, StatusError
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, key_of
-from kcm_lite.client.clientset import Client, get_scale, update_scale
-from kcm_lite.client.events import EventRecorder
-from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.resourcemetrics import NO_METRICS, MetricsClient
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
+from kcm_lite.client.clientset import get_scale, update_scale
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import (
     Bounds,
     normalize,
     note_scaling,
 )
+from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import (
     MetricFailure,
     failure_text,
@@ -45,7 +39,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.target import find_pods, look_
 from kcm_lite.controllers.horizontalpodautoscaler.types import (
     AGENT,
     DEFAULT,
-    TODAY,
+    START_UP,
     AutoscalerGates,
     HorizontalController,
     Memory,
@@ -54,8 +48,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     SyncState,
     decide,
 )
-from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
 class Wish(NamedTuple):
@@ -229,41 +222,46 @@ async def sync(hc: HorizontalController, key: str) -> None:
     hc.queue.add_rate_limited(key)
 
 
-def new_horizontal_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    resource_metrics: MetricsClient = NO_METRICS,
-    settings: Settings = DEFAULT,
-    gates: AutoscalerGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-    kinds: Kinds | None = None,
-) -> HorizontalController:
-    """Build the controller and add its event handlers. ``run`` starts it."""
-    autoscalers, name = informers.informer(HorizontalPodAutoscaler), "horizontalpodautoscaler"
-    hc = HorizontalController(
-        client=client,
-        recorder=EventRecorder(client, clock, AGENT),
-        metrics=resource_metrics,
-        autoscalers=autoscalers,
-        pods=informers.informer(Pod),
-        queue=RateLimitingQueue(
-            name,
-            clock=clock,
-            limiter=FixedItemIntervalRateLimiter(settings.sync_period),
-            trace=trace,
-            metrics=queue_metrics(metrics, name, clock),
+PREFIX = "horizontal-pod-autoscaler"
+
+
+def _settings(context: ControllerContext) -> Settings:
+    def setting(name: str, default: float) -> float:
+        return context.setting(f"{PREFIX}-{name}", default)
+
+    return Settings(
+        sync_period=setting("sync-period", DEFAULT.sync_period),
+        downscale_stabilization=setting("downscale-stabilization", DEFAULT.downscale_stabilization),
+        tolerance=setting("tolerance", DEFAULT.tolerance),
+        start_up=StartUp(
+            setting("cpu-initialization-period", START_UP.cpu_initialization),
+            setting("initial-readiness-delay", START_UP.initial_readiness),
         ),
-        clock=clock,
-        settings=settings,
-        gates=gates,
-        kinds=kinds or Kinds(),
-        trace=trace,
     )
 
-    def see(obj: HorizontalPodAutoscaler, initial: bool = False) -> None:
+
+def build(context: ControllerContext) -> Run:
+    """Build the HorizontalPodAutoscaler controller."""
+    settings = _settings(context)
+    limiter = FixedItemIntervalRateLimiter(settings.sync_period)
+    loop = ControlLoop(context, AGENT, queue="horizontalpodautoscaler", limiter=limiter)
+    autoscalers = loop.informer(HorizontalPodAutoscaler)
+    hc = HorizontalController(
+        client=loop.client,
+        recorder=loop.recorder,
+        metrics=context.resource_metrics,
+        autoscalers=autoscalers,
+        pods=loop.informer(Pod),
+        queue=loop.queue,
+        clock=loop.clock,
+        settings=settings,
+        gates=context.gates.of(AutoscalerGates),
+        kinds=context.kinds,
+        trace=loop.trace,
+    )
+
+    def enqueue(obj: HorizontalPodAutoscaler, initial: bool = False) -> None:
+        # An immediate sync would let each status update trigger the next sync.
         hc.queue.add_rate_limited(object_key(obj))
 
     def forget(obj: HorizontalPodAutoscaler | Tombstone[HorizontalPodAutoscaler]) -> None:
@@ -271,19 +269,6 @@ def new_horizontal_controller(
         if (memory := hc.memory.get(key_of(obj))) is not None:
             memory.selector = None
 
-    autoscalers.add_event_handler(see, lambda old, cur: see(cur), forget)
-    return hc
-
-
-async def run(hc: HorizontalController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the two caches have synced."""
-    for filled in (hc.autoscalers, hc.pods):
-        await filled.processor.synced.wait()
-    start_workers(
-        hc.queue,
-        partial(sync, hc),
-        workers,
-        clock=hc.clock,
-        trace=hc.trace,
-        controller=AGENT,
-    )
+    autoscalers.add_event_handler(enqueue, lambda old, cur: enqueue(cur), forget)
+    loop.add_workers(partial(sync, hc), context.setting(f"concurrent-{PREFIX}-syncs", 5))
+    return loop.run

@@ -21,12 +21,12 @@ from kcm_lite.api.batch import (
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
+from kcm_lite.client.metrics import Registry
 from kcm_lite.client.ratelimit import ItemExponentialFailureRateLimiter
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._standalone import standalone_context
 from kcm_lite.controllers.job import handlers
 from kcm_lite.controllers.job.backoff import next_record
 from kcm_lite.controllers.job.claims import claim_pods, sync_orphan_pod
@@ -64,6 +64,7 @@ from kcm_lite.controllers.job.types import (
 )
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl
 from kcm_lite.reconcile.podutil import (
     POD_CONTROLLER_INDEX,
@@ -72,7 +73,6 @@ from kcm_lite.reconcile.podutil import (
     index_by_pod_controller,
     is_pod_ready,
 )
-from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import Trace
 
 
@@ -209,48 +209,36 @@ TIMER_LAG = 0.001
 """Seconds by which queue timers fire late, so that a sync never ties with a simulated pod event."""
 
 
-def new_job_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    gates: JobGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> JobController:
-    """Build the controller and register its event handlers. Call ``run`` to start it."""
-    jobs, pods = informers.informer(Job), informers.informer(Pod)
+def _new_controller(context: ControllerContext) -> tuple[ControlLoop, JobController]:
+    """Create the controller's state, and register its event handlers."""
+    loop, gates = ControlLoop(context, AGENT), context.gates.of(JobGates)
+    jobs, pods = loop.informer(Job), loop.informer(Pod)
     caches = {
         "pods": lambda: pods.last_resource_version,
         "jobs.batch": lambda: jobs.last_resource_version,
     }
     consistency = ConsistencyStore(caches if gates.stale_controller_consistency else {})
-    recorder = EventRecorder(client, clock, AGENT)
-    kind = RateLimitingQueue[str] if gates.pod_failure_backoff else PatientQueue
-    base, maximum = gates.queue_base, gates.queue_maximum
-    limiter = partial(ItemExponentialFailureRateLimiter[Any], base, maximum)
-    rest: dict[str, Any] = {"clock": clock, "trace": trace}
-    meters = [queue_metrics(metrics, name, clock) for name in ("job", "job_orphan_pod")]
+    queue_type = RateLimitingQueue[str] if gates.pod_failure_backoff else PatientQueue
+    limiter = partial(ItemExponentialFailureRateLimiter[Any], gates.queue_base, gates.queue_maximum)
     jc = JobController(
-        client=client,
-        pod_control=RealPodControl(client, recorder, partial(note_write, consistency)),
-        recorder=recorder,
+        client=loop.client,
+        pod_control=RealPodControl(loop.client, loop.recorder, partial(note_write, consistency)),
+        recorder=loop.recorder,
         jobs=jobs,
         pods=pods,
-        queue=kind("job", limiter=limiter(), metrics=meters[0], **rest),
-        orphan_queue=RateLimitingQueue(
-            "job_orphan_pod", limiter=limiter(), metrics=meters[1], **rest
-        ),
-        expectations=ControllerExpectations(clock, trace=trace, controller=AGENT),
+        queue=loop.new_queue("job", limiter(), queue_type=queue_type),
+        orphan_queue=loop.new_queue("job_orphan_pod", limiter()),
+        expectations=ControllerExpectations(loop.clock, trace=loop.trace, controller=AGENT),
         removals=FinalizerExpectations(),
         consistency=consistency,
+        clock=loop.clock,
         gates=gates,
-        metrics=None if metrics is None else JobMetrics(metrics),
-        **rest,
+        trace=loop.trace,
+        metrics=None if context.metrics is None else JobMetrics(context.metrics),
     )
     jc.queue.lag = TIMER_LAG
     subscribe(jc, jobs, pods)
-    return jc
+    return loop, jc
 
 
 # %% book/08_job.ipynb#0ff13059
@@ -269,14 +257,29 @@ def subscribe(jc: JobController, jobs: SharedInformer[Job], pods: SharedInformer
     )
 
 
-async def run(jc: JobController, workers: int = 5) -> None:
-    """Start the workers of both queues once the caches have synced."""
-    await jc.jobs.processor.synced.wait()
-    await jc.pods.processor.synced.wait()
-    rest: dict[str, Any] = {"clock": jc.clock, "trace": jc.trace}
-    sync = sync_job if jc.gates.tracking_with_finalizers else sync_job_1_22
-    start_workers(jc.queue, partial(sync, jc), workers, controller=AGENT, **rest)
-    orphans = f"{AGENT}/orphans"
-    start_workers(
-        jc.orphan_queue, partial(sync_orphan_pod, jc), workers, controller=orphans, **rest
+def new_job_controller(
+    client: Client,
+    informers: SharedInformerFactory,
+    clock: Clock,
+    *,
+    gates: JobGates = TODAY,
+    trace: Trace | None = None,
+    metrics: Registry | None = None,
+) -> JobController:
+    """Return a controller without workers, so that you can call `sync_job` yourself."""
+    context = standalone_context(
+        client, informers, clock, gates=gates, trace=trace, metrics=metrics
     )
+    return _new_controller(context)[1]
+
+
+def build(context: ControllerContext) -> Run:
+    """Build the Job controller."""
+    loop, jc = _new_controller(context)
+    workers = context.setting("concurrent-job-syncs", 5)
+    sync = sync_job if jc.gates.tracking_with_finalizers else sync_job_1_22
+    loop.add_workers(partial(sync, jc), workers, queue=jc.queue)
+    loop.add_workers(
+        partial(sync_orphan_pod, jc), workers, queue=jc.orphan_queue, name=f"{AGENT}/orphans"
+    )
+    return loop.run

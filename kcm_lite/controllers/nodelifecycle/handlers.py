@@ -9,12 +9,6 @@ from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
-from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
 from kcm_lite.controllers.nodelifecycle.sync import in_trouble, monitor_node_health, process_pod
 from kcm_lite.controllers.nodelifecycle.taints import (
@@ -29,10 +23,9 @@ from kcm_lite.controllers.nodelifecycle.types import (
     NodeLifecycleController,
     Settings,
 )
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, index_by_node_name
 from kcm_lite.reconcile.ticks import Ticks
-from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
 
 NODE_WORKERS, POD_WORKERS = 8, 4
 EVICTION_PERIOD = 0.1
@@ -40,49 +33,6 @@ EVICTION_PERIOD = 0.1
 
 SHORTEST_PERIOD = 0.01
 """Used instead of a monitor period of 0, with which upstream checks nodes in a busy loop."""
-
-
-def new_node_lifecycle_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    settings: Settings,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> NodeLifecycleController:
-    """Build the controller and add its event handlers. ``run`` starts it."""
-
-    def queue(name: str) -> RateLimitingQueue[str]:
-        told = queue_metrics(metrics, name, clock)
-        return RateLimitingQueue(name, clock=clock, trace=trace, metrics=told)
-
-    nc = NodeLifecycleController(
-        client,
-        informers.informer(Node),
-        informers.informer(Pod),
-        informers.informer(Lease),
-        clock,
-        EventRecorder(client, clock, AGENT),
-        queue(QUEUE),
-        queue(f"{QUEUE}_pods"),
-        settings,
-        Ticks(clock, max(settings.monitor_period, SHORTEST_PERIOD)),
-        trace,
-    )
-    nc.pods.add_indexers({NODE_NAME_INDEX: index_by_node_name})
-    informers.informer(Node).add_event_handler(
-        lambda node, initial: on_node(nc, node),
-        lambda old, node: on_node(nc, node),
-        lambda gone: on_node_gone(nc, gone),
-    )
-    informers.informer(Lease).add_event_handler(
-        lambda lease, initial: on_lease(nc, lease), lambda old, lease: on_lease(nc, lease)
-    )
-    informers.informer(Pod).add_event_handler(
-        lambda pod, initial: on_pod(nc, None, pod), partial(on_pod, nc)
-    )
-    return nc
 
 
 def on_node(nc: NodeLifecycleController, node: Node) -> None:
@@ -112,17 +62,6 @@ def on_pod(nc: NodeLifecycleController, old: Pod | None, pod: Pod) -> None:
         nc.pod_queue.add(object_key(pod))
 
 
-async def run(nc: NodeLifecycleController) -> None:
-    """Start the workers and the two loops once the caches have synced."""
-    for cache in (nc.leases, nc.nodes, nc.pods):
-        await cache.processor.synced.wait()
-    start = partial(start_workers, clock=nc.clock, trace=nc.trace, controller=AGENT)
-    start(nc.queue, partial(process_node, nc), NODE_WORKERS)
-    start(nc.pod_queue, partial(process_pod, nc), POD_WORKERS)
-    nc.clock.spawn(run_evictors(nc), name=f"{AGENT}/evictors")
-    nc.clock.spawn(run_monitor(nc), name=f"{AGENT}/monitor")
-
-
 async def run_monitor(nc: NodeLifecycleController) -> None:
     """Check all nodes every ``monitor_period``, unless nothing can have changed."""
     while True:
@@ -141,3 +80,51 @@ async def run_evictors(nc: NodeLifecycleController) -> None:
         else:
             await more.wait()
             more.clear()
+
+
+FLAGS = {
+    "node-monitor-period": "monitor_period",
+    "node-startup-grace-period": "startup_grace_period",
+    "node-monitor-grace-period": "monitor_grace_period",
+    "node-eviction-rate": "eviction_rate",
+    "secondary-node-eviction-rate": "secondary_eviction_rate",
+    "large-cluster-size-threshold": "large_cluster_size",
+    "unhealthy-zone-threshold": "unhealthy_zone_threshold",
+}
+"""Maps the controller's flags to the fields of ``Settings``."""
+
+
+def build(context: ControllerContext) -> Run:
+    """Build the node lifecycle controller."""
+    given = context.settings
+    settings = Settings(**{field: given[flag] for flag, field in FLAGS.items() if flag in given})
+    loop = ControlLoop(context, AGENT, queue=QUEUE)
+    nodes, pods, leases = loop.informer(Node), loop.informer(Pod), loop.informer(Lease)
+    nc = NodeLifecycleController(
+        client=loop.client,
+        nodes=nodes,
+        pods=pods,
+        leases=leases,
+        clock=loop.clock,
+        recorder=loop.recorder,
+        queue=loop.queue,
+        pod_queue=loop.new_queue(f"{QUEUE}_pods"),
+        settings=settings,
+        ticks=Ticks(loop.clock, max(settings.monitor_period, SHORTEST_PERIOD)),
+        trace=loop.trace,
+    )
+    pods.add_indexers({NODE_NAME_INDEX: index_by_node_name})
+    nodes.add_event_handler(
+        lambda node, initial: on_node(nc, node),
+        lambda old, node: on_node(nc, node),
+        partial(on_node_gone, nc),
+    )
+    leases.add_event_handler(
+        lambda lease, initial: on_lease(nc, lease), lambda old, lease: on_lease(nc, lease)
+    )
+    pods.add_event_handler(lambda pod, initial: on_pod(nc, None, pod), partial(on_pod, nc))
+    loop.add_workers(partial(process_node, nc), NODE_WORKERS)
+    loop.add_workers(partial(process_pod, nc), POD_WORKERS, queue=nc.pod_queue)
+    loop.on_start(partial(run_evictors, nc))
+    loop.on_start(partial(run_monitor, nc))
+    return loop.run

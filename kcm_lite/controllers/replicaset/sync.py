@@ -19,11 +19,10 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, index_by_controller_uid
 from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache, SharedInformer, SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
+from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._standalone import standalone_context
 from kcm_lite.controllers.replicaset import handlers
 from kcm_lite.controllers.replicaset.manage import manage_replicas
 from kcm_lite.controllers.replicaset.status import (
@@ -45,6 +44,7 @@ from kcm_lite.controllers.replicaset.types import (
 )
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl, new_controller_ref
 from kcm_lite.reconcile.podtally import ACTIVE, ENDED, PodState, keep_tally, state_of
 from kcm_lite.reconcile.podutil import (
@@ -60,7 +60,6 @@ from kcm_lite.reconcile.refmanager import (
     claim_objects,
     recheck_deletion_timestamp,
 )
-from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import Trace
 
 
@@ -151,18 +150,16 @@ def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found 
 
 
 # %% book/07_replicaset.ipynb#rs-run
-async def run(rsc: ReplicaSetController[W], workers: int = 5) -> None:
-    """Wait until both caches have synced, then start ``workers`` workers."""
-    await rsc.sets.processor.synced.wait()
-    await rsc.pods.processor.synced.wait()
-    start_workers(
-        rsc.queue,
-        partial(sync_replica_set, rsc),
-        workers,
-        clock=rsc.clock,
-        trace=rsc.trace,
-        controller=rsc.kind.agent,
-    )
+def build(
+    context: ControllerContext,
+    kind: WorkloadKind[Any] = REPLICA_SET,
+    workers_flag: str = "concurrent-replicaset-syncs",
+) -> Run:
+    """Build the controller. The result starts the workers once both caches have synced."""
+    loop = ControlLoop(context, kind.agent, queue=kind.queue)
+    rsc = _new_controller(context, loop, kind)
+    loop.add_workers(partial(sync_replica_set, rsc), context.setting(workers_flag, 5))
+    return loop.run
 
 
 # %% book/07_replicaset.ipynb#e4056436
@@ -194,38 +191,30 @@ def subscribe(
 
 
 # %% book/07_replicaset.ipynb#74f6fbe4
-def new_base_controller(
-    kind: WorkloadKind[W],
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    burst_replicas: int = BURST_REPLICAS,
-    gates: ReplicaSetGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
+def _new_controller(
+    context: ControllerContext, loop: ControlLoop, kind: WorkloadKind[W]
 ) -> ReplicaSetController[W]:
-    """Build a controller for ``kind`` and register its handlers, without starting workers."""
-    sets, pods = informers.informer(kind.type), informers.informer(Pod)
-    observer = queue_metrics(metrics, kind.queue, clock)
+    """Create the controller's state, and register its event handlers."""
+    sets, pods = loop.informer(kind.type), loop.informer(Pod)
+    gates = context.gates.of(ReplicaSetGates)
     guarded = kind.consistency and gates.stale_controller_consistency
     consistency = ConsistencyStore(caches_of(sets, pods) if guarded else {})
-    recorder = EventRecorder(client, clock, kind.agent)
     rsc = ReplicaSetController(
         kind=kind,
-        client=client,
-        pod_control=RealPodControl(client, recorder, partial(note_write, consistency)),
+        client=loop.client,
+        pod_control=RealPodControl(loop.client, loop.recorder, partial(note_write, consistency)),
         sets=sets,
         pods=pods,
         tally=keep_tally(pods, kind.type.KIND),
-        queue=RateLimitingQueue(kind.queue, clock=clock, trace=trace, metrics=observer),
-        expectations=UIDTrackingControllerExpectations(clock, trace=trace, controller=kind.agent),
+        queue=loop.queue,
+        expectations=UIDTrackingControllerExpectations(
+            loop.clock, trace=loop.trace, controller=kind.agent
+        ),
         consistency=consistency,
-        clock=clock,
-        burst_replicas=burst_replicas,
+        clock=loop.clock,
         gates=gates,
-        trace=trace,
-        metrics=None if metrics is None else ReplicaSetMetrics(metrics),
+        trace=loop.trace,
+        metrics=None if context.metrics is None else ReplicaSetMetrics(context.metrics),
     )
     subscribe(rsc, sets, pods)
     return rsc
@@ -242,14 +231,10 @@ def new_replica_set_controller(
     trace: Trace | None = None,
     metrics: Registry | None = None,
 ) -> ReplicaSetController[ReplicaSet]:
-    """Build the ReplicaSet controller (see `new_base_controller`); ``run`` starts it."""
-    return new_base_controller(
-        REPLICA_SET,
-        client,
-        informers,
-        clock,
-        burst_replicas=burst_replicas,
-        gates=gates,
-        trace=trace,
-        metrics=metrics,
+    """Return a controller without workers, so that you can call `sync_replica_set` yourself."""
+    context = standalone_context(
+        client, informers, clock, gates=gates, trace=trace, metrics=metrics
     )
+    rsc = _new_controller(context, ControlLoop(context, REPLICA_SET.agent), REPLICA_SET)
+    rsc.burst_replicas = burst_replicas
+    return rsc

@@ -3,8 +3,7 @@
 Start reading at the `sync` module.
 
 - `types`: the controller's state and feature gates.
-- `handlers`: event handlers that enqueue StatefulSets.
-- `sync`: claims revisions and pods, calls `replicas`, and then updates the status.
+- `sync`: handles events, claims revisions and pods, calls `replicas`, and updates the status.
 - `replicas`: creates, deletes and updates pods in order.
 - `identity`: a pod's ordinal, name, hostname and volumes.
 - `pods`, `claims`: API writes and events for pods and PersistentVolumeClaims.

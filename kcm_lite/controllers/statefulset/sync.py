@@ -11,15 +11,9 @@ from typing import Any
 from kcm_lite.api.apps import ControllerRevision, StatefulSet, StatefulSetStatus
 from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
-from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventRecorder
-from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
-from kcm_lite.controllers.statefulset import handlers
+from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.statefulset.history import (
     adopt_orphan_revisions,
     get_revisions,
@@ -34,19 +28,21 @@ from kcm_lite.controllers.statefulset.status import (
 )
 from kcm_lite.controllers.statefulset.types import (
     AGENT,
-    TODAY,
     StatefulSetController,
     StatefulSetGates,
     StatefulSetMetrics,
     decide,
     metric_labels,
 )
+from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners, potential_adopters
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl
 from kcm_lite.reconcile.podutil import (
     POD_CONTROLLER_INDEX,
     filter_pods_by_owner,
     index_by_pod_controller,
+    is_pod_ready,
 )
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
@@ -54,8 +50,6 @@ from kcm_lite.reconcile.refmanager import (
     recheck_deletion_timestamp,
 )
 from kcm_lite.reconcile.revisions import REVISION_OWNER_INDEX, in_order, index_by_owner, of_owner
-from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.trace import Trace
 
 
 async def sync_stateful_set(ssc: StatefulSetController, key: str) -> None:
@@ -137,67 +131,87 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
     return claimed
 
 
-def new_stateful_set_controller(
-    client: Client,
-    informers: SharedInformerFactory,
-    clock: Clock,
-    *,
-    gates: StatefulSetGates = TODAY,
-    trace: Trace | None = None,
-    metrics: Registry | None = None,
-) -> StatefulSetController:
-    """Build the controller and add its event handlers. ``run`` starts it."""
-    sets, pods = informers.informer(StatefulSet), informers.informer(Pod)
-    claims = informers.informer(PersistentVolumeClaim)
-    revisions = informers.informer(ControllerRevision)
+# ---- event handlers and startup
+
+
+def wake_for_orphan(ssc: StatefulSetController, pod: Pod) -> None:
+    """Enqueue the StatefulSets that could adopt an orphan."""
+    for sts in potential_adopters(pod, ssc.sets):
+        ssc.queue.add(object_key(sts))
+
+
+def add_pod(ssc: StatefulSetController, pod: Pod, initial: bool = False) -> None:
+    """Enqueue a new pod's StatefulSet, or the StatefulSets that could adopt the pod."""
+    if pod.metadata.deletion_timestamp is not None or controller_of(pod) is not None:
+        enqueue_owners(ssc.queue, ssc.sets, pod)
+    else:
+        wake_for_orphan(ssc, pod)
+
+
+def delete_pod(ssc: StatefulSetController, obj: Pod | Tombstone[Pod]) -> None:
+    """Enqueue a deleted pod's StatefulSet. Orphans are ignored."""
+    enqueue_owners(ssc.queue, ssc.sets, last_state(obj))
+
+
+def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
+    """Enqueue the StatefulSet of an updated pod.
+
+    If the pod has just become ready, also schedule a sync for the time when it becomes available.
+    """
+    before, after = old.metadata, cur.metadata
+    if before.resource_version == after.resource_version:
+        return  # a resync, not a change
+    old_ref, ref = controller_of(old), controller_of(cur)
+    if old_ref != ref:
+        enqueue_owners(ssc.queue, ssc.sets, old)
+    if ref is None:
+        if before.labels != after.labels or old_ref is not None:
+            wake_for_orphan(ssc, cur)
+        return
+    sts = controlling_owner(cur, ssc.sets)
+    if sts is None:
+        return
+    key, wait = object_key(sts), sts.spec.min_ready_seconds
+    ssc.queue.add(key)
+    if wait > 0 and not is_pod_ready(old) and is_pod_ready(cur):
+        ssc.queue.add_after(key, wait)
+
+
+def build(context: ControllerContext) -> Run:
+    """Build the StatefulSet controller."""
+    loop, gates = ControlLoop(context, AGENT), context.gates.of(StatefulSetGates)
+    sets, pods = loop.reconciles(StatefulSet), loop.informer(Pod)
+    claims, revisions = loop.informer(PersistentVolumeClaim), loop.informer(ControllerRevision)
     caches = {
         "pods": lambda: pods.last_resource_version,
         "persistentvolumeclaims": lambda: claims.last_resource_version,
         "statefulsets.apps": lambda: sets.last_resource_version,
     }
     consistency = ConsistencyStore(caches if gates.stale_controller_consistency else {})
-    told = queue_metrics(metrics, "statefulset", clock)
-    recorder = EventRecorder(client, clock, AGENT)
     ssc = StatefulSetController(
-        client=client,
-        recorder=recorder,
-        pod_control=RealPodControl(client, recorder, partial(note_write, consistency)),
+        client=loop.client,
+        recorder=loop.recorder,
+        pod_control=RealPodControl(loop.client, loop.recorder, partial(note_write, consistency)),
         sets=sets,
         pods=pods,
         claims=claims,
         revisions=revisions,
-        queue=RateLimitingQueue("statefulset", clock=clock, trace=trace, metrics=told),
+        queue=loop.queue,
         consistency=consistency,
-        clock=clock,
+        clock=loop.clock,
         gates=gates,
-        trace=trace,
+        trace=loop.trace,
     )
-    if metrics is not None and gates.max_unavailable:
-        ssc.metrics = StatefulSetMetrics(metrics)
+    if context.metrics is not None and gates.max_unavailable:
+        ssc.metrics = StatefulSetMetrics(context.metrics)
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
     revisions.add_indexers({REVISION_OWNER_INDEX: index_by_owner})
-    changed = partial(handlers.set_changed, ssc)
-    sets.add_event_handler(
-        lambda obj, initial: changed(obj), lambda old, cur: changed(cur), changed
-    )
     pods.add_event_handler(
-        partial(handlers.add_pod, ssc),
-        partial(handlers.update_pod, ssc),
-        partial(handlers.delete_pod, ssc),
+        partial(add_pod, ssc),
+        partial(update_pod, ssc),
+        partial(delete_pod, ssc),
         owner=StatefulSet.KIND,
     )
-    return ssc
-
-
-async def run(ssc: StatefulSetController, workers: int = 5) -> None:
-    """Start ``workers`` workers once the caches have synced."""
-    for cache in (ssc.sets, ssc.pods, ssc.claims, ssc.revisions):
-        await cache.processor.synced.wait()
-    start_workers(
-        ssc.queue,
-        partial(sync_stateful_set, ssc),
-        workers,
-        clock=ssc.clock,
-        trace=ssc.trace,
-        controller=AGENT,
-    )
+    workers = context.setting("concurrent-statefulset-syncs", 5)
+    loop.add_workers(partial(sync_stateful_set, ssc), workers)
+    return loop.run

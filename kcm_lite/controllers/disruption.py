@@ -1,0 +1,411 @@
+"""The disruption controller computes how many evictions each PodDisruptionBudget (PDB) allows.
+
+PDBs are enforced by the API server's eviction subresource, not by this controller.
+See: upstream ``pkg/controller/disruption``.
+"""
+
+from __future__ import annotations
+
+from asyncio import TimerHandle
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from functools import partial
+
+from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.errors import Conflict, NotFound, StatusError
+from kcm_lite.api.golang import quote
+from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
+from kcm_lite.api.kinds import Kinds
+from kcm_lite.api.meta import Condition, Object, OwnerReference, controller_of, object_key, replace
+from kcm_lite.api.policy import (
+    SYNC_FAILED,
+    PodDisruptionBudget,
+    PodDisruptionBudgetStatus,
+    with_condition,
+)
+from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
+from kcm_lite.client.cache import last_state
+from kcm_lite.client.clientset import Client, get_scale
+from kcm_lite.client.events import EventRecorder
+from kcm_lite.client.informer import Cache
+from kcm_lite.client.workqueue import RateLimitingQueue
+from kcm_lite.clock import Clock
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
+from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
+from kcm_lite.trace import Decision, Trace
+
+AGENT = "disruption-controller"
+QUEUE = "disruption"
+
+
+@dataclass(slots=True, eq=False)
+class DisruptionController:
+    """The controller's state, passed as the first argument to its functions.
+
+    Attributes:
+        queue: The keys of PDBs that need a sync.
+        stale: The keys of pods whose DisruptionTarget condition may be stale.
+        reminders: The timers for delayed requeues, by queue name and key.
+    """
+
+    client: Client
+    budgets: Cache[PodDisruptionBudget]
+    pods: Cache[Pod]
+    controllers: Cache[ReplicationController]
+    sets: Cache[ReplicaSet]
+    deployments: Cache[Deployment]
+    clock: Clock
+    recorder: EventRecorder
+    queue: RateLimitingQueue[str]
+    stale: RateLimitingQueue[str]
+    trace: Trace | None = None
+    reminders: dict[tuple[str, str], TimerHandle] = field(default_factory=dict)
+    stateful_sets: Cache[StatefulSet] = field(default_factory=lambda: Cache(StatefulSet))
+    kinds: Kinds = field(default_factory=Kinds)
+
+
+def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, after: float) -> None:
+    """Requeue a key after a delay, unless a requeue is already scheduled."""
+    if (queue.name, key) not in dc.reminders:
+
+        def add() -> None:
+            del dc.reminders[queue.name, key]
+            queue.add(key)
+
+        dc.reminders[queue.name, key] = dc.clock.call_later(after, add)
+
+
+def forget(dc: DisruptionController, queue: RateLimitingQueue[str], key: str) -> None:
+    """Cancel a delayed requeue that is no longer needed."""
+    if (timer := dc.reminders.pop((queue.name, key), None)) is not None:
+        timer.cancel()
+
+
+# ---- the status of a PDB
+
+DELETION_TIMEOUT = timedelta(minutes=2)
+"""How long a pod counts as disrupted after its eviction is granted, if it is not deleted."""
+
+STALE_AFTER = timedelta(minutes=2)
+"""How long a pod keeps its DisruptionTarget condition if it is not deleted."""
+
+UNMANAGED = (
+    "Pods selected by this PodDisruptionBudget (selector: {}) were found to be unmanaged. As a "
+    "result, the status of the PDB cannot be calculated correctly, which may result in undefined "
+    'behavior. To account for these pods please set ".spec.minAvailable" field of the PDB to an '
+    "integer value."
+)
+
+
+async def _sync_budget(dc: DisruptionController, key: str) -> None:
+    """Update a PDB's status. If it cannot be computed, disallow all disruptions.
+
+    Raises:
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
+    """
+    pdb = dc.budgets.indexer.get(key)
+    if pdb is None:
+        return
+    try:
+        await try_sync(dc, pdb)
+    except Conflict:
+        raise
+    except (LookupError, ValueError, StatusError, OSError) as error:
+        status = replace(pdb.status, disruptions_allowed=0)
+        why = str(error.args[0]) if error.args else type(error).__name__
+        failed = with_condition(status, dc.clock.timestamp(), SYNC_FAILED, why)
+        if failed != pdb.status:
+            await dc.client.update_status(replace(pdb, status=failed))
+
+
+async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
+    """Count a PDB's pods and write the number of allowed disruptions."""
+    pods = get_pods_for_budget(dc, pdb)
+    if not pods:
+        dc.recorder.event(pdb, "Normal", "NoPods", "No matching pods found")
+    try:
+        expected, desired, unmanaged = await get_expected_pod_count(dc, pdb, pods)
+    except (LookupError, ValueError, StatusError, OSError) as error:
+        text = f"Failed to calculate the number of expected pods: {error}"
+        dc.recorder.event(pdb, "Warning", "CalculateExpectedPodCountFailed", text)
+        raise
+    if unmanaged:
+        text = UNMANAGED.format(selector_text(pdb.spec.selector))
+        dc.recorder.event(pdb, "Warning", "UnmanagedPods", text)
+    now = dc.clock.timestamp()
+    disrupted = build_disrupted_pods(dc, pdb, pods, now)
+    healthy = count_healthy_pods(pods, disrupted)
+    await update_status(dc, pdb, healthy, desired, expected, disrupted)
+    if disrupted:
+        wait = min(disrupted.values()) + DELETION_TIMEOUT - dc.clock.now()
+        remind(dc, dc.queue, object_key(pdb), wait.total_seconds() + 1)
+    else:
+        forget(dc, dc.queue, object_key(pdb))
+
+
+def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> list[Pod]:
+    """Return the pods that a PDB selects."""
+    selector = label_selector_as_selector(pdb.spec.selector)
+    return dc.pods.lister().list(pdb.metadata.namespace, selector)
+
+
+async def get_expected_pod_count(
+    dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod]
+) -> tuple[int, int, list[str]]:
+    """Return the expected and desired healthy pod counts, and the names of unmanaged pods.
+
+    Raises:
+        LookupError: The expected pod count cannot be determined.
+        ValueError: The limit is neither a number nor a percentage.
+    """
+    least, most = pdb.spec.min_available, pdb.spec.max_unavailable
+    if most is None and isinstance(least, int):
+        return len(pods), least, []
+    if most is None and least is None:
+        return 0, 0, []
+    expected, unmanaged = await get_expected_scale(dc, pods)
+    if most is None:
+        return expected, get_scaled_value_from_int_or_percent(least, expected, True), unmanaged
+    missing = get_scaled_value_from_int_or_percent(most, expected, True)
+    return expected, max(expected - missing, 0), unmanaged
+
+
+def build_disrupted_pods(
+    dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod], now: datetime
+) -> dict[str, datetime]:
+    """Return the eviction time of each pod that was evicted but has not been deleted yet."""
+    out = {}
+    for pod in pods if pdb.status.disrupted_pods else ():
+        granted = pdb.status.disrupted_pods.get(pod.metadata.name)
+        if granted is None or pod.metadata.deletion_timestamp is not None:
+            continue
+        if granted + DELETION_TIMEOUT < now:
+            text = f"Pod was expected by PDB {object_key(pdb)} to be deleted but it wasn't"
+            dc.recorder.event(pod, "Warning", "NotDeleted", text)
+        else:
+            out[pod.metadata.name] = granted
+    return out
+
+
+def count_healthy_pods(pods: list[Pod], disrupted: Mapping[str, datetime]) -> int:
+    """Count the ready pods that are neither terminating nor being evicted."""
+    return sum(
+        pod.metadata.deletion_timestamp is None
+        and pod.metadata.name not in disrupted
+        and is_pod_ready(pod)
+        for pod in pods
+    )
+
+
+async def update_status(
+    dc: DisruptionController,
+    pdb: PodDisruptionBudget,
+    healthy: int,
+    desired: int,
+    expected: int,
+    disrupted: Mapping[str, datetime],
+) -> None:
+    """Write the status if it changed. A PDB that expects no pods allows no disruptions."""
+    allowed = max(healthy - desired, 0) if expected > 0 else 0
+    status = PodDisruptionBudgetStatus(
+        observed_generation=pdb.metadata.generation,
+        disrupted_pods=disrupted,
+        disruptions_allowed=allowed,
+        current_healthy=healthy,
+        desired_healthy=desired,
+        expected_pods=expected,
+        conditions=pdb.status.conditions,
+    )
+    status = with_condition(status, dc.clock.timestamp())
+    if status == pdb.status:
+        return
+    if dc.trace is not None and dc.trace.detail:
+        key, reason = (
+            object_key(pdb),
+            f"{healthy} healthy pods, {desired} needed: {allowed} can be evicted",
+        )
+        dc.trace.write(Decision(dc.clock.time(), AGENT, key, "budget", key, reason))
+    await dc.client.update_status(replace(pdb, status=status))
+
+
+# ---- stale DisruptionTarget conditions
+
+
+def stale_condition(pod: Pod) -> Condition | None:
+    """Return a pod's DisruptionTarget condition if it is true but the pod is not terminating."""
+    for condition in pod.status.conditions:
+        if condition.type == DISRUPTION_TARGET:
+            if pod.metadata.deletion_timestamp is not None or is_pod_terminal(pod):
+                return None
+            by_kubelet = condition.reason == "TerminationByKubelet"
+            return condition if condition.status == "True" and not by_kubelet else None
+    return None
+
+
+async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
+    """Reset the DisruptionTarget condition of a pod that was not deleted in time.
+
+    Raises:
+        StatusError: The API server rejected the status update.
+        OSError: The API server is unreachable.
+    """
+    pod = dc.pods.indexer.get(key)
+    found = stale_condition(pod) if pod is not None else None
+    if pod is None or found is None:
+        return
+    left = time_left(dc, found)
+    if left > 0:
+        remind(dc, dc.stale, key, left)
+        return
+    seen = pod.metadata.generation or None
+    mark = Condition(type=DISRUPTION_TARGET, status="False", observed_generation=seen)
+    status = update_pod_condition(pod.status, mark, dc.clock.timestamp())
+    await dc.client.update_status(replace(pod, status=status))
+
+
+def time_left(dc: DisruptionController, mark: Condition) -> float:
+    """Return the seconds until a DisruptionTarget condition becomes stale."""
+    since = mark.last_transition_time or dc.clock.now()
+    return max((since + STALE_AFTER - dc.clock.now()).total_seconds(), 0.0)
+
+
+def matches(pdb: PodDisruptionBudget, pod: Pod) -> bool:
+    """Whether a PDB selects a pod in the same namespace."""
+    try:
+        return label_selector_as_selector(pdb.spec.selector).matches(pod.metadata.labels)
+    except SelectorError:
+        return False
+
+
+# ---- the expected pod count
+
+
+async def get_expected_scale(
+    dc: DisruptionController, pods: Iterable[Pod]
+) -> tuple[int, list[str]]:
+    """Return the controllers' total desired replicas, and the names of unmanaged pods.
+
+    Raises:
+        LookupError: A pod's controller cannot be found or has no scale subresource.
+    """
+    wanted: dict[str, int] = {}
+    unmanaged, counted = [], set[str]()  # `wanted` omits ReplicaSets owned by a Deployment
+    for pod in pods:
+        ref = controller_of(pod)
+        if ref is None:
+            unmanaged.append(pod.metadata.name)
+        elif ref.uid not in counted and ref.uid not in wanted:
+            counted.add(ref.uid)
+            found = await find_scale(dc, ref, pod.metadata.namespace)
+            if found is None:
+                raise LookupError(f"found no controllers for pod {quote(pod.metadata.name)}")
+            wanted[found[0]] = found[1]
+    return sum(wanted.values()), unmanaged
+
+
+async def find_scale(
+    dc: DisruptionController, ref: OwnerReference, namespace: str
+) -> tuple[str, int] | None:
+    """Return the UID and desired replicas of the owning workload, or None if it is gone.
+
+    Raises:
+        LookupError: The owner's kind is unknown or has no scale subresource.
+    """
+    if (cached := _cached_scale(dc, ref, namespace)) is not None:
+        return cached
+    resource = dc.kinds.find(ref.api_version, ref.kind)
+    if resource is None:
+        kind, version = quote(ref.kind), quote(ref.api_version)
+        raise LookupError(f"no matches for kind {kind} in version {version}")
+    if not resource.has_scale:
+        raise LookupError(f"{resource.group_resource} does not implement the scale subresource")
+    try:
+        scale = await get_scale(dc.client, resource.type, namespace, ref.name)
+    except NotFound:
+        return None
+    return (ref.uid, scale.spec.replicas) if scale.metadata.uid == ref.uid else None
+
+
+def _cached_scale(
+    dc: DisruptionController, ref: OwnerReference, namespace: str
+) -> tuple[str, int] | None:
+    """Look up an owner's scale in the caches. A ReplicaSet resolves to its Deployment, if any."""
+    key = f"{namespace}/{ref.name}"
+    if ref.kind == "ReplicationController":
+        return _scale(dc.controllers.indexer.get(key), ref)
+    if ref.kind == "StatefulSet":
+        return _scale(dc.stateful_sets.indexer.get(key), ref)
+    if ref.kind != "ReplicaSet" or (rs := dc.sets.indexer.get(key)) is None:
+        return None
+    above = controller_of(rs)
+    if rs.metadata.uid == ref.uid and above is not None and above.kind == "Deployment":
+        return _scale(dc.deployments.indexer.get(f"{namespace}/{above.name}"), above)
+    return _scale(rs, ref)
+
+
+def _scale(obj: Object | None, ref: OwnerReference) -> tuple[str, int] | None:
+    if obj is None or obj.metadata.uid != ref.uid:
+        return None
+    replicas = getattr(obj.spec, "replicas", None)  # type: ignore[attr-defined]
+    return ref.uid, 1 if replicas is None else replicas
+
+
+# ---- event handlers and startup
+
+
+def look_for_mark(dc: DisruptionController, pod: Pod) -> None:
+    """Schedule or cancel the cleanup of a pod's DisruptionTarget condition."""
+    if (mark := stale_condition(pod)) is not None:
+        remind(dc, dc.stale, object_key(pod), time_left(dc, mark))
+    elif dc.reminders:
+        forget(dc, dc.stale, object_key(pod))
+
+
+def wake_budget(dc: DisruptionController, pod: Pod) -> None:
+    """Enqueue the PDB that selects a pod. If several do, use the first."""
+    found = [p for p in dc.budgets.lister().list(pod.metadata.namespace) if matches(p, pod)]
+    if len(found) > 1:
+        meta, name = pod.metadata, found[0].metadata.name
+        text = f'Pod "{meta.namespace}"/"{meta.name}" matches multiple PodDisruptionBudgets.'
+        text += f'  Chose "{name}" arbitrarily.'
+        dc.recorder.event(pod, "Warning", "MultiplePodDisruptionBudgets", text)
+    for pdb in found[:1]:
+        dc.queue.add(object_key(pdb))
+
+
+def build(context: ControllerContext) -> Run:
+    """Build the disruption controller."""
+    loop = ControlLoop(context, AGENT, queue=QUEUE, event_source="controllermanager")
+    budgets = loop.reconciles(PodDisruptionBudget, on=("add", "update"))
+    pods = loop.informer(Pod)
+    dc = DisruptionController(
+        client=loop.client,
+        budgets=budgets,
+        pods=pods,
+        controllers=loop.informer(ReplicationController),
+        sets=loop.informer(ReplicaSet),
+        deployments=loop.informer(Deployment),
+        stateful_sets=loop.informer(StatefulSet),
+        clock=loop.clock,
+        recorder=loop.recorder,
+        queue=loop.queue,
+        stale=loop.new_queue("stale_pod_disruption"),
+        trace=loop.trace,
+        kinds=context.kinds,
+    )
+    pods.add_event_handler(
+        lambda pod, initial: wake_budget(dc, pod),
+        lambda old, pod: wake_budget(dc, pod),
+        lambda gone: wake_budget(dc, last_state(gone)),
+        needs=budgets.indexer,
+    )
+    pods.add_event_handler(
+        lambda pod, initial: look_for_mark(dc, pod), lambda old, pod: look_for_mark(dc, pod)
+    )
+    loop.add_workers(partial(_sync_budget, dc))
+    loop.add_workers(partial(sync_stale_pod, dc), queue=dc.stale)
+    return loop.run

@@ -1,4 +1,0 @@
-"""The TTL-after-finished controller deletes finished Jobs after ``ttlSecondsAfterFinished``.
-
-The implementation is in the ``sync`` module.
-"""
