@@ -149,11 +149,11 @@ def test_the_pods_table_is_kubectls() -> None:
     )
     text = str(cluster.get("po", wide=True))
     assert text.splitlines() == [
-        "NAME   READY   STATUS      RESTARTS   AGE     IP         NODE",
-        "a      0/1     Error       0          2m10s   10.1.0.2   node-1",
-        "b      0/1     Completed   0          2m10s   10.1.0.3   node-2",
-        "c      0/1     Error       0          2m10s   10.1.0.4   node-3",
-        "e      0/1     Pending     0          2m10s   <none>     <none>",
+        "NAME   READY   STATUS      RESTARTS   AGE     IP         NODE     NOMINATED NODE   READINESS GATES",
+        "a      0/1     Error       0          2m10s   10.1.0.2   node-1   <none>           <none>",
+        "b      0/1     Completed   0          2m10s   10.1.0.3   node-2   <none>           <none>",
+        "c      0/1     Error       0          2m10s   10.1.0.4   node-3   <none>           <none>",
+        "e      0/1     Pending     0          2m10s   <none>     <none>   <none>           <none>",
     ]
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from kcm_lite.api._paths import find
 from kcm_lite.sim.input.check import Problem, show
 
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")
@@ -34,16 +35,14 @@ def steps_of(text: str, path: str, problems: list[Problem]) -> list[Step]:
 def walk(value: Any, steps: Iterable[Step]) -> Any:
     """Return the value at a path in a JSON document, or None if it is missing."""
     for step in steps:
-        if isinstance(step, str):
-            value = value.get(step) if isinstance(value, Mapping) else None
-        elif isinstance(step, int):
-            value = value[step] if isinstance(value, list) and step < len(value) else None
-        else:
-            key, wanted = step
-            items = value if isinstance(value, list) else ()
-            same = (v for v in items if isinstance(v, Mapping) and str(v.get(key)) == wanted)
-            value = next(same, None)
+        # Take one step at a time, because [key=value] selects only the first matching item.
+        found = find(value, [_item_with(*step) if isinstance(step, tuple) else step])
+        value = found[0] if found else None
     return value
+
+
+def _item_with(key: str, expected: str) -> Callable[[Any], bool]:
+    return lambda item: isinstance(item, Mapping) and str(item.get(key)) == expected
 
 
 def holds(word: str, wanted: Any, found: Any) -> bool:
