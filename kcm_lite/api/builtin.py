@@ -75,14 +75,12 @@ NAMESPACE = Rules[Namespace](
         core.validate_namespace(new) + validate_meta_update(new.metadata, old.metadata)
     ),
     validate_status_update=core.validate_namespace_status_update,
-    generation=False,
 )
 NODE = Rules[Node](
     default=defaults.default_node,
     prepare_for_create=lambda node: node,  # a kubelet registers its node with the status filled in
     check=core.check_node,
     validate_update=core.validate_node_update,
-    generation=False,
 )
 POD = Rules[Pod](
     default=defaults.default_pod,
@@ -104,27 +102,21 @@ RESOURCE_QUOTA = Rules[ResourceQuota](
     check=core.check_resource_quota,
     validate_update=updated(core.check_quota_spec, core.same_scopes),
     validate_status_update=updated(core.check_quota_status),
-    generation=False,
 )
-LIMIT_RANGE = Rules[LimitRange](
-    default=defaults.default_limit_range, check=check_limit_range, generation=False
-)
+LIMIT_RANGE = Rules[LimitRange](default=defaults.default_limit_range, check=check_limit_range)
 CONFIG_MAP = Rules[ConfigMap](
     validate=core.validate_config_map,
     validate_update=core.validate_config_map_update,
-    generation=False,
 )
 PERSISTENT_VOLUME_CLAIM = Rules[PersistentVolumeClaim](
     default=defaults.default_claim,
     prepare_for_create=prepare_claim_for_create,
     check=check_claim,
     validate_update=validate_claim_update,
-    generation=False,
 )
 EVENT = Rules[Event](
     validate=core.validate_new_event,
     validate_update=lambda new, old: core.check_event(new),
-    generation=False,
     orphan_dependents=None,
     create_on_update=True,
 )
@@ -169,7 +161,6 @@ HORIZONTAL_POD_AUTOSCALER = Rules[HorizontalPodAutoscaler](
     validate=autoscaler.validate_autoscaler,
     validate_update=autoscaler.validate_autoscaler_update,
     validate_status_update=autoscaler.validate_autoscaler_status_update,
-    generation=False,
 )
 CRON_JOB = Rules[CronJob](
     default=defaults.default_cron_job,
@@ -179,14 +170,12 @@ CRON_JOB = Rules[CronJob](
 )
 LEASE = Rules[Lease](
     check=coordination.check_lease,
-    generation=False,
     unconditional_update=False,
     create_on_update=True,
 )
 CONTROLLER_REVISION = Rules[ControllerRevision](
     validate=apps.validate_controller_revision,
     validate_update=apps.validate_controller_revision_update,
-    generation=False,
 )
 POD_DISRUPTION_BUDGET = Rules[PodDisruptionBudget](
     check=policy.check_budget,
@@ -198,12 +187,11 @@ SERVICE = Rules[Service](
     prepare_for_update=prepare_service_for_update,
     validate=new(service.check_service, rule=is_dns1123_label),
     validate_update=updated(service.check_service),
-    generation=False,
 )
-ENDPOINTS = Rules[Endpoints](generation=False)
+ENDPOINTS = Rules[Endpoints]()
 ENDPOINT_SLICE = Rules[EndpointSlice](
     prepare_for_update=prepare_slice_for_update,
     check=service.check_slice,
     validate_update=updated(service.check_slice, service.same_type),
 )
-SERVICE_ACCOUNT = Rules[ServiceAccount](generation=False)
+SERVICE_ACCOUNT = Rules[ServiceAccount]()

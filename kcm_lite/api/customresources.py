@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api.definitions import define
+from kcm_lite.api._catalog import APIResource
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.schemas import HEAD, check, defaulted, pruned
-from kcm_lite.api.scheme import Resource, Rules, Scaling
+from kcm_lite.api.scheme import BY_TYPE, Resource, Rules, Scaling, define
 from kcm_lite.api.serial import to_wire
 from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation.content import is_dns1123_subdomain
@@ -20,6 +20,9 @@ from kcm_lite.api.validation.field import invalid, required
 from kcm_lite.api.validation.meta import validate_generic_meta
 
 JSON = Mapping[str, Any]
+
+CUSTOM_VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update", "watch")
+"""The verbs of a custom resource, in discovery order."""
 
 _MAX_REPLICAS = 2**31 - 1
 
@@ -105,7 +108,7 @@ def resource_of_definition(spec: JSON) -> Resource:
         scale["statusReplicasPath"].lstrip("."),
         scale.get("labelSelectorPath", "").lstrip("."),
     )
-    return define(
+    resource = define(
         names["kind"],
         f"{spec['group']}/{version['name']}",
         names["plural"],
@@ -120,6 +123,28 @@ def resource_of_definition(spec: JSON) -> Resource:
             default=_default(schema),
         ),
         schema=schema,
+    )
+    served = tuple(_api_resource(resource, names, v) for v in spec["versions"] if v.get("served"))
+    resource = BY_TYPE[resource.type] = replace(resource, _served=served)
+    return resource
+
+
+def _api_resource(resource: Resource, names: JSON, version: JSON) -> APIResource:
+    api_version = f"{resource.group}/{version['name']}"
+    subresources = version.get("subresources") or {}
+    return APIResource(
+        api_version,
+        resource.plural,
+        resource.kind,
+        resource.namespaced,
+        resource.short_names,
+        categories=tuple(names.get("categories") or ()),
+        subresources=tuple(name for name in ("status", "scale") if name in subresources),
+        verbs=CUSTOM_VERBS,
+        singular=names.get("singular", ""),
+        selectable_fields=resource.fields,
+        storage_version="" if api_version == resource.api_version else resource.api_version,
+        crd_version=version,
     )
 
 

@@ -25,8 +25,9 @@ from kcm_lite.api import (
     policy,
     services,
 )
+from kcm_lite.api._catalog import BUILT_IN, APIResource
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.paths import has_field
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
@@ -48,7 +49,7 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
         validate_update: Overrides all validation of an update. Takes the new and stored objects.
         validate_status_update: Validates a status update. Defaults to `validate_update`.
         generation: Whether changes outside the metadata and status increment
-            ``metadata.generation``.
+            ``metadata.generation``. Ignored for built-in kinds that have no generation.
         grace_period: Takes an object and the requested grace period, and returns the effective
             period in seconds. None means that the kind has no graceful deletion.
         orphan_dependents: Whether a delete without a propagation policy orphans the dependents.
@@ -96,6 +97,7 @@ class Resource(msgspec.Struct, frozen=True):
     name: str = ""
     scaling: Scaling | None = None  # custom field paths for the scale subresource
     schema: Mapping[str, Any] = {}  # a custom resource's OpenAPI schema
+    _served: tuple[APIResource, ...] | None = None  # the versions that a CRD serves
 
     @property
     def kind(self) -> str:
@@ -122,7 +124,7 @@ RESOURCES: list[Resource] = []
 """All registered kinds, in registration order. Use `register` to add to this list."""
 
 BY_TYPE: dict[type[Object], Resource] = {}
-"""Resources by class, including the unregistered kinds from `kcm_lite.api.definitions`."""
+"""Resources by class, including the unregistered kinds from `define`."""
 
 BY_KIND: dict[tuple[str, str], Resource] = {}  # by apiVersion and kind
 
@@ -217,6 +219,45 @@ def unregister(type: type[Object]) -> None:
         forget()
 
 
+def define(
+    kind: str,
+    api_version: str,
+    plural: str,
+    *,
+    namespaced: bool = True,
+    has_status: bool = False,
+    short_names: Iterable[str] = (),
+    fields: Iterable[str] = (),
+    scale: Scaling | None = None,
+    rules: Rules[Any] | str | None = None,
+    schema: Mapping[str, Any] | None = None,
+) -> Resource:
+    """Define a kind without registering it globally.
+
+    Each call creates a new `OpenObject` subclass, so every cluster can have its own definitions.
+    The arguments match those of `register`, plus a `Scaling` and an OpenAPI schema.
+    """
+    body = {"__module__": __name__, "API_VERSION": api_version}
+    metaclass: Any = type(Object)
+    cls = metaclass(kind, (OpenObject,), body, frozen=True, kw_only=True)
+    group = api_version.rpartition("/")[0]
+    resource = BY_TYPE[cls] = Resource(
+        cls,
+        plural,
+        namespaced,
+        has_status,
+        scale is not None,
+        tuple(fields),
+        tuple(short_names),
+        (),
+        Rules() if rules is None else rules,
+        plural if plural not in BY_NAME else f"{plural}.{group}",
+        scale,
+        schema or {},
+    )
+    return resource
+
+
 class Signal(Protocol):
     """An object with a ``set`` method, such as an ``asyncio.Event``."""
 
@@ -301,166 +342,54 @@ def _check_parts(resource: Resource) -> None:
 
 # --- built-in kinds -----------------------------------------------------------------------------
 
-_RULES = "kcm_lite.api.builtin"
 
-register(
+def _register_built_in(kind: type[Object]) -> None:
+    """Register a class as the catalog describes it, with rules such as ``builtin.CRON_JOB``."""
+    entry = BUILT_IN[kind.API_VERSION, kind.KIND]
+    constant = re.sub(r"\B(?=[A-Z])", "_", kind.KIND).upper()
+    register(
+        kind,
+        entry.plural,
+        namespaced=entry.namespaced,
+        has_status="status" in entry.subresources,
+        has_scale="scale" in entry.subresources,
+        short_names=entry.short_names,
+        fields=entry.selectable_fields,
+        columns=_PDB_COLUMNS if kind is policy.PodDisruptionBudget else None,
+        rules=f"kcm_lite.api.builtin:{constant}",  # by name, because validation imports the scheme
+    )
+
+
+_PDB_COLUMNS = {
+    "MIN AVAILABLE": "spec.minAvailable",
+    "MAX UNAVAILABLE": "spec.maxUnavailable",
+    "ALLOWED DISRUPTIONS": "status.disruptionsAllowed",
+}
+
+# Controllers that watch every kind start their informers in this order, so it affects traces.
+for _kind in (
     core.Namespace,
-    "namespaces",
-    namespaced=False,
-    has_status=True,
-    short_names=["ns"],
-    fields=["status.phase"],
-    rules=f"{_RULES}:NAMESPACE",
-)
-register(
     core.Node,
-    "nodes",
-    namespaced=False,
-    has_status=True,
-    short_names=["no"],
-    fields=["spec.unschedulable"],
-    rules=f"{_RULES}:NODE",
-)
-register(
     core.Pod,
-    "pods",
-    has_status=True,
-    short_names=["po"],
-    fields=[
-        "spec.nodeName",
-        "spec.restartPolicy",
-        "spec.schedulerName",
-        "spec.serviceAccountName",
-        "spec.hostNetwork",
-        "status.phase",
-        "status.podIP",
-        "status.nominatedNodeName",
-    ],
-    rules=f"{_RULES}:POD",
-)
-register(
     core.ReplicationController,
-    "replicationcontrollers",
-    has_status=True,
-    has_scale=True,
-    short_names=["rc"],
-    fields=["status.replicas"],
-    rules=f"{_RULES}:REPLICATION_CONTROLLER",
-)
-register(
     core.ResourceQuota,
-    "resourcequotas",
-    has_status=True,
-    short_names=["quota"],
-    rules=f"{_RULES}:RESOURCE_QUOTA",
-)
-register(core.LimitRange, "limitranges", short_names=["limits"], rules=f"{_RULES}:LIMIT_RANGE")
-register(
+    core.LimitRange,
     claims.PersistentVolumeClaim,
-    "persistentvolumeclaims",
-    has_status=True,
-    short_names=["pvc"],
-    rules=f"{_RULES}:PERSISTENT_VOLUME_CLAIM",
-)
-register(core.ConfigMap, "configmaps", short_names=["cm"], rules=f"{_RULES}:CONFIG_MAP")
-register(
+    core.ConfigMap,
     core.Event,
-    "events",
-    short_names=["ev"],
-    fields=[
-        "involvedObject.kind",
-        "involvedObject.namespace",
-        "involvedObject.name",
-        "involvedObject.uid",
-        "involvedObject.apiVersion",
-        "involvedObject.resourceVersion",
-        "involvedObject.fieldPath",
-        "reason",
-        "reportingComponent",
-        "source",
-        "type",
-    ],
-    rules=f"{_RULES}:EVENT",
-)
-register(
     apps.Deployment,
-    "deployments",
-    has_status=True,
-    has_scale=True,
-    short_names=["deploy"],
-    rules=f"{_RULES}:DEPLOYMENT",
-)
-register(
     apps.ReplicaSet,
-    "replicasets",
-    has_status=True,
-    has_scale=True,
-    short_names=["rs"],
-    rules=f"{_RULES}:REPLICA_SET",
-)
-register(
     apps.StatefulSet,
-    "statefulsets",
-    has_status=True,
-    has_scale=True,
-    short_names=["sts"],
-    rules=f"{_RULES}:STATEFUL_SET",
-)
-register(
     apps.DaemonSet,
-    "daemonsets",
-    has_status=True,
-    short_names=["ds"],
-    rules=f"{_RULES}:DAEMON_SET",
-)
-register(apps.ControllerRevision, "controllerrevisions", rules=f"{_RULES}:CONTROLLER_REVISION")
-register(coordination.Lease, "leases", rules=f"{_RULES}:LEASE")
-register(
+    apps.ControllerRevision,
+    coordination.Lease,
     batch.Job,
-    "jobs",
-    has_status=True,
-    fields=["status.successful"],
-    rules=f"{_RULES}:JOB",
-)
-register(
     batch.CronJob,
-    "cronjobs",
-    has_status=True,
-    short_names=["cj"],
-    rules=f"{_RULES}:CRON_JOB",
-)
-register(
     autoscaling.HorizontalPodAutoscaler,
-    "horizontalpodautoscalers",
-    has_status=True,
-    short_names=["hpa"],
-    rules=f"{_RULES}:HORIZONTAL_POD_AUTOSCALER",
-)
-register(
     policy.PodDisruptionBudget,
-    "poddisruptionbudgets",
-    has_status=True,
-    short_names=["pdb"],
-    columns={
-        "MIN AVAILABLE": "spec.minAvailable",
-        "MAX UNAVAILABLE": "spec.maxUnavailable",
-        "ALLOWED DISRUPTIONS": "status.disruptionsAllowed",
-    },
-    rules=f"{_RULES}:POD_DISRUPTION_BUDGET",
-)
-register(
     services.Service,
-    "services",
-    has_status=True,
-    short_names=["svc"],
-    fields=["spec.clusterIP", "spec.type"],
-    rules=f"{_RULES}:SERVICE",
-)
-register(services.Endpoints, "endpoints", short_names=["ep"], rules=f"{_RULES}:ENDPOINTS")
-register(services.EndpointSlice, "endpointslices", rules=f"{_RULES}:ENDPOINT_SLICE")
-register(
+    services.Endpoints,
+    services.EndpointSlice,
     services.ServiceAccount,
-    "serviceaccounts",
-    short_names=["sa"],
-    rules=f"{_RULES}:SERVICE_ACCOUNT",
-)
+):
+    _register_built_in(_kind)

@@ -16,6 +16,7 @@ from functools import cache
 from typing import Any, Generic, TypeVar
 
 from kcm_lite.api import defaults
+from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import (
     CONTROLLER_UID,
@@ -194,6 +195,7 @@ def strategy_of(resource: Resource) -> Strategy[Any]:
     if isinstance(rules, str):
         rules = pkgutil.resolve_name(rules)
     assert isinstance(rules, Rules)
+    entry = BUILT_IN.get((resource.api_version, resource.kind))
     check = rules.check or (lambda obj: [])
     return strategy(
         resource.type,
@@ -204,7 +206,7 @@ def strategy_of(resource: Resource) -> Strategy[Any]:
         prepare_for_create=rules.prepare_for_create,
         prepare_for_update=rules.prepare_for_update,
         prepare_for_status_update=rules.prepare_for_status_update,
-        generation=rules.generation,
+        generation=rules.generation and (entry is None or entry.generation),
         grace_period=rules.grace_period,
         orphan_dependents=rules.orphan_dependents,
         unconditional_update=rules.unconditional_update,

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from kcm_lite.api.served import REMOVED, SERVED
 
+from kcm_lite.api._catalog import no_match
 from kcm_lite.api.scheme import RESOURCES
-from kcm_lite.api.served import REMOVED, SERVED, no_match
 
 
 @pytest.mark.parametrize(

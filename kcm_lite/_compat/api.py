@@ -1,0 +1,82 @@
+"""Released names for kinds and fields, derived from the catalog and the field table."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from kcm_lite.api._catalog import BUILT_IN, REMOVED_IN, APIResource
+from kcm_lite.api._conversion import from_storage_version, to_storage_version
+from kcm_lite.api.scheme import Resource
+
+if TYPE_CHECKING:
+    from kcm_lite.apiserver.extensions import Extensions
+
+SERVED = {version: tuple(sorted(k for v, k in BUILT_IN if v == version)) for version, _ in BUILT_IN}
+REMOVED: dict[str, dict[str, tuple[str, ...]]] = {}
+for (_version, _kind), _release in REMOVED_IN.items():
+    _removals = REMOVED.setdefault(_version, {})
+    _removals[_release] = (*_removals.get(_release, ()), _kind)
+
+CORE = SERVED["v1"]
+RBAC = SERVED["rbac.authorization.k8s.io/v1"]
+REVIEWS = SERVED["authorization.k8s.io/v1"]
+FLOWS = SERVED["flowcontrol.apiserver.k8s.io/v1"]
+DEVICES = SERVED["resource.k8s.io/v1"]
+WEBHOOKS = REMOVED["admissionregistration.k8s.io/v1beta1"]["1.22"]
+STORAGE = REMOVED["storage.k8s.io/v1beta1"]["1.22"]
+POLICIES = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+COUNTED = frozenset(entry.kind for entry in BUILT_IN.values() if entry.generation)
+RETURNED = frozenset(entry.kind for entry in BUILT_IN.values() if entry.returns_deleted)
+KEPT_IN = {entry[:2]: entry.storage_version for entry in BUILT_IN.values() if entry.storage_version}
+
+
+def catalog() -> Mapping[tuple[str, str], APIResource]:
+    """Return the built-in resources by API version and plural."""
+    return {entry[:2]: entry for entry in BUILT_IN.values()}
+
+
+class Custom(NamedTuple):
+    """A version of a custom resource."""
+
+    entry: APIResource
+    resource: Resource
+    version: Mapping[str, Any]
+
+
+class ServedKinds:
+    """The kinds that an API server serves."""
+
+    def __init__(self, extensions: Extensions) -> None:
+        self.extensions = extensions
+
+    def groups(self) -> dict[str, list[str]]:
+        """Return the versions of each group."""
+        return self.extensions.server.kinds.groups()
+
+    def entries(self) -> list[APIResource]:
+        """Return the discovery entries of all resources."""
+        return self.extensions.server.kinds.entries()
+
+    def at(self, api_version: str, plural: str) -> Resource | None:
+        """Return the resource for an API version and plural name, or None."""
+        return self.extensions.server.kinds.at(api_version, plural)
+
+    def custom(self) -> list[Custom]:
+        """Return the custom resources in all versions that are served."""
+        kinds = self.extensions.server.kinds
+        return [Custom(e, r, e.crd_version or {}) for r in kinds.own for e in r._served or ()]
+
+    def custom_at(self, api_version: str, plural: str) -> Custom | None:
+        """Return the custom resource for an API version and plural name, or None."""
+        return next((c for c in self.custom() if c.entry[:2] == (api_version, plural)), None)
+
+
+def to_kept(place: Any, raw: Any) -> Any:
+    """Convert a request body to the storage version."""
+    return to_storage_version(place.resource, place.api_version, raw)
+
+
+def as_asked(place: Any, found: dict[str, Any]) -> dict[str, Any]:
+    """Convert a serialized object to the requested API version."""
+    return from_storage_version(place.resource, place.api_version, found)

@@ -1,0 +1,210 @@
+"""Look up a cluster's kinds: registered classes, untyped built-in kinds and custom resources.
+
+See: k8s.io/apimachinery ``pkg/api/meta`` (RESTMapper) and k8s.io/client-go ``restmapper``.
+"""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Iterator
+from functools import cache
+from typing import Any
+
+from kcm_lite.api._catalog import BUILT_IN, APIResource
+from kcm_lite.api.errors import Cause
+from kcm_lite.api.fields import Reading, check_fields
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.plaindefaults import DEFAULTS, defaulting
+from kcm_lite.api.scalars import DecodeError
+from kcm_lite.api.scheme import (
+    BY_KIND,
+    BY_NAME,
+    RESOURCES,
+    Resource,
+    Rules,
+    Signal,
+    define,
+    tell_of_new_kinds,
+)
+from kcm_lite.api.serial import encode
+from kcm_lite.api.validation.field import forbidden, invalid
+from kcm_lite.api.validation.meta import new, updated
+from kcm_lite.api.validation.stored import name_rule, validate_rest
+
+_BY_PLURAL = {(entry.api_version, entry.plural): entry for entry in BUILT_IN.values()}
+
+
+class Kinds:
+    """The kinds that one cluster serves.
+
+    A lookup accepts any served version and returns the resource of the storage version, or None.
+    Iteration yields only the kinds that can have objects: the registered ones, and `own`.
+
+    Attributes:
+        own: The cluster's custom resources, and the untyped built-in kinds that it has used.
+    """
+
+    def __init__(self) -> None:
+        self.own: list[Resource] = []
+        self._waiting: list[weakref.ref[Signal]] = []
+
+    def __iter__(self) -> Iterator[Resource]:
+        yield from RESOURCES
+        yield from self.own
+
+    def find(self, api_version: str, kind: str) -> Resource | None:
+        """Look up the kind of a manifest or an owner reference."""
+        key = api_version, kind
+        if key in BY_KIND:
+            return BY_KIND[key]
+        for resource in self.own:
+            versions = (resource.api_version, *(e.api_version for e in resource._served or ()))
+            if resource.kind == kind and api_version in versions:
+                return resource
+        if (entry := BUILT_IN.get(key)) is None:
+            return None
+        return self.find(entry.storage_version, kind) if entry.storage_version else _untyped(entry)
+
+    def at(self, api_version: str, plural: str) -> Resource | None:
+        """Look up the resource in a URL path."""
+        entry = self.entry_at(api_version, plural)
+        return self.find(api_version, entry.kind) if entry else None
+
+    def named(self, name: str) -> Resource | None:
+        """Look up a name as kubectl does, ignoring case.
+
+        The name is a kind, or a plural, singular or short name. It can be qualified, as in
+        ``deploy.apps`` or ``deployments.v1.apps``, and the group can be cut short. If it is
+        ambiguous, registered kinds take precedence, and then full names over short names.
+        """
+        name = name.lower()
+        if name in BY_NAME:
+            return BY_NAME[name]
+        name, _, qualifier = name.partition(".")
+        entries = self.entries()
+        matches = [e for e in entries if name in (e.plural, e.singular, e.kind.lower()) and name]
+        matches += [e for e in entries if name in e.short_names]
+        if qualifier:
+            version, _, group = qualifier.partition(".")
+            api_version = f"{group}/{version}" if group else version
+            exact = [e for e in matches if e.group == qualifier or e.api_version == api_version]
+            matches = exact or [e for e in matches if e.group.startswith(qualifier)]
+        return self.find(matches[0].api_version, matches[0].kind) if matches else None
+
+    def entries(self) -> list[APIResource]:
+        """Return every served version of every kind, in discovery order."""
+        return [*BUILT_IN.values(), *self._custom_entries()]
+
+    def entry_at(self, api_version: str, plural: str) -> APIResource | None:
+        """Return how the resource in a URL path is served, or None if it is not."""
+        key = api_version, plural
+        custom = (e for e in self._custom_entries() if (e.api_version, e.plural) == key)
+        return _BY_PLURAL.get(key) or next(custom, None)
+
+    def groups(self) -> dict[str, list[str]]:
+        """Return the versions of each API group in discovery order. The core group is ""."""
+        groups: dict[str, list[str]] = {}
+        for api_version in dict.fromkeys(entry.api_version for entry in self.entries()):
+            group, _, version = api_version.rpartition("/")
+            groups.setdefault(group, []).append(version)
+        return groups
+
+    def _custom_entries(self) -> Iterator[APIResource]:
+        for resource in self:
+            if resource._served is not None:
+                yield from resource._served
+            elif (resource.api_version, resource.plural) not in _BY_PLURAL:
+                yield entry_of(resource)
+
+    def add(self, resource: Resource) -> None:
+        """Add a kind to the cluster, unless it is already present."""
+        registered = BY_KIND.get((resource.api_version, resource.kind)) is resource
+        if registered or any(other is resource for other in self.own):
+            return
+        self.own.append(resource)
+        for ref in self._waiting:
+            if (signal := ref()) is not None:
+                signal.set()
+
+    def remove(self, resource: Resource) -> None:
+        """Remove a kind from the cluster."""
+        self.own = [other for other in self.own if other is not resource]
+
+    def tell(self, signal: Signal) -> None:
+        """Set ``signal`` whenever a kind is added. Only a weak reference to it is kept."""
+        tell_of_new_kinds(signal)
+        self._waiting.append(weakref.ref(signal))
+
+
+def entry_of(resource: Resource) -> APIResource:
+    """Describe a kind that is defined in Python."""
+    subresources = {"scale": resource.has_scale, "status": resource.has_status}
+    return APIResource(
+        resource.api_version,
+        resource.plural,
+        resource.kind,
+        resource.namespaced,
+        resource.short_names,
+        subresources=tuple(name for name, enabled in subresources.items() if enabled),
+        selectable_fields=resource.fields,
+    )
+
+
+# --- built-in kinds without a class --------------------------------------------------------------
+
+
+def plain(api_version: str, kind: str) -> Resource | None:
+    """Return the resource of an untyped built-in kind, or None if it is unknown or has a class."""
+    key = api_version, kind
+    return _untyped(BUILT_IN[key]) if key in BUILT_IN and key not in BY_KIND else None
+
+
+@cache
+def _untyped(entry: APIResource) -> Resource:
+    return define(
+        entry.kind,
+        entry.api_version,
+        entry.plural,
+        namespaced=entry.namespaced,
+        has_status="status" in entry.subresources,
+        short_names=entry.short_names,
+        fields=entry.selectable_fields,
+        rules=_rules(entry),
+    )
+
+
+def _rules(entry: APIResource) -> Rules[Any] | str:
+    kind = entry.kind
+    if kind == "CustomResourceDefinition":
+        return "kcm_lite.api.customresources:DEFINITION"
+
+    def check(obj: OpenObject) -> list[Cause]:
+        raw = encode(obj)
+        missing = [_cause(error) for error in check_fields(raw, Reading(complete=True))]
+        return missing or validate_rest(raw, obj.metadata)
+
+    rule = name_rule(entry.api_version, kind)
+    return Rules(
+        default=defaulting(DEFAULTS[kind]) if kind in DEFAULTS else None,
+        validate=new(check, namespaced=entry.namespaced, rule=rule),
+        validate_update=updated(check, *((_validate_secret_update,) if kind == "Secret" else ())),
+    )
+
+
+def _cause(error: DecodeError) -> Cause:
+    """Convert an error from the field table into a validation cause."""
+    unsupported = error.problem.startswith("Unsupported value")
+    reason = "FieldValueNotSupported" if unsupported else "FieldValueRequired"
+    return Cause(reason=reason, message=error.problem, field=error.path)
+
+
+def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
+    """Reject a change to a Secret's type, or to the data or flag of an immutable Secret."""
+    causes = []
+    if new.extra.get("type") != old.extra.get("type"):
+        causes.append(invalid("type", new.extra.get("type"), "field is immutable"))
+    if old.extra.get("immutable"):
+        for field in ("immutable", "data"):
+            if new.extra.get(field) != old.extra.get(field):
+                causes.append(forbidden(field, "field is immutable when `immutable` is set"))
+    return causes
