@@ -125,7 +125,7 @@ def restarts(row: Row) -> str:
 
 def readiness_gates(row: Row) -> str:
     """Return the passed and total numbers of a pod's readiness gates."""
-    gates = row.all(".spec.readinessGates[*].conditionType")
+    gates = [gate["conditionType"] for gate in row.get("spec.readinessGates")]
     return f"{sum(has_condition(row.obj, gate) for gate in gates)}/{len(gates)}" if gates else NONE
 
 
@@ -153,11 +153,10 @@ def pod_status(pod: Pod) -> str:
 
 def _init_status(pod: Pod) -> str:
     """Return the progress of the init containers, or an empty string if they have finished."""
-    sidecars = _sidecars(pod)
     for i, status in enumerate(pod.status.init_container_statuses):
         terminated, waiting = status.state.terminated, status.state.waiting or {}
         if (terminated is not None and terminated.exit_code == 0) or (
-            status.name in sidecars and status.started
+            status.started and status.name in _sidecars(pod)
         ):
             continue
         if terminated is not None:

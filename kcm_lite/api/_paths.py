@@ -1,14 +1,14 @@
 """Look up values by field path, in objects or in their wire format.
 
 Field selectors use dotted paths, CRD printer columns use JSONPath, and scenarios have a notation of
-their own. Each is parsed into steps, which `find` follows.
+their own. Each is parsed into steps, which `follow` takes.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, lru_cache
 from typing import Any
 
@@ -24,30 +24,29 @@ OLDER = {"status.successful": "status.succeeded"}
 
 
 @cache
-def _attributes(struct: type[msgspec.Struct]) -> dict[str, str]:
-    """Map a type's JSON field names to its Python attribute names."""
-    return dict(zip(struct.__struct_encode_fields__, struct.__struct_fields__, strict=True))
+def _attributes(cls: type) -> dict[str, str]:
+    """Map a struct's JSON field names to its Python attribute names. Other types have none."""
+    if not issubclass(cls, msgspec.Struct):
+        return {}
+    return dict(zip(cls.__struct_encode_fields__, cls.__struct_fields__, strict=True))
 
 
-def find(value: Any, steps: Sequence[Step]) -> list[Any]:
-    """Return every value that the steps lead to. Null counts as missing."""
-    remaining = iter(steps)
-    for step in remaining:
+def follow(value: Any, steps: Iterable[Step]) -> Any:
+    """Return the value that the steps lead to, or None. A predicate selects its first match."""
+    for step in steps:
         if isinstance(step, str):
-            if isinstance(value, msgspec.Struct):
-                if attribute := _attributes(type(value)).get(step):
-                    value = getattr(value, attribute)
-                    continue
-                value = getattr(value, "extra", None)
-            value = value.get(step) if isinstance(value, Mapping) else None
+            if attribute := _attributes(value.__class__).get(step):
+                value = getattr(value, attribute)
+            else:
+                fields = getattr(value, "extra", value)
+                value = fields.get(step) if isinstance(fields, Mapping) else None
         elif not isinstance(value, list | tuple):
-            return []
+            return None
         elif isinstance(step, int):
             value = value[step] if -len(value) <= step < len(value) else None
         else:
-            rest = tuple(remaining)
-            return [found for item in filter(step, value) for found in find(item, rest)]
-    return [] if value is None else [value]
+            value = next(filter(step, value), None)
+    return value
 
 
 # ---- dotted paths
@@ -60,8 +59,7 @@ def _split(path: str) -> Sequence[str]:
 
 def value_at(value: Any, path: str) -> Any:
     """Return the value at a path such as ``spec.nodeName``, or None if it is missing."""
-    found = find(value, _split(path))
-    return found[0] if found else None
+    return follow(value, _split(path))
 
 
 def has_field(empty: msgspec.Struct, path: str) -> bool:
@@ -91,7 +89,15 @@ def jsonpath(value: Any, path: str) -> list[Any]:
     A path with unsupported syntax matches nothing.
     """
     steps = _parse(path)
-    return [] if steps is None else find(value, steps)
+    if steps is None:
+        return []
+    found = [value]
+    for step in steps:
+        if callable(step):  # in JSONPath, a filter selects every match
+            found = [item for v in found if isinstance(v, list | tuple) for item in v if step(item)]
+        else:
+            found = [follow(v, (step,)) for v in found]
+    return [v for v in found if v is not None]
 
 
 @lru_cache(maxsize=1024)
@@ -106,7 +112,7 @@ def _parse(path: str) -> Sequence[Step] | None:
 def _step(match: re.Match[str]) -> Step:
     if match["key"]:
         key, expected = match["key"].split("."), _literal(match["value"])
-        return lambda item: expected in find(item, key)
+        return lambda item: bool(follow(item, key) == expected)
     if match["index"] == "*":
         return lambda item: True
     if match["index"]:

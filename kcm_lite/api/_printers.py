@@ -157,7 +157,7 @@ def _containers(template: str, priority: int = 1) -> tuple[Column, Column]:
 # ---- built-in kinds. Some numeric columns have the type "string", as they do upstream.
 
 NAME = Column("Name", lambda row: row.obj.metadata.name, format="name")
-AGE = Column("Age", lambda row: row.since(row.obj.metadata.creation_timestamp))
+AGE = Column("Age", lambda row: cells.age(row.obj.metadata.creation_timestamp, row.now))
 
 DEFAULT = (NAME, Column("Created At", _field("metadata.creationTimestamp"), "date"))
 """The columns of a built-in kind that `BUILT_IN` does not list."""
@@ -367,9 +367,9 @@ _COLUMNS: Mapping[str, Sequence[Column]] = {
         Column("Status", lambda row: cells.pod_status(row.obj)),
         Column("Restarts", cells.restarts),
         AGE,
-        _wide("IP", _field("status.podIP", NONE)),
-        _wide("Node", _field("spec.nodeName", NONE)),
-        _wide("Nominated Node", _field("status.nominatedNodeName", NONE)),
+        _wide("IP", lambda row: row.obj.status.pod_ip or NONE),
+        _wide("Node", lambda row: row.obj.spec.node_name or NONE),
+        _wide("Nominated Node", lambda row: row.obj.status.nominated_node_name or NONE),
         _wide("Readiness Gates", cells.readiness_gates),
     ),
     "PodDisruptionBudget": (

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._paths import find
+from kcm_lite.api._paths import follow
 from kcm_lite.sim.input.check import Problem, show
 
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")
@@ -34,11 +34,7 @@ def steps_of(text: str, path: str, problems: list[Problem]) -> list[Step]:
 
 def walk(value: Any, steps: Iterable[Step]) -> Any:
     """Return the value at a path in a JSON document, or None if it is missing."""
-    for step in steps:
-        # Take one step at a time, because [key=value] selects only the first matching item.
-        found = find(value, [_item_with(*step) if isinstance(step, tuple) else step])
-        value = found[0] if found else None
-    return value
+    return follow(value, (_item_with(*s) if isinstance(s, tuple) else s for s in steps))
 
 
 def _item_with(key: str, expected: str) -> Callable[[Any], bool]:
