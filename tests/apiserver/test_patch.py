@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api.apps import ReplicaSet
-from kcm_lite.api.catalog import catalog
 from kcm_lite.api.core import ConfigMap, Container, Pod, PodSpec
 from kcm_lite.api.errors import BadRequest, Conflict, Invalid, NotFound
 from kcm_lite.api.meta import Object, OwnerReference, replace
@@ -241,7 +241,7 @@ def test_strategic_patches_that_make_no_sense(patch: Any, message: str) -> None:
 
 def list_fields() -> list[tuple[str, Any]]:
     """Return every list field that a built-in kind can contain, with the type that declares it."""
-    types = [type_of(entry.api_version, entry.kind) for entry in catalog().values()]
+    types = [type_of(entry.api_version, entry.kind) for entry in BUILT_IN.values()]
     for name in types:
         types += sorted({f.kind.lstrip("[]{}") for f in fields_of(name).values()} - {*types})
     return [(name, f) for name in types for f in fields_of(name).values() if f.kind[:2] == "[]"]

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from kcm_lite import Cluster
-from kcm_lite.api.catalog import catalog
+from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api.serial import encode
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
@@ -123,7 +123,7 @@ def test_a_patch_replaces_the_selector_of_a_disruption_budget(api, namespace):
 
 def test_the_columns_of_every_kind(servers):
     ours, real = {}, {}
-    for entry in catalog().values():
+    for entry in BUILT_IN.values():
         # A real server answers for ComponentStatus by probing other components.
         if entry.kind in {*NEW_COLUMNS, "ComponentStatus"}:
             continue
