@@ -6,14 +6,12 @@ python examples/own_controller.py
 from typing import ClassVar
 
 from kcm_lite.api.core import Container, Pod, PodSpec
-from kcm_lite.api.errors import NotFound
-from kcm_lite.api.meta import Object, ObjectMeta, Struct, object_key, replace, split_key
+from kcm_lite.api.meta import Object, ObjectMeta, Struct, replace
 from kcm_lite.api.scheme import Rules, register
 from kcm_lite.api.validation.field import required
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.controllers.registry import ControllerContext, Run, new_client, register_controller
+from kcm_lite.controllers.registry import register_controller
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import new_controller_ref
-from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.sim.cluster import Cluster
 
 
@@ -50,36 +48,25 @@ def pod_for(task: Task) -> Pod:
 
 
 def build(context: ControllerContext) -> Run:
-    """Build the controller: its informers, work queue, event handlers and sync function."""
-    client, clock = new_client(context, "task-controller"), context.clock
-    tasks, pods = context.informers.informer(Task), context.informers.informer(Pod)
-    queue = RateLimitingQueue[str]("task", clock=clock, trace=context.trace)
-
-    def see(obj: Object, is_initial: bool = False) -> None:
-        queue.add(object_key(obj))  # a pod has the same key as its Task
-
-    tasks.add_event_handler(see, lambda old, new: see(new))
-    pods.add_event_handler(see, lambda old, new: see(new))
+    """Build the controller, which syncs a Task whenever the Task or its pod changes."""
+    loop = ControlLoop(context, "task-controller")
+    tasks = loop.reconciles(Task)
+    pods = loop.owns(Pod)
 
     async def sync(key: str) -> None:
-        try:
-            task = tasks.lister().get(*split_key(key))
-        except NotFound:
+        task = tasks.indexer.get(key)
+        if task is None:
             return  # deleted: the garbage collector deletes the pod
         pod = pods.indexer.get(key)
         if pod is None:
-            await client.create(pod_for(task))
+            loop.decide(key, "create", "the Task has no pod")
+            await loop.client.create(pod_for(task))
         elif pod.status.phase != task.status.phase:
-            await client.update_status(replace(task, status=TaskStatus(phase=pod.status.phase)))
+            status = TaskStatus(phase=pod.status.phase)
+            await loop.client.update_status(replace(task, status=status))
 
-    async def run() -> None:
-        await tasks.processor.synced.wait()
-        await pods.processor.synced.wait()
-        start_workers(
-            queue, sync, 1, clock=clock, trace=context.trace, controller="task-controller"
-        )
-
-    return run
+    loop.add_workers(sync)
+    return loop.run
 
 
 register_controller("task-controller", build, kind=Task, queue="task")

@@ -13,13 +13,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import ClassVar
 
-from kcm_lite import (
-    EventRecorder,
-    RateLimitingQueue,
-    UIDTrackingControllerExpectations,
-    cli,
-    start_workers,
-)
+from kcm_lite import UIDTrackingControllerExpectations, cli
 from kcm_lite.api.core import ConfigMap, Container, Pod, PodSpec
 from kcm_lite.api.errors import AlreadyExists, Conflict, NotFound, StatusError
 from kcm_lite.api.meta import (
@@ -34,7 +28,8 @@ from kcm_lite.api.meta import (
 )
 from kcm_lite.api.scheme import Rules, register
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.controllers.registry import ControllerContext, new_client, register_controller
+from kcm_lite.controllers.registry import register_controller
+from kcm_lite.reconcile.loop import ControllerContext, ControlLoop
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import (
     POD_CONTROLLER_INDEX,
@@ -108,26 +103,17 @@ class FleetController:
     """Calls a reconcile function whenever a Fleet or one of its pods changes."""
 
     def __init__(self, context: ControllerContext, reconcile: Reconcile) -> None:
-        self.context = context
         self.reconcile = reconcile
-        self.client = new_client(context, NAME)
-        self.recorder = EventRecorder(self.client, context.clock, NAME)
-        self.queue = RateLimitingQueue[str]("fleet", clock=context.clock, trace=context.trace)
-        self.expectations = UIDTrackingControllerExpectations(context.clock)
-        self.fleets = context.informers.informer(Fleet)
-        self.fleets.add_event_handler(
-            lambda fleet, initial: self.queue.add(object_key(fleet)),
-            lambda old, new: self.queue.add(object_key(new)),
-            self.fleet_deleted,
-        )
-        self.pods = context.informers.informer(Pod)
+        self.loop = ControlLoop(context, NAME, queue="fleet")
+        self.client = self.loop.client
+        self.fleets = self.loop.reconciles(Fleet)
+        self.pods = self.loop.owns(Pod)
         self.pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})
-        self.pods.add_event_handler(self.pod_added, self.pod_updated, self.pod_deleted)
+        self.loop.add_workers(self.sync, WORKERS)
 
-    async def run(self) -> None:
-        await self.context.informers.wait_for_cache_sync()
-        clock, trace = self.context.clock, self.context.trace
-        start_workers(self.queue, self.sync, WORKERS, clock=clock, trace=trace, controller=NAME)
+        self.expectations = UIDTrackingControllerExpectations(context.clock)
+        self.fleets.add_event_handler(on_delete=self.fleet_deleted)
+        self.pods.add_event_handler(self.pod_added, self.pod_updated, self.pod_deleted)
 
     async def sync(self, key: str) -> None:
         if fleet := self.fleets.indexer.get(key):
@@ -138,26 +124,18 @@ class FleetController:
         owned = filter_pods_by_owner(self.pods.indexer, fleet, orphans=False)
         return filter_active_pods(owned)
 
-    def enqueue_owner(self, pod: Pod) -> None:
-        if ref := fleet_ref(pod):
-            self.queue.add(f"{pod.metadata.namespace}/{ref.name}")
-
     def pod_added(self, pod: Pod, initial: bool) -> None:
         if ref := fleet_ref(pod):
             self.expectations.creation_observed(ref.uid)
-        self.enqueue_owner(pod)
 
     def pod_updated(self, old: Pod, new: Pod) -> None:
         if new.metadata.deletion_timestamp:  # A graceful deletion starts as an update.
             self.pod_deleted(new)
-        self.enqueue_owner(old)  # The owner may have changed.
-        self.enqueue_owner(new)
 
     def pod_deleted(self, deleted: Pod | Tombstone[Pod]) -> None:
         pod = last_state(deleted)
         if ref := fleet_ref(pod):
             self.expectations.deletion_observed(ref.uid, object_key(pod))
-        self.enqueue_owner(pod)
 
     def fleet_deleted(self, deleted: Fleet | Tombstone[Fleet]) -> None:
         self.expectations.delete_expectations(last_state(deleted).metadata.uid)
@@ -166,7 +144,7 @@ class FleetController:
 def register_fleet_controller(name: str, reconcile: Reconcile) -> None:
     register_controller(
         name,
-        lambda context: FleetController(context, reconcile).run,
+        lambda context: FleetController(context, reconcile).loop.run,
         agent=NAME,
         kind=Fleet,
         queue="fleet",
@@ -239,7 +217,7 @@ async def update_status(c: FleetController, fleet: Fleet) -> None:
         message=f"{ready} ready, {desired} desired",
         observed_generation=fleet.metadata.generation,
     )
-    now = c.context.clock.timestamp()
+    now = c.loop.clock.timestamp()
     status = replace(
         fleet.status,
         observed_generation=fleet.metadata.generation,
@@ -329,10 +307,10 @@ async def reconcile(c: FleetController, fleet: Fleet) -> None:
             errors.append(error)
             # Losing a race with another writer is routine, so it needs no warning.
             if not isinstance(error, Conflict | AlreadyExists):
-                c.recorder.event(fleet, "Warning", "ReconcileFailed", str(error))
+                c.loop.recorder.event(fleet, "Warning", "ReconcileFailed", str(error))
     if errors:
         raise errors[0]  # The worker requeues the key with exponential backoff.
-    c.queue.add_after(object_key(fleet), REQUEUE_SECONDS)
+    c.loop.queue.add_after(object_key(fleet), REQUEUE_SECONDS)
 
 
 MANAGER_FLAGS = [

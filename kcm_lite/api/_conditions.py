@@ -37,4 +37,8 @@ def has_condition(obj: _HasConditions, type: str, status: str = "True") -> bool:
 
 def is_ready(obj: _HasConditions) -> bool:
     """Return whether the Ready condition of a pod or node is True."""
-    return has_condition(obj, "Ready")
+    # This runs for every pod in most syncs, so it avoids the calls that has_condition makes.
+    for condition in obj.status.conditions:
+        if condition.type == "Ready":
+            return condition.status == "True"
+    return False

@@ -16,8 +16,9 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "pvc-protection-controller"
 POD_CLAIM_INDEX = "podClaim"
@@ -74,9 +75,7 @@ async def is_used(cp: ClaimProtection, key: str) -> bool:
 
 def decide(cp: ClaimProtection, key: str, what: str, reason: str) -> None:
     """Record in the trace why a PVC is kept or released."""
-    if cp.trace is not None and cp.trace.detail:
-        subject = f"{PersistentVolumeClaim.KIND}/{key}"
-        cp.trace.write(Decision(cp.clock.time(), AGENT, key, what, subject, reason))
+    record_decision(cp, AGENT, key, what, reason, f"PersistentVolumeClaim/{key}")
 
 
 def _needs_sync(claim: PersistentVolumeClaim) -> bool:

@@ -12,13 +12,14 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import Conflict, NotFound, StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
 from kcm_lite.api.kinds import Kinds
-from kcm_lite.api.meta import Condition, Object, OwnerReference, controller_of, object_key, replace
+from kcm_lite.api.meta import Condition, OwnerReference, controller_of, object_key, replace
 from kcm_lite.api.policy import (
     SYNC_FAILED,
     PodDisruptionBudget,
@@ -32,10 +33,12 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._owners import resolve_owner
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "disruption-controller"
 QUEUE = "disruption"
@@ -223,12 +226,8 @@ async def update_status(
     status = with_condition(status, dc.clock.timestamp())
     if status == pdb.status:
         return
-    if dc.trace is not None and dc.trace.detail:
-        key, reason = (
-            object_key(pdb),
-            f"{healthy} healthy pods, {desired} needed: {allowed} can be evicted",
-        )
-        dc.trace.write(Decision(dc.clock.time(), AGENT, key, "budget", key, reason))
+    reason = f"{healthy} healthy pods, {desired} needed: {allowed} can be evicted"
+    record_decision(dc, AGENT, object_key(pdb), "budget", reason)
     await dc.client.update_status(replace(pdb, status=status))
 
 
@@ -237,13 +236,11 @@ async def update_status(
 
 def stale_condition(pod: Pod) -> Condition | None:
     """Return a pod's DisruptionTarget condition if it is true but the pod is not terminating."""
-    for condition in pod.status.conditions:
-        if condition.type == DISRUPTION_TARGET:
-            if pod.metadata.deletion_timestamp is not None or is_pod_terminal(pod):
-                return None
-            by_kubelet = condition.reason == "TerminationByKubelet"
-            return condition if condition.status == "True" and not by_kubelet else None
-    return None
+    condition = find_condition(pod.status.conditions, DISRUPTION_TARGET)
+    if condition is None or pod.metadata.deletion_timestamp is not None or is_pod_terminal(pod):
+        return None
+    by_kubelet = condition.reason == "TerminationByKubelet"
+    return condition if condition.status == "True" and not by_kubelet else None
 
 
 async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
@@ -334,24 +331,17 @@ def _cached_scale(
     dc: DisruptionController, ref: OwnerReference, namespace: str
 ) -> tuple[str, int] | None:
     """Look up an owner's scale in the caches. A ReplicaSet resolves to its Deployment, if any."""
-    key = f"{namespace}/{ref.name}"
-    if ref.kind == "ReplicationController":
-        return _scale(dc.controllers.indexer.get(key), ref)
-    if ref.kind == "StatefulSet":
-        return _scale(dc.stateful_sets.indexer.get(key), ref)
-    if ref.kind != "ReplicaSet" or (rs := dc.sets.indexer.get(key)) is None:
+    owner: ReplicationController | StatefulSet | ReplicaSet | Deployment | None = (
+        resolve_owner(dc.controllers, namespace, ref)
+        or resolve_owner(dc.stateful_sets, namespace, ref)
+        or resolve_owner(dc.sets, namespace, ref)
+    )
+    above = controller_of(owner) if isinstance(owner, ReplicaSet) else None
+    if above is not None and above.kind == Deployment.KIND:
+        owner = resolve_owner(dc.deployments, namespace, above)
+    if owner is None:
         return None
-    above = controller_of(rs)
-    if rs.metadata.uid == ref.uid and above is not None and above.kind == "Deployment":
-        return _scale(dc.deployments.indexer.get(f"{namespace}/{above.name}"), above)
-    return _scale(rs, ref)
-
-
-def _scale(obj: Object | None, ref: OwnerReference) -> tuple[str, int] | None:
-    if obj is None or obj.metadata.uid != ref.uid:
-        return None
-    replicas = getattr(obj.spec, "replicas", None)  # type: ignore[attr-defined]
-    return ref.uid, 1 if replicas is None else replicas
+    return owner.metadata.uid, 1 if owner.spec.replicas is None else owner.spec.replicas
 
 
 # ---- event handlers and startup

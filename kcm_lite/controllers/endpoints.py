@@ -30,6 +30,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -45,7 +46,7 @@ from kcm_lite.reconcile.servicepods import (
     pods_of,
     services_to_update,
 )
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 # ---- grouping addresses by port
 
@@ -280,10 +281,9 @@ async def write(
         reason = f"FailedTo{verb.title()}Endpoint"
         ec.recorder.event(new, "Warning", reason, f"Failed to {verb} {what} {key}: {error}")
         raise
-    if ec.trace is not None and ec.trace.detail:
-        ready, waiting = _counts(new.subsets)
-        text = f"{ready} ready, {waiting} not ready"
-        ec.trace.write(Decision(ec.clock.time(), AGENT, key, "addresses", key, text))
+    ready, waiting = _counts(new.subsets)
+    text = f"{ready} ready, {waiting} not ready"
+    record_decision(ec, AGENT, key, "addresses", text)
 
 
 async def forget(ec: EndpointsController, key: str) -> None:

@@ -26,9 +26,10 @@ from kcm_lite.client.ratelimit import (
 )
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "namespace-controller"
 
@@ -103,9 +104,8 @@ async def finalize(nc: NamespaceController, namespace: Namespace) -> None:
         except Conflict:
             namespace = await nc.client.get(Namespace, "", name)
             continue
-        if nc.trace is not None and nc.trace.detail:
-            what = f"it is empty; remaining finalizers: {', '.join(others) or 'none'}"
-            nc.trace.write(Decision(nc.clock.time(), AGENT, name, "finalizer", name, what))
+        what = f"it is empty; remaining finalizers: {', '.join(others) or 'none'}"
+        record_decision(nc, AGENT, name, "finalizer", what)
         return
 
 
@@ -179,8 +179,7 @@ async def delete_all_of(
     told = f"{len(items)} {kind.plural} remain"
     if finalizers:
         told += f", with finalizers {', '.join(finalizers)}"
-    if nc.trace is not None and nc.trace.detail:
-        nc.trace.write(Decision(nc.clock.time(), AGENT, name, "wait", name, told))
+    record_decision(nc, AGENT, name, "wait", told)
     if not (seconds or finalizers):
         group, _, version = f"/{kind.api_version}".rpartition("/")
         gvr = f"{group.removeprefix('/')}/{version}, Resource={kind.plural}"

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, object_key, replace
@@ -18,11 +19,12 @@ from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, patch_pod_status, update_pod_condition
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.reconcile.ticks import Ticks
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "pod-garbage-collector"
 PERIOD = 20.0
@@ -128,7 +130,7 @@ def is_on_dead_node(gcc: PodGCController, pod: Pod) -> bool:
     return (
         node is not None
         and any(t.key == OUT_OF_SERVICE for t in node.spec.taints)
-        and not any(c.type == "Ready" and c.status == "True" for c in node.status.conditions)
+        and not is_ready(node)
     )
 
 
@@ -173,9 +175,7 @@ async def force(
     Failed requests are retried in the next collection.
     """
     meta, status = pod.metadata, pod.status
-    if gcc.trace is not None and gcc.trace.detail:
-        key = object_key(pod)
-        gcc.trace.write(Decision(gcc.clock.time(), AGENT, key, "collected", key, why))
+    record_decision(gcc, AGENT, object_key(pod), "collected", why)
     try:
         if status.phase not in TERMINAL:
             status = replace(status, phase="Failed", observed_generation=meta.generation)

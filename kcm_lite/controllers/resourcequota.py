@@ -23,9 +23,10 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "resourcequota-controller", "resourcequota_primary"
 PAUSE = 0.001
@@ -62,9 +63,8 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
     if status == quota.status:
         return
     await qc.client.update_status(replace(quota, status=status))
-    if qc.trace is not None and qc.trace.detail:
-        used = ", ".join(f"{name} {amount}" for name, amount in status.used.items())
-        qc.trace.write(Decision(qc.clock.time(), AGENT, key, "count", key, used or "nothing"))
+    used = ", ".join(f"{name} {amount}" for name, amount in status.used.items())
+    record_decision(qc, AGENT, key, "count", used or "nothing")
 
 
 def objects_of(qc: QuotaController, namespace: str) -> Iterator[Object]:

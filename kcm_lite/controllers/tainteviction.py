@@ -21,6 +21,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run, new_client
 from kcm_lite.reconcile.podstatus import (
     DISRUPTION_TARGET,
@@ -29,7 +30,7 @@ from kcm_lite.reconcile.podstatus import (
     patch_pod_status,
     update_pod_condition,
 )
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -265,8 +266,7 @@ def record(tc: TaintEvictionController, key: str, what: str) -> None:
 
 def tell(tc: TaintEvictionController, key: str, reason: str) -> None:
     """Record in the trace why a pod is or is not evicted."""
-    if tc.trace is not None and tc.trace.detail:
-        tc.trace.write(Decision(tc.clock.time(), NAME, key, "eviction", key, reason))
+    record_decision(tc, NAME, key, "eviction", reason)
 
 
 # ---- startup

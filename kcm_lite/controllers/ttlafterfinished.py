@@ -20,8 +20,9 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Histogram, exponential_buckets
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 
 # %% book/08_job.ipynb#c6fa3dbb
@@ -109,8 +110,7 @@ def expires_at(job: Job) -> datetime:
 
 def decide(tc: TTLController, key: str, reason: str) -> None:
     """Record a TTL decision in the trace."""
-    if tc.trace is not None and tc.trace.detail:
-        tc.trace.write(Decision(tc.clock.time(), AGENT, key, "ttl", key, reason))
+    record_decision(tc, AGENT, key, "ttl", reason)
 
 
 # %% book/08_job.ipynb#3b71aba6

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
+from kcm_lite.api._conditions import find_condition, is_ready
 from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Object, OwnerReference, controller_of
@@ -39,18 +40,12 @@ def is_pod_terminating(pod: Pod) -> bool:
 # %% book/91_pods.ipynb#f6c55cfa
 def pod_ready_condition(pod: Pod) -> Condition | None:
     """Return the pod's Ready condition (the first, if there are several)."""
-    for condition in pod.status.conditions:
-        if condition.type == "Ready":
-            return condition
-    return None
+    return find_condition(pod.status.conditions, "Ready")
 
 
 def is_pod_ready(pod: Pod) -> bool:
     """Return whether the pod's Ready condition is True."""
-    for condition in pod.status.conditions:
-        if condition.type == "Ready":
-            return condition.status == "True"
-    return False
+    return is_ready(pod)
 
 
 def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:

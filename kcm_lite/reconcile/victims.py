@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import cmp_to_key
@@ -196,20 +196,29 @@ def ranks_of_pods_on_same_node(pods: Iterable[Pod], related: Iterable[Pod]) -> l
     return [on_node[pod.spec.node_name] for pod in pods]
 
 
-def get_pods_to_delete(
-    pods: Sequence[Pod], related: Iterable[Pod], diff: int, rules: VictimRules
+def select_pods_to_delete(
+    pods: Sequence[Pod],
+    related: Iterable[Pod],
+    diff: int,
+    rules: VictimRules,
+    on_sorted: Callable[[list[Candidate]], None] | None = None,
 ) -> list[Pod]:
     """Choose ``diff`` pods to delete. Sorting is skipped if all pods are to be deleted.
+
+    Upstream calls this function ``getPodsToDelete``.
 
     Args:
         pods: The ReplicaSet's active pods. There must be at least ``diff`` of them.
         related: The pods of all ReplicaSets with the same controller, including ``pods``.
         diff: The number of excess pods.
         rules: See `VictimRules`.
+        on_sorted: Receives all candidates in deletion order, to explain the choice.
     """
     if diff >= len(pods):
         return list(pods)
     order = order_of_victims(candidates(pods, ranks_of_pods_on_same_node(pods, related), rules))
+    if on_sorted is not None:
+        on_sorted(order)
     return [candidate.pod for candidate in order[:diff]]
 
 

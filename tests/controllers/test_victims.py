@@ -18,12 +18,12 @@ from kcm_lite.reconcile.victims import (
     candidates,
     compare,
     deletion_cost,
-    get_pods_to_delete,
     logarithmic_rank,
     max_container_restarts,
     order_of_victims,
     ranks_of_pods_on_same_node,
     reason,
+    select_pods_to_delete,
 )
 
 NOW = datetime(2026, 1, 1, 12, tzinfo=UTC)
@@ -197,8 +197,8 @@ def test_ranks_are_whole_powers_of_two(age: int, rank: int) -> None:
 
 def test_when_all_go_the_order_is_that_of_the_cache() -> None:
     pods = [pod("b"), pod("a", ready=None)]
-    assert get_pods_to_delete(pods, [], 2, RULES) == pods
-    assert [p.metadata.name for p in get_pods_to_delete(pods, [], 1, RULES)] == ["a"]
+    assert select_pods_to_delete(pods, [], 2, RULES) == pods
+    assert [p.metadata.name for p in select_pods_to_delete(pods, [], 1, RULES)] == ["a"]
 
 
 PODS = st.lists(
@@ -231,7 +231,7 @@ def test_no_victim_is_more_useful_than_a_survivor(pods: list[Pod], diff: int) ->
     for victim in order[:diff]:
         assert all(worth(victim) <= worth(kept) for kept in order[diff:])
     if diff < len(pods):
-        assert get_pods_to_delete(pods, pods, diff, RULES) == [c.pod for c in order[:diff]]
+        assert select_pods_to_delete(pods, pods, diff, RULES) == [c.pod for c in order[:diff]]
 
 
 @given(PODS)

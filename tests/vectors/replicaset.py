@@ -41,10 +41,10 @@ from kcm_lite.reconcile.victims import (
     VictimRules,
     candidates,
     compare,
-    get_pods_to_delete,
     logarithmic_rank,
     order_of_victims,
     ranks_of_pods_on_same_node,
+    select_pods_to_delete,
 )
 from tests.vectors._fakes import JSON, NOW, Queue
 
@@ -76,7 +76,7 @@ def pods_to_delete(given: JSON) -> JSON:
     pods = [pod(p) for p in given["filtered_pods"]]
     known = {p.metadata.name: p for p in [*pods, *map(pod, given["extra_related"] or [])]}
     related = [known[name] for name in given["related_pods"]]
-    deleted = get_pods_to_delete(pods, related, given["diff"], VictimRules(NOW))
+    deleted = select_pods_to_delete(pods, related, given["diff"], VictimRules(NOW))
     return {"ranks": ranks_of_pods_on_same_node(pods, related), "delete": names(deleted)}
 
 

@@ -16,7 +16,8 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Histogram
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.trace import Trace
 
 AGENT = "cronjob-controller"
 
@@ -70,6 +71,5 @@ def warn(cc: CronJobController, view: SyncState, reason: str, message: str) -> N
 
 def decide(cc: CronJobController, cron_job: CronJob, what: str, reason: str) -> None:
     """Record a decision and its reason in the trace."""
-    if cc.trace is not None and cc.trace.detail:
-        key = object_key(cron_job)
-        cc.trace.write(Decision(cc.clock.time(), AGENT, key, what, f"CronJob/{key}", reason))
+    key = object_key(cron_job)
+    record_decision(cc, AGENT, key, what, reason, f"CronJob/{key}")

@@ -18,10 +18,11 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "daemon-set-controller"
 COMPONENT = "daemonset-controller"
@@ -137,5 +138,4 @@ class SyncState:
 
 def decide(dsc: DaemonSetController, ds: DaemonSet, what: str, subject: str, why: str) -> None:
     """Record a decision about ``Kind/name`` and its reason in the trace."""
-    if dsc.trace is not None and dsc.trace.detail:
-        dsc.trace.write(Decision(dsc.clock.time(), AGENT, object_key(ds), what, subject, why))
+    record_decision(dsc, AGENT, object_key(ds), what, why, subject)

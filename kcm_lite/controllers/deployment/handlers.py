@@ -7,21 +7,13 @@ See: chapter *Deployment status and the progress deadline*; upstream ``pkg/contr
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
-from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.api.validation.deployment import RECREATE
-from kcm_lite.client.cache import (
-    CONTROLLER_UID_INDEX,
-    NAMESPACE_INDEX,
-    Tombstone,
-    key_of,
-    last_state,
-)
+from kcm_lite.client.cache import CONTROLLER_UID_INDEX, Tombstone, key_of, last_state
 from kcm_lite.controllers.deployment.types import DeploymentController
+from kcm_lite.reconcile._owners import controlling_owner, potential_adopters, resolve_owner
 from kcm_lite.reconcile.podutil import filter_pods_by_owner
 
 
@@ -46,23 +38,12 @@ def resolve_controller_ref(
     dc: DeploymentController, namespace: str, ref: OwnerReference | None
 ) -> Deployment | None:
     """Look up the Deployment that an owner reference names, and verify its UID."""
-    if ref is None or ref.kind != Deployment.KIND:
-        return None
-    d = dc.deployments.indexer.get(f"{namespace}/{ref.name}")
-    return d if d is not None and d.metadata.uid == ref.uid else None
+    return resolve_owner(dc.deployments, namespace, ref)
 
 
 def get_deployments_for_replica_set(dc: DeploymentController, rs: ReplicaSet) -> list[Deployment]:
     """Return the Deployments that could adopt an orphan. An empty selector matches nothing."""
-    meta, found = rs.metadata, []
-    if not meta.labels:
-        return []
-    for d in dc.deployments.indexer.by_index(NAMESPACE_INDEX, meta.namespace):
-        with suppress(SelectorError):
-            selector = label_selector_as_selector(d.spec.selector)
-            if not selector.empty and selector.matches(meta.labels):
-                found.append(d)
-    return found
+    return list(potential_adopters(rs, dc.deployments))
 
 
 # %% book/09a_sets_and_status.ipynb#71c3326a
@@ -106,14 +87,8 @@ def delete_replica_set(dc: DeploymentController, obj: ReplicaSet | Tombstone[Rep
 # %% book/09a_sets_and_status.ipynb#672b0c8e
 def delete_pod(dc: DeploymentController, obj: Pod | Tombstone[Pod]) -> None:
     """Enqueue a Deployment that uses the Recreate strategy when its last pod is deleted."""
-    pod = last_state(obj)
-    namespace, ref = pod.metadata.namespace, controller_of(pod)
-    if ref is None or ref.kind != ReplicaSet.KIND:
-        return
-    rs = dc.sets.indexer.get(f"{namespace}/{ref.name}")
-    if rs is None or rs.metadata.uid != ref.uid:
-        return
-    d = resolve_controller_ref(dc, namespace, controller_of(rs))
+    rs = controlling_owner(last_state(obj), dc.sets)
+    d = None if rs is None else controlling_owner(rs, dc.deployments)
     if d is None or d.spec.strategy.type != RECREATE:
         return
     sets = dc.sets.indexer.by_index(CONTROLLER_UID_INDEX, d.metadata.uid)

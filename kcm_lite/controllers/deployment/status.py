@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
+from kcm_lite.api import _conditions
 from kcm_lite.api.apps import REPLICA_FAILURE, Deployment, DeploymentStatus, ReplicaSet
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Condition, object_key, replace
@@ -49,7 +50,7 @@ def condition(now: datetime, type: str, status: str, reason: str, message: str) 
 
 def find_condition(status: DeploymentStatus, type: str) -> Condition | None:
     """Return the condition of the given type, or None."""
-    return next((c for c in status.conditions if c.type == type), None)
+    return _conditions.find_condition(status.conditions, type)
 
 
 # %% book/09a_sets_and_status.ipynb#bddd16c8
@@ -166,9 +167,8 @@ def estimate_progress(
 def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condition | None:
     """Return a ReplicaFailure condition to copy, checking the new ReplicaSet first."""
     for rs in [*([] if new is None else [new]), *old]:
-        for c in rs.status.conditions:
-            if c.type == REPLICA_FAILURE:
-                return replace(c, last_update_time=c.last_transition_time)
+        if c := _conditions.find_condition(rs.status.conditions, REPLICA_FAILURE):
+            return replace(c, last_update_time=c.last_transition_time)
     return None
 
 

@@ -17,7 +17,8 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.trace import Trace
 
 
 # %% book/09_deployment.ipynb#227ff87f
@@ -84,6 +85,4 @@ class DeploymentController:
 # %% book/09_deployment.ipynb#95d338aa
 def decide(dc: DeploymentController, d: Deployment, what: str, obj: Object, reason: str) -> None:
     """Record a decision about ``obj``, and its reason, in the trace."""
-    if dc.trace is not None and dc.trace.detail:
-        subject = f"{obj.KIND}/{object_key(obj)}"
-        dc.trace.write(Decision(dc.clock.time(), AGENT, object_key(d), what, subject, reason))
+    record_decision(dc, AGENT, object_key(d), what, reason, f"{obj.KIND}/{object_key(obj)}")

@@ -28,9 +28,9 @@ from kcm_lite.controllers.endpointslice.types import (
     is_ours,
     service_key,
 )
+from kcm_lite.reconcile._decisions import Traced, record_decision
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
-from kcm_lite.trace import Decision, Trace
 
 
 async def sync_service(ec: EndpointSliceController, key: str) -> None:
@@ -152,7 +152,7 @@ async def write(
                 return
             why = f"failed to {what} EndpointSlice for Service {object_key(service)}: {error}"
             raise ConnectionError(why) from error
-    tell(ec.trace, ec.clock.time(), AGENT, object_key(service), plan)
+    record_plan(ec, AGENT, object_key(service), plan)
 
 
 async def carry_out(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
@@ -181,12 +181,12 @@ def _since(found: EndpointSlice, changed: datetime | None) -> EndpointSlice:
     return replace(found, metadata=replace(found.metadata, annotations=annotations))
 
 
-def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Plan) -> None:
+def record_plan(source: Traced, agent: str, key: str, plan: Plan) -> None:
     """Record in the trace which slices a controller wrote for a Service."""
-    if trace is None or not trace.detail:
-        return
+    if source.trace is None or not source.trace.detail:
+        return  # counting the endpoints is expensive
     for what, slices in (("new", plan.create), ("changed", plan.update), ("deleted", plan.delete)):
         for found in slices:
             ready = sum(bool(e.conditions.ready) for e in found.endpoints)
             text = f"{what}: {len(found.endpoints)} endpoints, {ready} ready"
-            trace.write(Decision(t, agent, key, "slice", key, text))
+            record_decision(source, agent, key, "slice", text)

@@ -27,8 +27,9 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_delete,
     remember_absent,
 )
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.refmanager import release_patch
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 # %% book/11a_garbage_collection.ipynb#f7f84693
 NAME = "generic-garbage-collector"
@@ -232,7 +233,7 @@ def decide(gc: GarbageCollector, node: Node, what: str, reason: str) -> None:
         subject = (
             f"{who.kind}/{who.namespace}/{who.name}" if who.namespace else f"{who.kind}/{who.name}"
         )
-        gc.trace.write(Decision(gc.clock.time(), NAME, str(who), what, subject, reason))
+        record_decision(gc, NAME, str(who), what, reason, subject)
 
 
 async def patch(gc: GarbageCollector, who: Identity, body: dict[str, Any]) -> None:

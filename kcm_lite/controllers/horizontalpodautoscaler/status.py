@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
@@ -37,7 +38,7 @@ def with_condition(
     message: str,
 ) -> HorizontalPodAutoscaler:
     """Return a copy of an HPA with a condition set."""
-    old = next((c for c in hpa.status.conditions if c.type == kind), None)
+    old = find_condition(hpa.status.conditions, kind)
     said = str(status)
     since = old.last_transition_time if old is not None and old.status == said else None
     new = Condition(

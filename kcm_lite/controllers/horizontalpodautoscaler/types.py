@@ -20,7 +20,8 @@ from kcm_lite.client.resourcemetrics import MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, Tolerances
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.trace import Trace
 
 AGENT = "horizontal-pod-autoscaler"
 
@@ -140,6 +141,5 @@ class SyncState:
 
 def decide(hc: HorizontalController, hpa: HorizontalPodAutoscaler, what: str, reason: str) -> None:
     """Record a decision and its reason in the trace."""
-    if hc.trace is not None and hc.trace.detail:
-        key, kind = object_key(hpa), hpa.KIND
-        hc.trace.write(Decision(hc.clock.time(), AGENT, key, what, f"{kind}/{key}", reason))
+    key = object_key(hpa)
+    record_decision(hc, AGENT, key, what, reason, f"{hpa.KIND}/{key}")

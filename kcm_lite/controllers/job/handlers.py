@@ -14,6 +14,7 @@ from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.controllers.job.pods import has_tracking_finalizer
 from kcm_lite.controllers.job.types import JobController, OrphanKey
+from kcm_lite.reconcile._owners import resolve_owner
 
 # %% book/08b_job_rules.ipynb#237c4b3f
 SYNC_BATCH_PERIOD = 1.0
@@ -158,10 +159,7 @@ def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
 # %% book/08b_job_rules.ipynb#091eb8f5
 def resolve_controller_ref(jc: JobController, namespace: str, ref: OwnerReference) -> Job | None:
     """Return the Job that an owner reference points to, if both its name and its UID match."""
-    if ref.kind != Job.KIND:
-        return None
-    job = jc.jobs.indexer.get(f"{namespace}/{ref.name}")
-    return job if job is not None and job.metadata.uid == ref.uid else None
+    return resolve_owner(jc.jobs, namespace, ref)
 
 
 def get_pod_jobs(jc: JobController, pod: Pod) -> list[Job]:

@@ -22,10 +22,11 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers.job.backoff import BackoffRecord
 from kcm_lite.controllers.job.indexes import Intervals
 from kcm_lite.controllers.job.metrics import JobMetrics
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 # %% book/08_job.ipynb#558c8234
 AGENT = "job-controller"
@@ -243,8 +244,7 @@ def with_condition(conditions: Sequence[Condition], new: Condition) -> tuple[Con
 # %% book/08_job.ipynb#bfcbebbc
 def decide(jc: JobController, key: str, what: str, subject: str, reason: str) -> None:
     """Record a decision and its reason in the trace."""
-    if jc.trace is not None and jc.trace.detail:
-        jc.trace.write(Decision(jc.clock.time(), AGENT, key, what, subject, reason))
+    record_decision(jc, AGENT, key, what, reason, subject)
 
 
 def record_wait(jc: JobController, key: str) -> None:

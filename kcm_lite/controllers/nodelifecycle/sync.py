@@ -28,8 +28,9 @@ from kcm_lite.controllers.nodelifecycle.types import (
     zone_of,
 )
 from kcm_lite.controllers.nodelifecycle.zones import add_evictor_for_new_zone, handle_disruption
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, update_pod_condition
-from kcm_lite.trace import Decision
+from kcm_lite.reconcile.podutil import pod_ready_condition
 
 WORKERS = 8
 TRIES, PAUSE = 5, 0.02  # retries for node status updates
@@ -142,7 +143,7 @@ async def mark_pods_not_ready(nc: NodeLifecycleController, pods: list[Pod]) -> b
     """Set the pods' Ready condition to False, and return whether all updates succeeded."""
     done = True
     for pod in pods:
-        found = next((c for c in pod.status.conditions if c.type == "Ready"), None)
+        found = pod_ready_condition(pod)
         if found is None:
             continue
         down = replace(found, status="False")
@@ -191,10 +192,9 @@ def record_status_change(nc: NodeLifecycleController, node: Node, status: str) -
     """Record an event and a trace entry for a node that stopped sending heartbeats."""
     name = node.metadata.name
     nc.recorder.event(_reference(node), "Normal", status, f"Node {name} status is now: {status}")
-    if nc.trace is not None and nc.trace.detail:
-        silence = nc.clock.time() - nc.health[name].probe
-        reason = f"no heartbeat for {silence:.0f} s"
-        nc.trace.write(Decision(nc.clock.time(), AGENT, name, "unknown", name, reason))
+    silence = nc.clock.time() - nc.health[name].probe
+    reason = f"no heartbeat for {silence:.0f} s"
+    record_decision(nc, AGENT, name, "unknown", reason)
 
 
 def _reference(node: Node) -> Node:

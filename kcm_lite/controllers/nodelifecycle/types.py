@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node, NodeStatus, Pod, Taint
 from kcm_lite.api.meta import Condition
@@ -110,10 +111,7 @@ class NodeLifecycleController:
 
 def node_condition(status: NodeStatus, type: str) -> Condition | None:
     """Return a condition of a node; None if it has none of this type."""
-    for condition in status.conditions:
-        if condition.type == type:
-            return condition
-    return None
+    return find_condition(status.conditions, type)
 
 
 def zone_of(node: Node) -> str:

@@ -12,6 +12,7 @@ from kcm_lite.api.meta import OwnerReference, controller_of, object_key
 from kcm_lite.api.selectors import SelectorError
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.controllers.replicaset.types import ReplicaSetController, W
+from kcm_lite.reconcile._owners import resolve_owner
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 
@@ -42,10 +43,7 @@ def resolve_controller_ref(
     rsc: ReplicaSetController[W], namespace: str, ref: OwnerReference
 ) -> W | None:
     """Return the ReplicaSet that has the reference's name and UID, or None."""
-    if ref.kind != rsc.kind.type.KIND:
-        return None
-    rs = rsc.sets.indexer.get(f"{namespace}/{ref.name}")
-    return rs if rs is not None and rs.metadata.uid == ref.uid else None
+    return resolve_owner(rsc.sets, namespace, ref)
 
 
 def get_pod_replica_sets(rsc: ReplicaSetController[W], pod: Pod) -> list[W]:

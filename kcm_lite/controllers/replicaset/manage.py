@@ -22,12 +22,11 @@ from kcm_lite.reconcile.podtally import ACTIVE
 from kcm_lite.reconcile.podutil import filter_active_pods, filter_pods_by_owner
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 from kcm_lite.reconcile.victims import (
+    Candidate,
     VictimRules,
     age_ratios,
-    candidates,
-    order_of_victims,
-    ranks_of_pods_on_same_node,
     reason,
+    select_pods_to_delete,
 )
 
 
@@ -87,25 +86,27 @@ def choose_victims(
     rsc: ReplicaSetController[W], rs: W, active: Sequence[Pod], count: int
 ) -> list[Pod]:
     """Choose the pods to delete, and record why each ranks before the first pod that is kept."""
-    if count >= len(active):
-        text = f"all {len(active)} pods are deleted, so no ranking is needed"
-        decide(rsc, object_key(rs), "all go", object_key(rs), text)
-        return list(active)
-    now, gates = rsc.clock.now(), rsc.gates
+    key, now, gates = object_key(rs), rsc.clock.now(), rsc.gates
     rules = VictimRules(
         now, gates.pod_deletion_cost, gates.logarithmic_scale_down, gates.sidecar_restarts
     )
-    ranks = ranks_of_pods_on_same_node(active, get_indirectly_related_pods(rsc, rs))
-    order = order_of_victims(candidates(active, ranks, rules))
-    if rsc.metrics is not None:
-        for ratio in age_ratios(active, [c.pod for c in order[:count]], now):
-            rsc.metrics.age_ratio.observe(ratio)
-    if rsc.trace is not None and rsc.trace.detail:
-        for victim in order[:count]:
-            why = reason(victim, order[count], now)
-            pod = object_key(victim.pod)
-            decide(rsc, object_key(rs), "victim", pod, why.text, why.criterion)
-    return [candidate.pod for candidate in order[:count]]
+
+    def explain(order: list[Candidate]) -> None:
+        if rsc.metrics is not None:
+            for ratio in age_ratios(active, [c.pod for c in order[:count]], now):
+                rsc.metrics.age_ratio.observe(ratio)
+        if rsc.trace is not None and rsc.trace.detail:
+            for victim in order[:count]:
+                why = reason(victim, order[count], now)
+                decide(rsc, key, "victim", object_key(victim.pod), why.text, why.criterion)
+
+    if count < len(active):
+        related = get_indirectly_related_pods(rsc, rs)
+    else:
+        related = []
+        text = f"all {len(active)} pods are deleted, so no ranking is needed"
+        decide(rsc, key, "all go", key, text)
+    return select_pods_to_delete(active, related, count, rules, explain)
 
 
 # %% book/07_replicaset.ipynb#78c38e52

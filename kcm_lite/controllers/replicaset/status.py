@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.apps import REPLICA_FAILURE, ReplicaSetStatus
 from kcm_lite.api.core import PodTemplateSpec, ReplicationControllerStatus
 from kcm_lite.api.errors import StatusError
@@ -58,7 +59,7 @@ def calculate_status(
         terminating = found.count(TERMINATING) if rsc.gates.terminating_replicas else None
         counts["terminating_replicas"] = terminating
     conditions: tuple[Condition, ...] = rs.status.conditions
-    failing = any(condition.type == REPLICA_FAILURE for condition in conditions)
+    failing = find_condition(conditions, REPLICA_FAILURE) is not None
     if error is None and failing:
         conditions = tuple(c for c in conditions if c.type != REPLICA_FAILURE)
     elif error is not None and not failing:

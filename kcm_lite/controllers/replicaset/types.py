@@ -19,11 +19,12 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry, exponential_buckets
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.reconcile.podtally import PodState, PodTally
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 
 # %% book/07_replicaset.ipynb#82411b8d
@@ -176,6 +177,4 @@ def decide(
     rsc: ReplicaSetController[W], key: str, what: str, subject: str, reason: str, data: Any = None
 ) -> None:
     """Record a decision and its reason in the trace."""
-    if rsc.trace is not None and rsc.trace.detail:
-        decision = Decision(rsc.clock.time(), rsc.kind.agent, key, what, subject, reason, data)
-        rsc.trace.write(decision)
+    record_decision(rsc, rsc.kind.agent, key, what, reason, subject, data)

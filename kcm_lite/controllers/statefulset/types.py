@@ -18,9 +18,10 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.podcontrol import PodControl
-from kcm_lite.trace import Decision, Trace
+from kcm_lite.trace import Trace
 
 AGENT = "statefulset-controller"
 
@@ -115,9 +116,7 @@ class SyncState:
 
 def decide(ssc: StatefulSetController, sts: StatefulSet, what: str, obj: Object, why: str) -> None:
     """Record a decision about ``obj`` and its reason in the trace."""
-    if ssc.trace is not None and ssc.trace.detail:
-        subject = f"{obj.KIND}/{object_key(obj)}"
-        ssc.trace.write(Decision(ssc.clock.time(), AGENT, object_key(sts), what, subject, why))
+    record_decision(ssc, AGENT, object_key(sts), what, why, f"{obj.KIND}/{object_key(obj)}")
 
 
 def wrote(ssc: StatefulSetController, sts: StatefulSet, resource: str, obj: Object) -> None:
