@@ -286,7 +286,7 @@ async def run_nodelifecycle(nc: Any) -> None:
 
 async def run_podgc(gcc: Any) -> None:
     await _run(gcc, podgc.AGENT, 0)
-    gcc.clock.spawn(podgc.look_again_and_again(gcc), name=podgc.AGENT)
+    gcc.clock.spawn(podgc._collect_periodically(gcc), name=podgc.AGENT)
 
 
 async def run_replicaset(rsc: Any, workers: int = 5) -> None:
@@ -297,7 +297,7 @@ async def run_resourcequota(qc: Any, workers: int = 5, resync: float = 0.0) -> N
     await qc.informers.wait_for_cache_sync()
     _start(qc, resourcequota.AGENT, workers, queue=resourcequota.sync_quota)
     if resync > 0:
-        qc.clock.spawn(resourcequota.count_all_again(qc, resync), name=resourcequota.AGENT)
+        qc.clock.spawn(resourcequota._resync_quotas(qc, resync), name=resourcequota.AGENT)
 
 
 async def run_tainteviction(tc: Any) -> None:

@@ -84,15 +84,15 @@ def _needs_sync(claim: PersistentVolumeClaim) -> bool:
     return (PROTECTION in meta.finalizers) is (meta.deletion_timestamp is not None)
 
 
-def see_pod(cp: ClaimProtection, old: Pod, cur: Pod) -> None:
+def _update_pod(cp: ClaimProtection, old: Pod, cur: Pod) -> None:
     """Enqueue an updated pod's PVCs if the pod has finished or is unscheduled."""
     if old.metadata.uid != cur.metadata.uid:
-        pod_gone(cp, old)
+        _enqueue_claims(cp, old)
     if cur.status.phase in ("Failed", "Succeeded") or not cur.spec.node_name:
-        pod_gone(cp, cur)
+        _enqueue_claims(cp, cur)
 
 
-def pod_gone(cp: ClaimProtection, obj: Pod | Tombstone[Pod]) -> None:
+def _enqueue_claims(cp: ClaimProtection, obj: Pod | Tombstone[Pod]) -> None:
     """Enqueue the PVCs of a pod that no longer uses them."""
     for key in claims_of(last_state(obj)):
         cp.queue.add(key)
@@ -105,6 +105,8 @@ def build(context: ControllerContext) -> Run:
     pods = loop.informer(Pod)
     cp = ClaimProtection(loop.client, claims, pods, loop.queue, loop.clock, loop.trace)
     pods.add_indexers({POD_CLAIM_INDEX: claims_of})
-    pods.add_event_handler(None, partial(see_pod, cp), partial(pod_gone, cp), needs=claims.indexer)
+    pods.add_event_handler(
+        None, partial(_update_pod, cp), partial(_enqueue_claims, cp), needs=claims.indexer
+    )
     loop.add_workers(partial(process_claim, cp))
     return loop.run

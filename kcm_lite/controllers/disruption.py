@@ -70,7 +70,9 @@ class DisruptionController:
     kinds: Kinds = field(default_factory=Kinds)
 
 
-def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, after: float) -> None:
+def _requeue_after(
+    dc: DisruptionController, queue: RateLimitingQueue[str], key: str, after: float
+) -> None:
     """Requeue a key after a delay, unless a requeue is already scheduled."""
     if (queue.name, key) not in dc.reminders:
 
@@ -81,7 +83,7 @@ def remind(dc: DisruptionController, queue: RateLimitingQueue[str], key: str, af
         dc.reminders[queue.name, key] = dc.clock.call_later(after, add)
 
 
-def forget(dc: DisruptionController, queue: RateLimitingQueue[str], key: str) -> None:
+def _cancel_requeue(dc: DisruptionController, queue: RateLimitingQueue[str], key: str) -> None:
     """Cancel a delayed requeue that is no longer needed."""
     if (timer := dc.reminders.pop((queue.name, key), None)) is not None:
         timer.cancel()
@@ -145,9 +147,9 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
     await update_status(dc, pdb, healthy, desired, expected, disrupted)
     if disrupted:
         wait = min(disrupted.values()) + DELETION_TIMEOUT - dc.clock.now()
-        remind(dc, dc.queue, object_key(pdb), wait.total_seconds() + 1)
+        _requeue_after(dc, dc.queue, object_key(pdb), wait.total_seconds() + 1)
     else:
-        forget(dc, dc.queue, object_key(pdb))
+        _cancel_requeue(dc, dc.queue, object_key(pdb))
 
 
 def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> list[Pod]:
@@ -256,7 +258,7 @@ async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
         return
     left = time_left(dc, found)
     if left > 0:
-        remind(dc, dc.stale, key, left)
+        _requeue_after(dc, dc.stale, key, left)
         return
     seen = pod.metadata.generation or None
     mark = Condition(type=DISRUPTION_TARGET, status="False", observed_generation=seen)
@@ -347,15 +349,15 @@ def _cached_scale(
 # ---- event handlers and startup
 
 
-def look_for_mark(dc: DisruptionController, pod: Pod) -> None:
+def _check_disruption_target(dc: DisruptionController, pod: Pod) -> None:
     """Schedule or cancel the cleanup of a pod's DisruptionTarget condition."""
     if (mark := stale_condition(pod)) is not None:
-        remind(dc, dc.stale, object_key(pod), time_left(dc, mark))
+        _requeue_after(dc, dc.stale, object_key(pod), time_left(dc, mark))
     elif dc.reminders:
-        forget(dc, dc.stale, object_key(pod))
+        _cancel_requeue(dc, dc.stale, object_key(pod))
 
 
-def wake_budget(dc: DisruptionController, pod: Pod) -> None:
+def _enqueue_budget(dc: DisruptionController, pod: Pod) -> None:
     """Enqueue the PDB that selects a pod. If several do, use the first."""
     found = [p for p in dc.budgets.lister().list(pod.metadata.namespace) if matches(p, pod)]
     if len(found) > 1:
@@ -388,13 +390,14 @@ def build(context: ControllerContext) -> Run:
         kinds=context.kinds,
     )
     pods.add_event_handler(
-        lambda pod, initial: wake_budget(dc, pod),
-        lambda old, pod: wake_budget(dc, pod),
-        lambda gone: wake_budget(dc, last_state(gone)),
+        lambda pod, initial: _enqueue_budget(dc, pod),
+        lambda old, pod: _enqueue_budget(dc, pod),
+        lambda gone: _enqueue_budget(dc, last_state(gone)),
         needs=budgets.indexer,
     )
     pods.add_event_handler(
-        lambda pod, initial: look_for_mark(dc, pod), lambda old, pod: look_for_mark(dc, pod)
+        lambda pod, initial: _check_disruption_target(dc, pod),
+        lambda old, pod: _check_disruption_target(dc, pod),
     )
     loop.add_workers(partial(_sync_budget, dc))
     loop.add_workers(partial(sync_stale_pod, dc), queue=dc.stale)

@@ -54,7 +54,7 @@ CAPACITY = 1000
 """The maximum number of addresses in an Endpoints object. The rest are truncated."""
 
 Subsets = tuple[EndpointSubset, ...]
-Behind = dict[SubsetPort | None, dict[EndpointAddress, bool]]
+_AddressesByPort = dict[SubsetPort | None, dict[EndpointAddress, bool]]
 """The addresses for each port, with their readiness. The key None holds those without a port."""
 Entries = list[tuple[SubsetPort | None, EndpointAddress, bool]]
 """The port, address and readiness entries that one pod contributes."""
@@ -64,11 +64,11 @@ def subsets_of(
     service: Service, pods: Iterable[Pod], known: PerPod[Entries] | None = None
 ) -> Subsets:
     """Return the subsets for a Service's pods. Ports with the same addresses share a subset."""
-    behind: Behind = defaultdict(dict)
+    behind: _AddressesByPort = defaultdict(dict)
     for entries in (known or PerPod()).of(service, [*pods], partial(_entries, service)):
         for port, address, ready in entries:
             behind[port][address] = ready
-    return grouped(behind)
+    return _group_ports(behind)
 
 
 def _entries(service: Service, pod: Pod) -> Entries:
@@ -85,7 +85,7 @@ def repacked(subsets: Subsets) -> Subsets:
 
     An address listed as both ready and not ready for a port counts as not ready.
     """
-    behind: Behind = {}
+    behind: _AddressesByPort = {}
     same: dict[tuple[str, str], EndpointAddress] = {}
     for subset in subsets:
         for port in subset.ports or (None,):
@@ -94,10 +94,10 @@ def repacked(subsets: Subsets) -> Subsets:
                 group.setdefault(same.setdefault(_order(address), address), True)
             for address in subset.not_ready_addresses:
                 group[same.setdefault(_order(address), address)] = False
-    return grouped(behind)
+    return _group_ports(behind)
 
 
-def grouped(behind: Behind) -> Subsets:
+def _group_ports(behind: _AddressesByPort) -> Subsets:
     """Return one subset for each group of ports that have the same addresses."""
     together: dict[object, tuple[dict[EndpointAddress, bool], list[SubsetPort]]] = {}
     for port, addresses in behind.items():
@@ -207,7 +207,7 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
     """
     service, old = ec.services.indexer.get(key), ec.endpoints.indexer.get(key)
     if service is None:
-        await forget(ec, key)
+        await _delete_endpoints(ec, key)
         return
     if not has_endpoints(service):
         return
@@ -286,7 +286,7 @@ async def write(
     record_decision(ec, AGENT, key, "addresses", text)
 
 
-async def forget(ec: EndpointsController, key: str) -> None:
+async def _delete_endpoints(ec: EndpointsController, key: str) -> None:
     """Delete the Endpoints of a deleted Service, and clear its in-memory state."""
     ec.triggers.forget(key)
     ec.entries.forget(key)

@@ -59,7 +59,7 @@ def should_mirror(endpoints: Endpoints) -> bool:
     return meta.labels.get(SKIP_MIRROR) != "true" and LEADER not in meta.annotations
 
 
-def is_by_hand(service: Service | None) -> bool:
+def _has_no_selector(service: Service | None) -> bool:
     """Whether a Service has no selector, which means that users manage its Endpoints."""
     return service is not None and not service.spec.selector
 
@@ -100,7 +100,7 @@ async def sync_endpoints(mc: MirroringController, key: str) -> None:
     if (
         endpoints is None
         or not should_mirror(endpoints)
-        or not is_by_hand(mc.services.indexer.get(key))
+        or not _has_no_selector(mc.services.indexer.get(key))
     ):
         await write(mc, key, Plan(delete=slices), create=False)
         if not slices:
@@ -277,17 +277,19 @@ def subscribe(mc: MirroringController, informers: SharedInformerFactory) -> None
 
     def on_service(old: Service | None, new: Service | None) -> None:
         service = new if new is not None else old
-        if service is None or is_by_hand(old) == is_by_hand(new):
+        if service is None or _has_no_selector(old) == _has_no_selector(new):
             return
         if (key := object_key(service)) in mc.endpoints.indexer:
             mc.queue.add(key)
 
     def on_endpoints(old: Endpoints, new: Endpoints) -> None:
         key = object_key(new)
-        if is_by_hand(mc.services.indexer.get(key)) and (should_mirror(old) or should_mirror(new)):
+        if _has_no_selector(mc.services.indexer.get(key)) and (
+            should_mirror(old) or should_mirror(new)
+        ):
             mc.queue.add(key)
 
-    def look_again(found: EndpointSlice) -> None:
+    def enqueue(found: EndpointSlice) -> None:
         mc.queue.add_after(service_key(found), mc.period)
 
     informers.informer(Service).add_event_handler(
@@ -300,7 +302,7 @@ def subscribe(mc: MirroringController, informers: SharedInformerFactory) -> None
         on_endpoints,
         lambda gone: on_endpoints(last_state(gone), last_state(gone)),
     )
-    watch_slices(informers.informer(EndpointSlice), mc.written, MANAGER, look_again)
+    watch_slices(informers.informer(EndpointSlice), mc.written, MANAGER, enqueue)
 
 
 WORKERS = "mirroring-concurrent-service-endpoint-syncs"

@@ -116,7 +116,7 @@ FINALIZER_SECONDS = 15
 
 
 @dataclass(slots=True)
-class Left:
+class _RemainingContent:
     """The objects that remain in a namespace after the delete requests.
 
     Attributes:
@@ -132,13 +132,13 @@ class Left:
     errors: list[str] = field(default_factory=list)
 
 
-async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> Left:
+async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> _RemainingContent:
     """Delete all objects in a namespace, and report the remaining ones in its status.
 
     With ordered deletion, which is the default, other objects are deleted only after all pods are
     gone. This keeps pods from outliving the objects that protect them, such as NetworkPolicies.
     """
-    left, pods = Left(), resource_of(Pod)
+    left, pods = _RemainingContent(), resource_of(Pod)
     kinds = [r for r in nc.kinds if r.namespaced]
     if nc.gates.ordered_deletion:
         await delete_all_of(nc, pods, namespace, left)
@@ -156,7 +156,7 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> L
 
 
 async def delete_all_of(
-    nc: NamespaceController, kind: Resource, namespace: Namespace, left: Left
+    nc: NamespaceController, kind: Resource, namespace: Namespace, left: _RemainingContent
 ) -> None:
     """Delete all objects of a kind in a namespace, and add any that remain to ``left``."""
     name = namespace.metadata.name
@@ -176,10 +176,10 @@ async def delete_all_of(
     left.objects[f"{kind.plural}.{kind.group}"] = len(items)
     left.finalizers += finalizers
     left.seconds = max(left.seconds, seconds or (FINALIZER_SECONDS if finalizers else 0))
-    told = f"{len(items)} {kind.plural} remain"
+    reason = f"{len(items)} {kind.plural} remain"
     if finalizers:
-        told += f", with finalizers {', '.join(finalizers)}"
-    record_decision(nc, AGENT, name, "wait", told)
+        reason += f", with finalizers {', '.join(finalizers)}"
+    record_decision(nc, AGENT, name, "wait", reason)
     if not (seconds or finalizers):
         group, _, version = f"/{kind.api_version}".rpartition("/")
         gvr = f"{group.removeprefix('/')}/{version}, Resource={kind.plural}"
@@ -201,7 +201,7 @@ async def grace_period(nc: NamespaceController, namespace: Namespace) -> int:
 
 # ---- conditions that explain what blocks the deletion
 
-FINE = {
+_FALSE_CONDITIONS = {
     "NamespaceDeletionDiscoveryFailure": (
         "ResourcesDiscovered",
         "All resources successfully discovered",
@@ -222,11 +222,11 @@ FINE = {
 }
 """The reason and message of each condition when it is false."""
 
-Wrong = dict[str, tuple[str, str]]
+_TrueConditions = dict[str, tuple[str, str]]
 """The reason and message of each condition that is true."""
 
 
-def failed(errors: Sequence[str]) -> Wrong:
+def failed(errors: Sequence[str]) -> _TrueConditions:
     """Return the condition that reports failed deletions."""
     if not errors:
         return {}
@@ -235,14 +235,14 @@ def failed(errors: Sequence[str]) -> Wrong:
     return {"NamespaceDeletionContentFailure": found}
 
 
-def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> Wrong:
+def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> _TrueConditions:
     """Return the conditions that report the remaining objects and finalizers.
 
     Args:
         objects: The number of objects per resource, such as ``pods.`` or ``deployments.apps``.
         finalizers: The number of objects per finalizer.
     """
-    out: Wrong = {}
+    out: _TrueConditions = {}
     if objects:
         each = sorted(f"{name} has {n} resource instances" for name, n in objects.items())
         text = f"Some resources are remaining: {', '.join(each)}"
@@ -254,11 +254,13 @@ def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> Wron
     return out
 
 
-def with_conditions(status: NamespaceStatus, wrong: Wrong, now: datetime) -> NamespaceStatus:
+def with_conditions(
+    status: NamespaceStatus, wrong: _TrueConditions, now: datetime
+) -> NamespaceStatus:
     """Return a status with all deletion conditions and their transition times updated."""
     old = {c.type: c for c in status.conditions}
     new = dict(old)
-    for kind, fine in FINE.items():
+    for kind, fine in _FALSE_CONDITIONS.items():
         holds = "True" if kind in wrong else "False"
         before = old.get(kind)
         since = before.last_transition_time if before and before.status == holds else now

@@ -34,7 +34,7 @@ QUARANTINE = 40.0
 """Seconds to wait for a missing node to appear in the cache."""
 
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
-LIVING = ("Pending", "Running", "Unknown")
+_ACTIVE_PHASES = ("Pending", "Running", "Unknown")
 
 
 @dataclass(slots=True, eq=False)
@@ -68,14 +68,14 @@ async def gc(gcc: PodGCController) -> None:
     await gc_unscheduled_terminating(gcc, pods)
 
 
-def has_ended(pod: Pod) -> bool:
+def _is_terminated(pod: Pod) -> bool:
     """Whether a pod has terminated. A pod without a phase counts as terminated."""
-    return pod.status.phase not in LIVING
+    return pod.status.phase not in _ACTIVE_PHASES
 
 
 async def gc_terminated(gcc: PodGCController, pods: Iterable[Pod]) -> None:
     """Delete terminated pods above the threshold: evicted pods first, then the oldest."""
-    ended = [pod for pod in pods if has_ended(pod)]
+    ended = [pod for pod in pods if _is_terminated(pod)]
     if (surplus := len(ended) - gcc.threshold) > 0:
         why = f"{len(ended)} finished pods, threshold {gcc.threshold}"
         await delete_all(gcc, sorted(ended, key=by_eviction_and_creation)[:surplus], why)
@@ -113,7 +113,7 @@ async def gc_unscheduled_terminating(gcc: PodGCController, pods: Iterable[Pod]) 
     """Delete terminating pods that were never scheduled."""
     for pod in pods:
         if pod.metadata.deletion_timestamp and not pod.spec.node_name:
-            await force(gcc, pod, "it is being deleted and has no node")
+            await _force_delete(gcc, pod, "it is being deleted and has no node")
 
 
 def by_eviction_and_creation(pod: Pod) -> tuple[bool, float, str]:
@@ -150,7 +150,7 @@ async def node_exists(gcc: PodGCController, name: str) -> bool:
 
 async def delete_all(gcc: PodGCController, pods: Iterable[Pod], why: str) -> None:
     """Delete several pods at the same time."""
-    await asyncio.gather(*[force(gcc, pod, why) for pod in pods])
+    await asyncio.gather(*[_force_delete(gcc, pod, why) for pod in pods])
 
 
 async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
@@ -162,10 +162,10 @@ async def delete_orphan(gcc: PodGCController, pod: Pod) -> None:
         reason="DeletionByPodGC",
         message="PodGC: node no longer exists",
     )
-    await force(gcc, pod, f"its node {pod.spec.node_name} is gone", condition)
+    await _force_delete(gcc, pod, f"its node {pod.spec.node_name} is gone", condition)
 
 
-async def force(
+async def _force_delete(
     gcc: PodGCController, pod: Pod, why: str, condition: Condition | None = None
 ) -> None:
     """Force-delete a pod.
@@ -201,7 +201,7 @@ def on_node(gcc: PodGCController, old: Node, node: Node) -> None:
 
 def on_pod(gcc: PodGCController, pod: Pod) -> None:
     """Schedule a garbage collection pass if a new or updated pod may need to be deleted."""
-    if has_ended(pod):
+    if _is_terminated(pod):
         gcc.finished.add(object_key(pod))
         if 0 < gcc.threshold < len(gcc.finished):
             gcc.ticks.wake()
@@ -212,12 +212,12 @@ def on_pod(gcc: PodGCController, pod: Pod) -> None:
         gcc.ticks.wake()
 
 
-def on_gone(gcc: PodGCController, gone: Pod | Tombstone[Pod]) -> None:
+def _on_pod_deleted(gcc: PodGCController, gone: Pod | Tombstone[Pod]) -> None:
     """Stop tracking a deleted pod."""
     gcc.finished.discard(key_of(gone))
 
 
-async def look_again_and_again(gcc: PodGCController) -> None:
+async def _collect_periodically(gcc: PodGCController) -> None:
     """Check all pods every 20 seconds, as long as there may be pods to collect."""
     while True:
         await gc(gcc)
@@ -239,7 +239,7 @@ def build(context: ControllerContext) -> Run:
     pods.add_event_handler(
         lambda pod, initial: on_pod(gcc, pod),
         lambda old, pod: on_pod(gcc, pod),
-        partial(on_gone, gcc),
+        partial(_on_pod_deleted, gcc),
     )
-    loop.on_start(partial(look_again_and_again, gcc))
+    loop.on_start(partial(_collect_periodically, gcc))
     return loop.run

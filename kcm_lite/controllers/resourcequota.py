@@ -87,33 +87,35 @@ def watch_kinds(qc: QuotaController) -> None:
         if resource.namespaced and kind is not Event and kind not in qc.watched:
             qc.watched.add(kind)
             informer = qc.informers.informer(kind)
-            stir_by(qc, kind)
+            _track_changes(qc, kind)
             if kind is Pod:
                 quotas = qc.informers.informer(ResourceQuota).indexer
                 informer.add_event_handler(
-                    None, partial(on_pod, qc), partial(on_gone, qc), needs=quotas
+                    None, partial(on_pod, qc), partial(_on_delete, qc), needs=quotas
                 )
             elif kind is ResourceQuota:
                 informer.add_event_handler(
-                    partial(on_quota, qc, None), partial(on_quota, qc), partial(on_gone, qc)
+                    partial(on_quota, qc, None), partial(on_quota, qc), partial(_on_delete, qc)
                 )
             elif kind in (Service, PersistentVolumeClaim):
-                informer.add_event_handler(None, partial(on_change, qc), partial(on_gone, qc))
+                informer.add_event_handler(None, partial(on_change, qc), partial(_on_delete, qc))
             else:
-                informer.add_event_handler(on_delete=partial(on_gone, qc))
+                informer.add_event_handler(on_delete=partial(_on_delete, qc))
 
 
-def stir_by(qc: QuotaController, kind: type[Object]) -> None:
+def _track_changes(qc: QuotaController, kind: type[Object]) -> None:
     """Watch a kind, so that the next periodic recalculation is not skipped if its objects change.
 
     Changes are ignored while no ResourceQuota exists.
     """
 
-    def stir(*_: object) -> None:
+    def request_recount(*_: object) -> None:
         qc.stirred.set()
 
     quotas = qc.informers.informer(ResourceQuota).indexer
-    qc.informers.informer(kind).add_event_handler(stir, stir, stir, resync=0, needs=quotas)
+    qc.informers.informer(kind).add_event_handler(
+        request_recount, request_recount, request_recount, resync=0, needs=quotas
+    )
 
 
 def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
@@ -123,8 +125,8 @@ def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
         return
     if any(map(resource_matcher(secret.type), quota.spec.hard)):
         qc.watched.add(secret.type)
-        stir_by(qc, secret.type)
-        qc.informers.informer(secret.type).add_event_handler(on_delete=partial(on_gone, qc))
+        _track_changes(qc, secret.type)
+        qc.informers.informer(secret.type).add_event_handler(on_delete=partial(_on_delete, qc))
 
 
 def on_quota(
@@ -144,7 +146,7 @@ def on_pod(qc: QuotaController, old: Pod, new: Pod) -> None:
         return
     ended = is_pod_terminal(new) and not is_pod_terminal(old)
     if ended or old.spec.active_deadline_seconds != new.spec.active_deadline_seconds:
-        count_again(qc, new)
+        _replenish_quota(qc, new)
 
 
 def on_change(qc: QuotaController, old: Object, new: Object) -> None:
@@ -155,16 +157,16 @@ def on_change(qc: QuotaController, old: Object, new: Object) -> None:
     if isinstance(old, Service) and isinstance(new, Service) and old.spec.type == new.spec.type:
         return
     if old is not new:
-        count_again(qc, new)
+        _replenish_quota(qc, new)
 
 
-def on_gone(qc: QuotaController, gone: Object | Tombstone[Object]) -> None:
+def _on_delete(qc: QuotaController, gone: Object | Tombstone[Object]) -> None:
     """Recalculate usage when an object is deleted."""
     if qc.informers.informer(ResourceQuota).indexer.items:
-        count_again(qc, last_state(gone))
+        _replenish_quota(qc, last_state(gone))
 
 
-def count_again(qc: QuotaController, obj: Object) -> None:
+def _replenish_quota(qc: QuotaController, obj: Object) -> None:
     """Enqueue the quotas that limit a resource consumed by this kind of object."""
     names = resource_matcher(type(obj))
     quotas = qc.informers.informer(ResourceQuota).indexer
@@ -173,7 +175,7 @@ def count_again(qc: QuotaController, obj: Object) -> None:
             qc.queue.add_after(object_key(quota), PAUSE)
 
 
-async def count_all_again(qc: QuotaController, period: float) -> None:
+async def _resync_quotas(qc: QuotaController, period: float) -> None:
     """Enqueue every quota once per period, skipping periods in which nothing changed."""
     start = qc.clock.time()
     while True:
@@ -200,5 +202,5 @@ def build(context: ControllerContext) -> Run:
     watch_kinds(qc)
     loop.add_workers(partial(sync_quota, qc), context.setting(WORKERS, 5))
     if (period := context.setting(PERIOD, 300.0)) > 0:
-        loop.on_start(partial(count_all_again, qc, period))
+        loop.on_start(partial(_resync_quotas, qc, period))
     return loop.run

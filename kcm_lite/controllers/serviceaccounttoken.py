@@ -64,7 +64,7 @@ async def sync_token(tc: TokenController, key: str) -> None:
     if secret is None:
         await drop_reference(tc, namespace, account_name, name)
     elif (account := await account_of(tc, secret)) is not None:
-        await fill(tc, secret, account)
+        await _populate_secret(tc, secret, account)
     else:
         this_one = DeleteOptions(preconditions=Preconditions(uid=secret.metadata.uid))
         with suppress(NotFound, Conflict):  # deleted already, or replaced by another one
@@ -88,7 +88,7 @@ async def account_of(tc: TokenController, secret: Object) -> ServiceAccount | No
     return None if uid and uid != account.metadata.uid else account
 
 
-async def fill(tc: TokenController, secret: Object, account: ServiceAccount) -> None:
+async def _populate_secret(tc: TokenController, secret: Object, account: ServiceAccount) -> None:
     """Add missing data to a token Secret. An existing token is kept."""
     raw, meta = encode(secret), account.metadata
     data = raw.get("data") or {}

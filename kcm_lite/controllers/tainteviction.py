@@ -167,7 +167,7 @@ def process_pod_on_node(
     tolerated, used = matching_tolerations(taints, tolerations)
     if not tolerated:
         cancel(tc, key, "it does not tolerate a new taint")
-        tell(tc, key, "deleted: it does not tolerate a taint of its node")
+        _record_eviction(tc, key, "deleted: it does not tolerate a taint of its node")
         tc.evictions.add(key, now, now)
         return
     seconds = min_toleration_time(used)
@@ -180,7 +180,7 @@ def process_pod_on_node(
         if start < now:  # changing tolerationSeconds does not reschedule a pending eviction
             return
         cancel(tc, key, "its eviction is rescheduled")
-    tell(tc, key, f"scheduled in {seconds:g} s, when its toleration expires")
+    _record_eviction(tc, key, f"scheduled in {seconds:g} s, when its toleration expires")
     tc.evictions.add(key, start, now + seconds)
 
 
@@ -224,7 +224,7 @@ def no_execute_taints(node: Node | None) -> Taints:
 def cancel(tc: TaintEvictionController, key: str, why: str) -> None:
     """Cancel a pod's scheduled eviction."""
     if tc.evictions.cancel(key):
-        tell(tc, key, f"not deleted: {why}")
+        _record_eviction(tc, key, f"not deleted: {why}")
         record(tc, key, "Cancelling deletion of Pod")
 
 
@@ -264,7 +264,7 @@ def record(tc: TaintEvictionController, key: str, what: str) -> None:
     tc.recorder.event(pod, "Normal", "TaintManagerEviction", f"{what} {key}")
 
 
-def tell(tc: TaintEvictionController, key: str, reason: str) -> None:
+def _record_eviction(tc: TaintEvictionController, key: str, reason: str) -> None:
     """Record in the trace why a pod is or is not evicted."""
     record_decision(tc, NAME, key, "eviction", reason)
 
@@ -278,7 +278,7 @@ def on_node(tc: TaintEvictionController, old: Node | None, node: Node) -> None:
         tc.queue.add(node.metadata.name)
 
 
-def on_gone(tc: TaintEvictionController, gone: Node | Tombstone[Node]) -> None:
+def _on_node_deleted(tc: TaintEvictionController, gone: Node | Tombstone[Node]) -> None:
     """Handle a deleted node. Evictions that are already scheduled still take place."""
     if (name := key_of(gone)) in tc.tainted:
         tc.queue.add(name)
@@ -294,7 +294,7 @@ def on_pod(tc: TaintEvictionController, old: Pod | None, pod: Pod) -> None:
         tc.pod_queue.add(object_key(pod))
 
 
-def on_pod_gone(tc: TaintEvictionController, key: str) -> None:
+def _on_pod_deleted(tc: TaintEvictionController, key: str) -> None:
     """Enqueue a deleted pod if it has a scheduled eviction to cancel."""
     if key in tc.evictions.workers:
         tc.pod_queue.add(key)
@@ -310,12 +310,14 @@ def build(context: ControllerContext) -> Run:
     )
     pods.add_indexers({NODE_NAME_INDEX: index_by_node_name})
     nodes.add_event_handler(
-        lambda node, initial: on_node(tc, None, node), partial(on_node, tc), partial(on_gone, tc)
+        lambda node, initial: on_node(tc, None, node),
+        partial(on_node, tc),
+        partial(_on_node_deleted, tc),
     )
     pods.add_event_handler(
         lambda pod, initial: on_pod(tc, None, pod),
         partial(on_pod, tc),
-        lambda gone: on_pod_gone(tc, key_of(gone)),
+        lambda gone: _on_pod_deleted(tc, key_of(gone)),
     )
     loop.add_workers(partial(handle_node, tc), WORKERS)
     loop.add_workers(partial(handle_pod, tc), WORKERS, queue=pod_queue)

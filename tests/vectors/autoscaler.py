@@ -33,7 +33,11 @@ from kcm_lite.controllers.horizontalpodautoscaler.behavior import (
 )
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import Tolerances
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import MetricFailure, milli, propose
-from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, Memory, View
+from kcm_lite.controllers.horizontalpodautoscaler.types import (
+    HorizontalController,
+    Memory,
+    SyncState,
+)
 from tests.vectors._fakes import JSON, NOW, Queue, Recorder
 
 
@@ -98,7 +102,7 @@ def replica_calculator(given: JSON) -> JSON:
         queue=Queue("hpa", clock),
         clock=clock,
     )
-    view = View(
+    view = SyncState(
         HorizontalPodAutoscaler(metadata=ObjectMeta(namespace="ns", name="h")),
         Scale(spec=ScaleSpec(replicas=replicas), status=ScaleStatus(replicas=replicas)),
         Tolerances(given["tolerance_down"], given["tolerance_up"]),

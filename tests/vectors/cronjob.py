@@ -23,7 +23,7 @@ from kcm_lite.controllers.cronjob.schedule import (
     next_schedule_time_duration,
 )
 from kcm_lite.controllers.cronjob.sync import sync_cron_job
-from kcm_lite.controllers.cronjob.types import CronJobController, View
+from kcm_lite.controllers.cronjob.types import CronJobController, SyncState
 from tests.vectors._fakes import JSON, NOW, Queue, Recorder
 
 
@@ -117,7 +117,7 @@ def sync(given: JSON) -> JSON:
         queue=Queue("cronjob", clock),
         clock=clock,
     )
-    view = View(cron_job)
+    view = SyncState(cron_job)
     out: JSON = {"error": None}
     out["requeue_after"] = asyncio.run(sync_cron_job(cc, view, jobs))
     out |= {"update_status": view.changed, "status": status_of(view.cron_job)}

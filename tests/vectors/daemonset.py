@@ -14,7 +14,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.daemonset.manage import pods_should_be_on_node
 from kcm_lite.controllers.daemonset.placement import node_should_run
-from kcm_lite.controllers.daemonset.types import DaemonSetController, View
+from kcm_lite.controllers.daemonset.types import DaemonSetController, SyncState
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
@@ -52,7 +52,7 @@ def on_node(given: JSON) -> JSON:
     if given["in_backoff"]:
         dsc.backoff.next(f"uid-d/{ds.status.observed_generation}/{node.metadata.name}", NOW)
     there = pods if given["pods_key_exists"] else None
-    view = View(ds, [node], given["hash"])
+    view = SyncState(ds, [node], given["hash"])
     needs, leaving = pods_should_be_on_node(dsc, view, node, there, node_should_run(node, ds))
     return {
         "delete": leaving,

@@ -8,6 +8,13 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, cast
 
+from kcm_lite.controllers.ttlafterfinished.sync import (
+    TTLController,
+    expires_at,
+    needs_cleanup,
+    process_job,
+)
+
 from kcm_lite.api.batch import (
     Job,
     JobSpec,
@@ -56,13 +63,7 @@ from kcm_lite.controllers.job.pods import (
 )
 from kcm_lite.controllers.job.policies import match_pod_failure_policy, match_success_policy
 from kcm_lite.controllers.job.sync import sync_job
-from kcm_lite.controllers.job.types import FinalizerExpectations, JobController, View
-from kcm_lite.controllers.ttlafterfinished.sync import (
-    TTLController,
-    expires_at,
-    needs_cleanup,
-    process_job,
-)
+from kcm_lite.controllers.job.types import FinalizerExpectations, JobController, SyncState
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
@@ -194,7 +195,7 @@ def first_pending_indexes(given: JSON) -> JSON:
     policy = given["podReplacementPolicy"]
     job = Job(spec=JobSpec(completions=completions, pod_replacement_policy=policy))
     pods, failed = pods_of(given["pods"]), given["failed_indexes"]
-    view = View(job, job.status, pods, filter_active_pods(pods))
+    view = SyncState(job, job.status, pods, filter_active_pods(pods))
     view.indexes = parse_indexes(given["succeeded_indexes"], completions)
     view.failed_indexes = None if failed is None else parse_indexes(failed, completions)
     return {"indexes": pending_indexes(view, given["count"])}

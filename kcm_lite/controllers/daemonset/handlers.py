@@ -48,20 +48,20 @@ def delete_daemon_set(dsc: DaemonSetController, obj: DaemonSet | Tombstone[Daemo
     dsc.queue.add(key)
 
 
-def wake_for_orphan(dsc: DaemonSetController, obj: Object) -> None:
+def _enqueue_adopters(dsc: DaemonSetController, obj: Object) -> None:
     """Enqueue the DaemonSets that could adopt an orphan."""
     for ds in potential_adopters(obj, dsc.sets):
         dsc.queue.add(object_key(ds))
 
 
-def wake_owners(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
+def _enqueue_affected_sets(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
     """Enqueue an object's current, previous and potential owners; return the current owner."""
     old_ref, ref = controller_of(old), controller_of(cur)
     if old_ref != ref and (last := controlling_owner(old, dsc.sets)):
         dsc.queue.add(object_key(last))
     if ref is None:
         if old.metadata.labels != cur.metadata.labels or old_ref is not None:
-            wake_for_orphan(dsc, cur)
+            _enqueue_adopters(dsc, cur)
         return None
     ds = controlling_owner(cur, dsc.sets)
     if ds is not None:
@@ -75,7 +75,7 @@ def wake_owners(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
 def add_revision(dsc: DaemonSetController, obj: ControllerRevision, initial: bool = False) -> None:
     """If a new revision is an orphan, enqueue the DaemonSets that could adopt it."""
     if controller_of(obj) is None:
-        wake_for_orphan(dsc, obj)
+        _enqueue_adopters(dsc, obj)
 
 
 def update_revision(
@@ -83,7 +83,7 @@ def update_revision(
 ) -> None:
     """Enqueue the DaemonSets that an updated revision affects."""
     if old.metadata.resource_version != cur.metadata.resource_version:
-        wake_owners(dsc, old, cur)
+        _enqueue_affected_sets(dsc, old, cur)
 
 
 def delete_revision(
@@ -102,7 +102,7 @@ def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
         delete_pod(dsc, pod)
         return
     if controller_of(pod) is None:
-        wake_for_orphan(dsc, pod)
+        _enqueue_adopters(dsc, pod)
     elif (ds := controlling_owner(pod, dsc.sets)) is not None:
         key = object_key(ds)
         dsc.expectations.creation_observed(key)
@@ -119,7 +119,7 @@ def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
     if cur.metadata.deletion_timestamp is not None:
         delete_pod(dsc, cur)  # do not wait for the kubelet
         return
-    ds = wake_owners(dsc, old, cur)
+    ds = _enqueue_affected_sets(dsc, old, cur)
     if ds is None or is_pod_ready(old) or not is_pod_ready(cur):
         return
     if (wait := ds.spec.min_ready_seconds) > 0:

@@ -19,7 +19,7 @@ from kcm_lite.controllers.deployment.limits import UNLIMITED, age, wanted
 from kcm_lite.controllers.deployment.revisions import NOT_COPIED, last_revision, revision
 from kcm_lite.controllers.deployment.sets import get_all_replica_sets_and_sync_revision
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
-from kcm_lite.controllers.deployment.types import DeploymentController, View, decide
+from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 
 
 # %% book/09b_revisions_and_scaling.ipynb#e488a8d5
@@ -68,7 +68,7 @@ def rollback_to(d: Deployment) -> int | None:
         return None
 
 
-async def rollback(dc: DeploymentController, view: View, wish: int) -> None:
+async def rollback(dc: DeploymentController, view: SyncState, wish: int) -> None:
     """Roll back to revision ``wish`` if possible, and remove the rollback annotation either way."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
     sets = old if new is None else [*old, new]

@@ -27,12 +27,12 @@ from kcm_lite.controllers.deployment.sets import (
     scale_replica_set,
 )
 from kcm_lite.controllers.deployment.status import sync_rollout_status
-from kcm_lite.controllers.deployment.types import DeploymentController, View, decide
+from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 from kcm_lite.reconcile.podutil import filter_pods_by_owner, is_pod_terminal
 
 
 # %% book/09_deployment.ipynb#a13e8ee3
-async def rollout_rolling(dc: DeploymentController, view: View) -> None:
+async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     """Take one step of a rolling update: scale up if possible, otherwise scale down."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
     assert new is not None  # guaranteed by create=True
@@ -49,7 +49,7 @@ async def rollout_rolling(dc: DeploymentController, view: View) -> None:
 
 # %% book/09_deployment.ipynb#01ce33e8
 async def reconcile_new_replica_set(
-    dc: DeploymentController, view: View, new: ReplicaSet, old: Sequence[ReplicaSet]
+    dc: DeploymentController, view: SyncState, new: ReplicaSet, old: Sequence[ReplicaSet]
 ) -> bool:
     """Scale the new ReplicaSet as far as maxSurge allows, and report whether it changed."""
     d, current, desired = view.d, wanted(new), wanted(view.d)
@@ -66,7 +66,7 @@ async def reconcile_new_replica_set(
 
 
 async def reconcile_old_replica_sets(
-    dc: DeploymentController, view: View, new: ReplicaSet, old: list[ReplicaSet]
+    dc: DeploymentController, view: SyncState, new: ReplicaSet, old: list[ReplicaSet]
 ) -> bool:
     """Scale the old ReplicaSets down as far as is safe, and report whether any changed."""
     scaled = False
@@ -80,7 +80,7 @@ async def reconcile_old_replica_sets(
 
 
 # %% book/09_deployment.ipynb#34675376
-async def rollout_recreate(dc: DeploymentController, view: View) -> None:
+async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     active_old = active(old)
@@ -100,7 +100,7 @@ async def rollout_recreate(dc: DeploymentController, view: View) -> None:
 
 
 def old_pods_running(
-    dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
+    dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> bool:
     """Report whether an old ReplicaSet has replicas, or a cached pod that has not finished."""
     return any(rs.status.replicas for rs in old) or any(

@@ -40,18 +40,18 @@ from kcm_lite.controllers.deployment.status import (
     sync_deployment_status,
     with_condition,
 )
-from kcm_lite.controllers.deployment.types import DeploymentController, View
+from kcm_lite.controllers.deployment.types import DeploymentController, SyncState
 
 
 # %% book/09b_revisions_and_scaling.ipynb#83dc9cd4
-async def is_scaling_event(dc: DeploymentController, view: View) -> bool:
+async def is_scaling_event(dc: DeploymentController, view: SyncState) -> bool:
     """Return whether an active ReplicaSet has an outdated ``desired-replicas`` annotation."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     sizes = [number_of(rs, DESIRED_REPLICAS) for rs in active(old if new is None else [*old, new])]
     return any(size is not None and size != wanted(view.d) for size in sizes)
 
 
-async def sync(dc: DeploymentController, view: View) -> None:
+async def sync(dc: DeploymentController, view: SyncState) -> None:
     """Scale the existing ReplicaSets, without creating one or evaluating progress."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     await scale(dc, view.d, new, old)
@@ -83,7 +83,7 @@ async def scale(
 
 
 # %% book/09b_revisions_and_scaling.ipynb#f19d1bec
-async def check_paused_conditions(dc: DeploymentController, view: View) -> None:
+async def check_paused_conditions(dc: DeploymentController, view: SyncState) -> None:
     """Record a pause or resume, so that paused time does not count toward the deadline."""
     d = view.d
     current = find_condition(d.status, PROGRESSING)

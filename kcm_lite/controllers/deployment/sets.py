@@ -39,13 +39,13 @@ from kcm_lite.controllers.deployment.templates import (
     find_old_replica_sets,
     new_replica_set,
 )
-from kcm_lite.controllers.deployment.types import DeploymentController, View, decide
+from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 
 
 # %% book/09a_sets_and_status.ipynb#5b8fff99
 async def get_all_replica_sets_and_sync_revision(
-    dc: DeploymentController, view: View, *, create: bool
+    dc: DeploymentController, view: SyncState, *, create: bool
 ) -> tuple[ReplicaSet | None, list[ReplicaSet]]:
     """Return the new and old ReplicaSets, ensuring that the new one has the highest revision.
 
@@ -67,7 +67,7 @@ async def get_all_replica_sets_and_sync_revision(
 
 # %% book/09a_sets_and_status.ipynb#1d132605
 async def update_new_replica_set(
-    dc: DeploymentController, view: View, rs: ReplicaSet, number: str
+    dc: DeploymentController, view: SyncState, rs: ReplicaSet, number: str
 ) -> ReplicaSet:
     """Update the ReplicaSet's revision, annotations and minReadySeconds, then the Deployment.
 
@@ -88,7 +88,7 @@ async def update_new_replica_set(
     return rs
 
 
-def note(dc: DeploymentController, view: View, status: str, reason: str, message: str) -> None:
+def note(dc: DeploymentController, view: SyncState, status: str, reason: str, message: str) -> None:
     """Set the Progressing condition on this sync's copy of the Deployment."""
     change = condition(dc.clock.timestamp(), PROGRESSING, status, reason, message)
     view.d = replace(view.d, status=with_condition(view.d.status, change))
@@ -96,7 +96,7 @@ def note(dc: DeploymentController, view: View, status: str, reason: str, message
 
 # %% book/09a_sets_and_status.ipynb#e5ea4cad
 async def create_new_replica_set(
-    dc: DeploymentController, view: View, old: Sequence[ReplicaSet], number: str
+    dc: DeploymentController, view: SyncState, old: Sequence[ReplicaSet], number: str
 ) -> ReplicaSet:
     """Create the ReplicaSet for the Deployment's template.
 
@@ -130,7 +130,7 @@ async def create_new_replica_set(
 
 # %% book/09a_sets_and_status.ipynb#303e906a
 async def own_or_collide(
-    dc: DeploymentController, view: View, name: str, error: AlreadyExists
+    dc: DeploymentController, view: SyncState, name: str, error: AlreadyExists
 ) -> ReplicaSet:
     """Return the existing ReplicaSet if its owner and template match, or record a collision.
 
@@ -153,7 +153,7 @@ async def own_or_collide(
 
 # %% book/09a_sets_and_status.ipynb#db9583de
 async def tell_failure(
-    dc: DeploymentController, view: View, rs: ReplicaSet, error: Exception
+    dc: DeploymentController, view: SyncState, rs: ReplicaSet, error: Exception
 ) -> None:
     """Report a failure to create the ReplicaSet in the Deployment's status and in an event."""
     if is_namespace_terminating(error):

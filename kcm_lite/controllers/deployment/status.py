@@ -25,7 +25,7 @@ from kcm_lite.controllers.deployment.limits import (
     total,
     wanted,
 )
-from kcm_lite.controllers.deployment.types import DeploymentController, View, decide
+from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 
 # %% book/09a_sets_and_status.ipynb#1c263180
 AVAILABLE, PROGRESSING = "Available", "Progressing"
@@ -174,7 +174,7 @@ def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condit
 
 # %% book/09a_sets_and_status.ipynb#1f74e03a
 async def sync_rollout_status(
-    dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
+    dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
     """Write the rollout's status if it has changed. Otherwise requeue for the progress deadline.
 
@@ -198,7 +198,7 @@ async def sync_rollout_status(
 
 
 async def sync_deployment_status(
-    dc: DeploymentController, view: View, new: ReplicaSet | None, old: Sequence[ReplicaSet]
+    dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
     """Update the replica counts and the Available condition, without evaluating progress."""
     terminating = dc.gates.terminating_replicas

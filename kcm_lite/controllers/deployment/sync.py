@@ -30,7 +30,7 @@ from kcm_lite.controllers.deployment.types import (
     AGENT,
     DeploymentController,
     DeploymentGates,
-    View,
+    SyncState,
     decide,
 )
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -58,7 +58,7 @@ async def sync_deployment(dc: DeploymentController, key: str) -> None:
     if d.spec.selector == LabelSelector():
         await refuse_to_select_all(dc, d)
         return
-    view = View(d, await claim_replica_sets(dc, d))
+    view = SyncState(d, await claim_replica_sets(dc, d))
     if d.metadata.deletion_timestamp is not None:
         await sync_status_only(dc, view)
         return
@@ -124,7 +124,7 @@ async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
 
 
 # %% book/09_deployment.ipynb#6532b11f
-async def sync_status_only(dc: DeploymentController, view: View) -> None:
+async def sync_status_only(dc: DeploymentController, view: SyncState) -> None:
     """Update the status of a Deployment that is being deleted, without scaling anything."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     await sync_deployment_status(dc, view, new, old)

@@ -23,7 +23,7 @@ from kcm_lite.trace import Trace
 
 # %% book/09_deployment.ipynb#227ff87f
 @dataclass(slots=True)
-class View:
+class SyncState:
     """The objects that one sync works on.
 
     Attributes:

@@ -51,7 +51,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
-class Wish(NamedTuple):
+class _Recommendation(NamedTuple):
     """A desired replica count, its reason and the current metric values."""
 
     replicas: int
@@ -72,7 +72,7 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
     if not memory.recommendations:
         memory.recommendations.append(Sample(hc.clock.time(), current))
     try:
-        wish = await wanted_replicas(hc, view, memory)
+        wish = await _desired_replicas(hc, view, memory)
     except ValueError as error:
         await report_failure(hc, hpa, view.hpa)
         hc.recorder.event(view.hpa, "Warning", "FailedComputeMetricsReplicas", str(error))
@@ -84,19 +84,23 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
     await update_status(hc, hpa, view.hpa)
 
 
-async def wanted_replicas(hc: HorizontalController, view: SyncState, memory: Memory) -> Wish:
+async def _desired_replicas(
+    hc: HorizontalController, view: SyncState, memory: Memory
+) -> _Recommendation:
     """Return the desired replica count after applying the bounds and scaling behavior."""
     spec, current = view.hpa.spec, view.scale.spec.replicas
     least = 1 if spec.min_replicas is None else spec.min_replicas
     if current == 0:
         message = "scaling is disabled since the replica count of the target is zero"
         set_condition(hc, view, SCALING_ACTIVE, False, "ScalingDisabled", message)
-        return Wish(0)
+        return _Recommendation(0)
     if current > spec.max_replicas:
-        return Wish(spec.max_replicas, "Current number of replicas above Spec.MaxReplicas")
+        return _Recommendation(
+            spec.max_replicas, "Current number of replicas above Spec.MaxReplicas"
+        )
     if current < least:
-        return Wish(least, "Current number of replicas below Spec.MinReplicas")
-    asked = await ask_metrics(hc, view)
+        return _Recommendation(least, "Current number of replicas below Spec.MinReplicas")
+    asked = await _compute_replicas_for_metrics(hc, view)
     reason = f"{asked.reason} above target"
     if asked.replicas < current:
         reason = "All metrics below target"
@@ -113,10 +117,12 @@ async def wanted_replicas(hc: HorizontalController, view: SyncState, memory: Mem
     if found.replicas == current != asked.replicas:
         held = found.limited if found.is_limited else found.stabilized
         decide(hc, view.hpa, "hold", f"{asked.replicas} instead of {current} pods: {held[1]}")
-    return Wish(found.replicas, reason, asked.metrics)
+    return _Recommendation(found.replicas, reason, asked.metrics)
 
 
-async def ask_metrics(hc: HorizontalController, view: SyncState) -> Wish:
+async def _compute_replicas_for_metrics(
+    hc: HorizontalController, view: SyncState
+) -> _Recommendation:
     """Return the highest replica count that any metric recommends, and that metric's name.
 
     Failed metrics are tolerated unless the remaining metrics recommend scaling down.
@@ -129,7 +135,7 @@ async def ask_metrics(hc: HorizontalController, view: SyncState) -> Wish:
     except ValueError:
         set_replicas(hc, view, None, ())
         raise
-    specs, best = view.hpa.spec.metrics, Wish(0)
+    specs, best = view.hpa.spec.metrics, _Recommendation(0)
     statuses, failures = list[MetricStatus](), list[MetricFailure]()
     first = ""
     for metric in specs:
@@ -143,7 +149,7 @@ async def ask_metrics(hc: HorizontalController, view: SyncState) -> Wish:
             continue
         statuses.append(found.status)
         if not best.replicas or found.replicas > best.replicas:
-            best = Wish(found.replicas, found.name)
+            best = _Recommendation(found.replicas, found.name)
     if failures and (len(failures) == len(specs) or best.replicas < view.scale.spec.replicas):
         message = f"the HPA was unable to compute the replica count: {failures[0]}"
         set_condition(hc, view, SCALING_ACTIVE, False, failures[0].reason, message)
@@ -160,7 +166,7 @@ TRIES, PAUSE = 5, 0.01
 
 
 async def rescale(
-    hc: HorizontalController, old: HorizontalPodAutoscaler, view: SyncState, wish: Wish
+    hc: HorizontalController, old: HorizontalPodAutoscaler, view: SyncState, wish: _Recommendation
 ) -> None:
     """Update the target's replica count through its scale subresource."""
     scale: Scale = view.scale

@@ -35,7 +35,7 @@ from kcm_lite.controllers.job.types import (
     FAILED,
     FAILURE_TARGET,
     JobController,
-    View,
+    SyncState,
     condition,
     decide,
     write_status,
@@ -66,7 +66,7 @@ def forget(jc: JobController, key: str) -> None:
         jc.queue.forget_failures(key)
 
 
-def leave_to_queue(jc: JobController, view: View, before: Job) -> None:
+def leave_to_queue(jc: JobController, view: SyncState, before: Job) -> None:
     """Trigger the queue's backoff after a pod fails, and reset it after a pod succeeds.
 
     Raises:
@@ -132,9 +132,9 @@ async def step_1_22(jc: JobController, job: Job) -> None:
 
 
 # %% book/92_code_of_1_22.ipynb#a9490b16
-def count_pods(job: Job, pods: list[Pod]) -> View:
+def count_pods(job: Job, pods: list[Pod]) -> SyncState:
     """Count the existing pods. A pod that has been removed is no longer counted."""
-    view = View(job, job.status, pods, filter_active_pods(pods))
+    view = SyncState(job, job.status, pods, filter_active_pods(pods))
     valid = [pod for pod in pods if has_valid_index(pod, job)]
     view.active_count = len(view.active)
     view.failed = sum(pod.status.phase == "Failed" for pod in valid)
@@ -146,7 +146,7 @@ def count_pods(job: Job, pods: list[Pod]) -> View:
     return view
 
 
-def judge_1_22(jc: JobController, view: View, new_failure: bool) -> Condition | None:
+def judge_1_22(jc: JobController, view: SyncState, new_failure: bool) -> Condition | None:
     """Return a Failed condition if the Job has exceeded its backoff limit or its deadline."""
     job, now = view.job, jc.clock.timestamp()
     spec = job.spec
@@ -162,7 +162,9 @@ def judge_1_22(jc: JobController, view: View, new_failure: bool) -> Condition | 
 
 
 # %% book/92_code_of_1_22.ipynb#e7610c25
-async def go_on_1_22(jc: JobController, view: View, may_act: bool) -> tuple[Exception | None, bool]:
+async def go_on_1_22(
+    jc: JobController, view: SyncState, may_act: bool
+) -> tuple[Exception | None, bool]:
     """Create or delete pods, then check whether the Job is complete, suspended or resumed."""
     error, managed = None, may_act and view.job.metadata.deletion_timestamp is None
     if managed:
@@ -176,7 +178,7 @@ async def go_on_1_22(jc: JobController, view: View, may_act: bool) -> tuple[Exce
 
 
 # %% book/92_code_of_1_22.ipynb#7938824d
-async def write_counts(jc: JobController, view: View, suspended: bool) -> bool:
+async def write_counts(jc: JobController, view: SyncState, suspended: bool) -> bool:
     """Write the counts and any terminal condition, and return whether an update was needed.
 
     To pass the current API server's validation, the succeeded and failed counts never decrease,

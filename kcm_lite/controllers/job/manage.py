@@ -45,7 +45,7 @@ from kcm_lite.controllers.job.pods import (
     only_replace_failed_pods,
 )
 from kcm_lite.controllers.job.tracking import REMOVE_FINALIZER
-from kcm_lite.controllers.job.types import JobController, View, decide
+from kcm_lite.controllers.job.types import JobController, SyncState, decide
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
 from kcm_lite.reconcile.podutil import filter_terminating_pods, is_pod_ready
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
@@ -55,7 +55,7 @@ from kcm_lite.reconcile.victims import VictimRules, candidates, order_of_victims
 MAX_POD_CREATE_DELETE_PER_SYNC = 500
 
 
-def wanted_active(view: View) -> int:
+def wanted_active(view: SyncState) -> int:
     """Return the desired number of active pods: parallelism, capped by the remaining completions.
 
     A Job without ``completions`` starts no more pods after its first success.
@@ -67,7 +67,7 @@ def wanted_active(view: View) -> int:
     return max(min(spec.completions - view.succeeded, parallelism), 0)
 
 
-async def manage_job(jc: JobController, view: View) -> Exception | None:
+async def manage_job(jc: JobController, view: SyncState) -> Exception | None:
     """Create missing pods or delete excess pods. Return the first error."""
     job, active = view.job, len(view.active)
     excess = active if job.spec.suspend else max(active - wanted_active(view), 0)
@@ -85,7 +85,7 @@ async def manage_job(jc: JobController, view: View) -> Exception | None:
     return await create_missing(jc, view, missing) if missing > 0 else None
 
 
-def note_action(jc: JobController, view: View, action: str) -> None:
+def note_action(jc: JobController, view: SyncState, action: str) -> None:
     """Record this sync's action, which becomes a metric label."""
     if jc.metrics is not None:
         jc.metrics.actions[view.key] = action
@@ -93,7 +93,7 @@ def note_action(jc: JobController, view: View, action: str) -> None:
 
 # %% book/08b_job_rules.ipynb#5a452226
 async def create_pods(
-    jc: JobController, view: View, count: int, indexes: Sequence[int]
+    jc: JobController, view: SyncState, count: int, indexes: Sequence[int]
 ) -> Exception | None:
     """Create ``count`` pods with slow start, one per index if given. Return the first error."""
     job, key, ref = view.job, view.key, new_controller_ref(view.job)
@@ -222,7 +222,9 @@ def active_pods_for_removal(job: Job, pods: Sequence[Pod], at_least: int) -> lis
 
 
 # %% book/08b_job_rules.ipynb#95c846ea
-async def delete_surplus(jc: JobController, view: View, pods: Sequence[Pod]) -> Exception | None:
+async def delete_surplus(
+    jc: JobController, view: SyncState, pods: Sequence[Pod]
+) -> Exception | None:
     """Delete pods without counting them as failed, by removing their finalizer first."""
     key, errors = view.key, list[Exception]()
     jc.expectations.expect_deletions(key, len(pods))
@@ -257,7 +259,7 @@ async def delete_surplus(jc: JobController, view: View, pods: Sequence[Pod]) -> 
 
 
 # %% book/08b_job_rules.ipynb#cb23f781
-async def delete_active_pods(jc: JobController, view: View) -> tuple[int, Exception | None]:
+async def delete_active_pods(jc: JobController, view: SyncState) -> tuple[int, Exception | None]:
     """Delete all active pods; they keep their finalizer until they are counted.
 
     Returns:
@@ -281,14 +283,14 @@ async def delete_active_pods(jc: JobController, view: View) -> tuple[int, Except
     return deleted, errors[0] if errors else None
 
 
-def leave(view: View, deleted: int) -> None:
+def leave(view: SyncState, deleted: int) -> None:
     """Move just-deleted pods from the active count to the terminating count."""
     view.active_count -= deleted
     view.terminating += deleted
 
 
 # %% book/08b_job_rules.ipynb#718f6bff
-async def create_missing(jc: JobController, view: View, missing: int) -> Exception | None:
+async def create_missing(jc: JobController, view: SyncState, missing: int) -> Exception | None:
     """Create the missing pods, or requeue the Job if it is in backoff."""
     job, now = view.job, jc.clock.now()
     indexes: list[int] = []
@@ -314,7 +316,7 @@ async def create_missing(jc: JobController, view: View, missing: int) -> Excepti
     return await create_pods(jc, view, missing, indexes)
 
 
-def pending_indexes(view: View, count: int) -> list[int]:
+def pending_indexes(view: SyncState, count: int) -> list[int]:
     """Return the first ``count`` indexes that are unfinished and have no pod."""
     taken = with_indexes(view.indexes, indexes_of(view.active))
     if only_replace_failed_pods(view.job):

@@ -25,7 +25,7 @@ from kcm_lite.controllers.job.types import (
     NOTHING,
     SUSPENDED,
     JobController,
-    View,
+    SyncState,
     condition,
     decide,
     true_condition,
@@ -34,7 +34,7 @@ from kcm_lite.controllers.job.types import (
 
 
 # %% book/08_job.ipynb#700f736c
-def judge(jc: JobController, view: View) -> Condition | None:
+def judge(jc: JobController, view: SyncState) -> Condition | None:
     """Return the condition with which the Job must stop, or None if it can continue."""
     job, conditions, now = view.job, view.status.conditions, jc.clock.timestamp()
     if (met := true_condition(conditions, CRITERIA_MET)) is not None:
@@ -53,7 +53,7 @@ def judge(jc: JobController, view: View) -> Condition | None:
 
 
 # %% book/08_job.ipynb#700f7301
-def _failure(jc: JobController, view: View) -> tuple[str, str]:
+def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
     """Return the reason and message of the Job's failure, or two empty strings."""
     job, spec = view.job, view.job.spec
     if message := fail_job_message(job, view.pods):
@@ -79,7 +79,7 @@ def _failure(jc: JobController, view: View) -> tuple[str, str]:
 
 
 # %% book/08_job.ipynb#c989ff99
-def announce_end(jc: JobController, view: View) -> None:
+def announce_end(jc: JobController, view: SyncState) -> None:
     """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
     end = view.end
     if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
@@ -91,7 +91,7 @@ def announce_end(jc: JobController, view: View) -> None:
     view.end = condition(type, "True", end.reason, end.message, jc.clock.timestamp())
 
 
-def enact_end(jc: JobController, view: View) -> bool:
+def enact_end(jc: JobController, view: SyncState) -> bool:
     """Add Complete or Failed and return True, unless pods are still uncounted or terminating."""
     end, status = view.end, view.status
     if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
@@ -108,7 +108,7 @@ def enact_end(jc: JobController, view: View) -> bool:
 
 
 # %% book/08_job.ipynb#b17874b1
-def note_suspension(jc: JobController, view: View) -> bool:
+def note_suspension(jc: JobController, view: SyncState) -> bool:
     """Update the Suspended condition and the start time. Return whether they changed."""
     now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
     what = "suspended" if on else "resumed"
@@ -126,7 +126,7 @@ def note_suspension(jc: JobController, view: View) -> bool:
 
 
 # %% book/08_job.ipynb#b6d07301
-def tell_end(jc: JobController, view: View) -> None:
+def tell_end(jc: JobController, view: SyncState) -> None:
     """Record a finished Job's events and metrics, and exclude the Job from further syncs."""
     job, end = view.job, view.end
     assert end is not None

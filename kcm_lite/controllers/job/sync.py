@@ -57,7 +57,7 @@ from kcm_lite.controllers.job.types import (
     FinalizerExpectations,
     JobController,
     JobGates,
-    View,
+    SyncState,
     condition,
     decide,
     record_wait,
@@ -77,7 +77,7 @@ from kcm_lite.trace import Trace
 
 
 # %% book/08_job.ipynb#6d260209
-def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
+def look(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
     """Build a sync's view from the Job's status and the pods that are not yet recorded in it."""
     active, status = filter_active_pods(pods), job.status
     uncounted = status.uncounted_terminated_pods or NOTHING
@@ -85,7 +85,7 @@ def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
         status = replace(status, uncounted_terminated_pods=NOTHING)
     if status.start_time is None and not job.spec.suspend:
         status = replace(status, start_time=jc.clock.timestamp())
-    view = View(job, status, pods, active, removals=jc.removals.get(object_key(job)))
+    view = SyncState(job, status, pods, active, removals=jc.removals.get(object_key(job)))
     view.active_count = len(active)
     view.ready = sum(map(is_pod_ready, active))
     view.terminating = len(filter_terminating_pods(pods))
@@ -113,7 +113,7 @@ def look(jc: JobController, job: Job, pods: list[Pod]) -> View:
 
 
 # %% book/08_job.ipynb#6c3b93bc
-async def go_on(jc: JobController, view: View, may_act: bool) -> tuple[Exception | None, bool]:
+async def go_on(jc: JobController, view: SyncState, may_act: bool) -> tuple[Exception | None, bool]:
     """Create or delete pods, then check whether the Job is complete, suspended or resumed.
 
     Returns:
@@ -194,7 +194,7 @@ async def sync_job(jc: JobController, key: str) -> None:
 
 
 # %% book/08_job.ipynb#stop
-async def stop(jc: JobController, view: View, may_act: bool) -> Exception | None:
+async def stop(jc: JobController, view: SyncState, may_act: bool) -> Exception | None:
     """Delete the active pods. Postpone the outcome if that fails or expectations are pending."""
     assert view.end is not None
     decide(jc, view.key, "end", view.key, f"{view.end.reason}: {view.end.message}")

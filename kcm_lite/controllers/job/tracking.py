@@ -29,7 +29,7 @@ from kcm_lite.controllers.job.types import (
     CRITERIA_MET,
     NOTHING,
     JobController,
-    View,
+    SyncState,
     decide,
     write_status,
 )
@@ -39,7 +39,7 @@ MAX_UNCOUNTED_PODS = 500
 """The most pods that one sync counts, because their UIDs must fit into the status."""
 
 
-def note_ended_pods(view: View, waiting: Container[str]) -> tuple[list[Pod], bool, bool]:
+def note_ended_pods(view: SyncState, waiting: Container[str]) -> tuple[list[Pod], bool, bool]:
     """Add the UIDs of finished pods to ``uncountedTerminatedPods`` in ``view.status``.
 
     Returns:
@@ -131,7 +131,7 @@ def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
 
 
 # %% book/08_job.ipynb#b6d07375
-async def track(jc: JobController, view: View, *, flush: bool) -> None:
+async def track(jc: JobController, view: SyncState, *, flush: bool) -> None:
     """Count finished pods, remove their finalizers, and finish the Job if it is done.
 
     Args:
@@ -172,7 +172,7 @@ async def track(jc: JobController, view: View, *, flush: bool) -> None:
 
 
 # %% book/08_job.ipynb#f5e6a102
-def may_free(view: View, pod: Pod, failed: bool) -> bool:
+def may_free(view: SyncState, pod: Pod, failed: bool) -> bool:
     """Whether a pod's finalizer can be removed, because the pod or its whole Job is done."""
     if view.job.metadata.deletion_timestamp is not None or view.end is not None:
         return True
@@ -181,7 +181,7 @@ def may_free(view: View, pod: Pod, failed: bool) -> bool:
     return failed and view.delayed.get(completion_index(pod)) is not pod
 
 
-def counts_as_failed(view: View, pod: Pod) -> bool:
+def counts_as_failed(view: SyncState, pod: Pod) -> bool:
     """Whether a failed pod counts: its index must be valid, and no policy rule may ignore it."""
     if not has_valid_index(pod, view.job):
         return False
@@ -191,7 +191,7 @@ def counts_as_failed(view: View, pod: Pod) -> bool:
     return match.counts
 
 
-def note_indexes(view: View) -> None:
+def note_indexes(view: SyncState) -> None:
     """Record an Indexed Job's succeeded and failed indexes in ``view.status``."""
     if not is_indexed(view.job):
         return
@@ -204,7 +204,7 @@ def note_indexes(view: View) -> None:
     )
 
 
-async def write_and_count(jc: JobController, view: View, before: JobStatus) -> None:
+async def write_and_count(jc: JobController, view: SyncState, before: JobStatus) -> None:
     """Write the status, and add the newly counted pods to the metrics."""
     await write_status(jc, view)
     if jc.metrics is not None:

@@ -179,7 +179,7 @@ class PodView:
 
 
 @dataclass(slots=True)
-class View(PodView):
+class SyncState(PodView):
     """A Job's pods and what one sync has derived from them (upstream's ``syncJobCtx``).
 
     Attributes:
@@ -255,7 +255,7 @@ def record_wait(jc: JobController, key: str) -> None:
         decide(jc, key, "wait", key, text)
 
 
-async def write_status(jc: JobController, view: View) -> None:
+async def write_status(jc: JobController, view: SyncState) -> None:
     """Write the status, and update the view with the Job that the API server returns.
 
     Raises:

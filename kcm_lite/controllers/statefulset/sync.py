@@ -134,7 +134,7 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
 # ---- event handlers and startup
 
 
-def wake_for_orphan(ssc: StatefulSetController, pod: Pod) -> None:
+def _enqueue_adopters(ssc: StatefulSetController, pod: Pod) -> None:
     """Enqueue the StatefulSets that could adopt an orphan."""
     for sts in potential_adopters(pod, ssc.sets):
         ssc.queue.add(object_key(sts))
@@ -145,7 +145,7 @@ def add_pod(ssc: StatefulSetController, pod: Pod, initial: bool = False) -> None
     if pod.metadata.deletion_timestamp is not None or controller_of(pod) is not None:
         enqueue_owners(ssc.queue, ssc.sets, pod)
     else:
-        wake_for_orphan(ssc, pod)
+        _enqueue_adopters(ssc, pod)
 
 
 def delete_pod(ssc: StatefulSetController, obj: Pod | Tombstone[Pod]) -> None:
@@ -166,7 +166,7 @@ def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
         enqueue_owners(ssc.queue, ssc.sets, old)
     if ref is None:
         if before.labels != after.labels or old_ref is not None:
-            wake_for_orphan(ssc, cur)
+            _enqueue_adopters(ssc, cur)
         return
     sts = controlling_owner(cur, ssc.sets)
     if sts is None:
