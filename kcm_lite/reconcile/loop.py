@@ -19,7 +19,7 @@ See: chapter *Your own controller*; controller-runtime ``pkg/builder``; upstream
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection, Coroutine, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any, Literal, NamedTuple, Protocol, TypeVar, get_args
@@ -242,7 +242,7 @@ class ControlLoop:
         self,
         kind: type[_O],
         *,
-        on: Collection[_Event] = _EVENTS,
+        on: Sequence[_Event] = _EVENTS,
         when: Callable[[_O], bool] | None = None,
     ) -> SharedInformer[_O]:
         """Enqueue the key of each object of this kind that changes, and return the informer.
@@ -280,7 +280,7 @@ class ControlLoop:
         kind: type[_O],
         keys: Callable[[_O], str | Iterable[str] | None],
         *,
-        on: Collection[_Event] = _EVENTS,
+        on: Sequence[_Event] = _EVENTS,
     ) -> SharedInformer[_O]:
         """Enqueue the keys that a change to another kind affects, and return its informer.
 
@@ -369,7 +369,7 @@ class ControlLoop:
     def _subscribe(
         self,
         kind: type[_O],
-        on: Collection[_Event],
+        on: Sequence[_Event],
         enqueue: Callable[[_O, _O | None], None],
         owner: str = "",
     ) -> SharedInformer[_O]:

@@ -12,7 +12,7 @@ import pytest
 from kcm_lite.api.apps import ControllerRevision
 from kcm_lite.api.core import Pod
 from kcm_lite.apiserver.transport import Latency
-from kcm_lite.controllers.daemonset.backoff import LONGEST, Backoff
+from kcm_lite.controllers.daemonset.types import LONGEST, Backoff
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault

@@ -18,7 +18,7 @@ from kcm_lite.api.services import (
     EndpointSubset,
     Service,
 )
-from kcm_lite.controllers.endpoints.subsets import truncated
+from kcm_lite.controllers.endpoints import truncated
 from kcm_lite.controllers.endpointslice.content import Ports, new_slice
 from kcm_lite.controllers.endpointslice.packing import identity, plan_writes
 from kcm_lite.sim.checks.invariants import violations

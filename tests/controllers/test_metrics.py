@@ -12,13 +12,8 @@ from kcm_lite.api.core import Pod
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers.context import (
-    CONTROLLERS,
-    RELEASE_1_22,
-    TODAY,
-    ControllerContext,
-    Gates,
-)
+from kcm_lite.controllers.context import CONTROLLERS, RELEASE_1_22, TODAY, Gates
+from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 from tests.support.sim import deployment, job, replica_set
 

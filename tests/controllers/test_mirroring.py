@@ -9,8 +9,14 @@ import pytest
 
 from kcm_lite.api.core import Event
 from kcm_lite.api.services import EndpointAddress, Endpoints, EndpointSlice, EndpointSubset
-from kcm_lite.controllers.endpointslicemirroring.content import content_of, parsed
-from kcm_lite.controllers.endpointslicemirroring.types import AGENT, LEADER, MANAGER, SKIP_MIRROR
+from kcm_lite.controllers.endpointslicemirroring import (
+    AGENT,
+    LEADER,
+    MANAGER,
+    SKIP_MIRROR,
+    content_of,
+    parsed,
+)
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault

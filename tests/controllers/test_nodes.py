@@ -12,7 +12,7 @@ from kcm_lite.api.core import Event, Node, Pod, Toleration
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
-from kcm_lite.controllers.tainteviction.sync import min_toleration_time
+from kcm_lite.controllers.tainteviction import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath
 from kcm_lite.trace import ApiWrite

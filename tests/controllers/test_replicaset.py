@@ -55,7 +55,7 @@ from kcm_lite.controllers.replicaset.types import (
     W,
     WorkloadKind,
 )
-from kcm_lite.controllers.replication.sync import REPLICATION_CONTROLLER
+from kcm_lite.controllers.replication import REPLICATION_CONTROLLER
 from kcm_lite.reconcile.consistency import ConsistencyError, ConsistencyStore
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.reconcile.podtally import PodTally

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.api.core import ConfigMap, Namespace
-from kcm_lite.controllers.rootcacertpublisher.sync import AGENT, ANNOTATION, DESCRIPTION, NAME
+from kcm_lite.controllers.rootcacertpublisher import AGENT, ANNOTATION, DESCRIPTION, NAME
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.files import self_signed
 from kcm_lite.manager.start import ManagerContext, new_context, run

@@ -13,7 +13,7 @@ from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import Pod
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
-from kcm_lite.reconcile.owners import owner_of
+from kcm_lite.reconcile._owners import controlling_owner
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
 from tests.controllers.test_metrics import Lab
@@ -313,9 +313,9 @@ def test_unavailable_pods_are_measured_only_with_the_gate(gate: bool) -> None:
 def test_a_recreated_set_does_not_own_the_pods_of_its_predecessor():
     with running(manifest(1), controllers=["statefulset"]) as cluster:
         pod, cache = cluster.object("pod/db-0"), cluster.informers.informer(StatefulSet)
-        assert owner_of(pod, StatefulSet, cache) == cluster.object("sts/db")
+        assert controlling_owner(pod, cache) == cluster.object("sts/db")
         cluster.delete("sts/db")
         cluster.apply(manifest(1))
         cluster.run_for(1)
         assert cache.indexer.get("default/db") is not None
-        assert owner_of(pod, StatefulSet, cache) is None
+        assert controlling_owner(pod, cache) is None

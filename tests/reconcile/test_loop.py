@@ -2,8 +2,9 @@
 
 import pytest
 
-from kcm_lite.api.core import ConfigMap, Namespace, ServiceAccount
+from kcm_lite.api.core import ConfigMap, Namespace
 from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.services import ServiceAccount
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import InMemoryTransport
 from kcm_lite.client.clientset import Client
