@@ -17,7 +17,7 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.meta import Object
 from kcm_lite.client.cache import Tombstone, key_of, last_state
-from kcm_lite.client.clientset import MAX_RETRIES, Client
+from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache, SharedInformerFactory
 from kcm_lite.client.metrics import Registry, queue_metrics
 from kcm_lite.client.ratelimit import (
@@ -73,6 +73,7 @@ from kcm_lite.controllers.statefulset import sync as statefulset
 from kcm_lite.controllers.statefulset import types as statefulset_types
 from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners
 from kcm_lite.reconcile.loop import ControllerContext, Sign, _sync_or_drop
+from kcm_lite.reconcile.servicepods import MAX_RETRIES
 from kcm_lite.reconcile.worker import Sync, start_workers
 from kcm_lite.trace import Trace
 

@@ -25,7 +25,7 @@ from kcm_lite.api.services import (
     is_headless,
 )
 from kcm_lite.client.cache import last_state
-from kcm_lite.client.clientset import MAX_RETRIES, Client
+from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
@@ -35,6 +35,7 @@ from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.servicepods import (
+    MAX_RETRIES,
     PerPod,
     TriggerTimes,
     addresses_of,

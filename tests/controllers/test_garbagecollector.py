@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -14,8 +16,14 @@ from kcm_lite.apiserver.transport import InMemoryTransport
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.clock import VirtualClock
-from kcm_lite.controllers.garbagecollector.attempts import NAME, GarbageCollector
-from kcm_lite.controllers.garbagecollector.sync import new_garbage_collector, run
+from kcm_lite.controllers.garbagecollector.attempts import (
+    NAME,
+    GarbageCollector,
+    attempt_to_delete,
+    attempt_to_orphan,
+)
+from kcm_lite.controllers.garbagecollector.sync import new_garbage_collector
+from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.trace import ApiWrite, Trace
 
 
@@ -29,7 +37,9 @@ class World:
         self.gc: GarbageCollector = new_garbage_collector(client, informers, self.clock)
         informers.start()
         self.clock.run(informers.wait_for_cache_sync())
-        run(self.gc)
+        start = partial(start_workers, clock=self.clock, controller="garbage-collector")
+        start(self.gc.attempt_to_delete, partial(attempt_to_delete, self.gc), 20)
+        start(self.gc.attempt_to_orphan, partial(attempt_to_orphan, self.gc), 20)
 
     def make(self, name: str, *owners: ConfigMap, block: bool | None = None) -> ConfigMap:
         refs = tuple(

@@ -34,7 +34,7 @@ class Rig:
         self.clock.run(self.loop.run())
 
     def synced(self, seconds=1):
-        self.clock.run(self.clock.sleep(seconds))
+        self.clock.run_for(seconds)
         keys, self.keys = self.keys, []
         return keys
 

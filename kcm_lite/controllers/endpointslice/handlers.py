@@ -9,7 +9,6 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.client.clientset import MAX_RETRIES
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
 from kcm_lite.client.ratelimit import (
     BucketRateLimiter,
@@ -26,7 +25,7 @@ from kcm_lite.controllers.endpointslice.types import (
     service_key,
 )
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
-from kcm_lite.reconcile.servicepods import services_to_update
+from kcm_lite.reconcile.servicepods import MAX_RETRIES, services_to_update
 
 QUEUE = "endpoint_slice"
 SLICE_DELAY = 1.0
