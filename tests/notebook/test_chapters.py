@@ -1,10 +1,14 @@
-"""A reader's edit to a chapter changes what the chapter shows, in a real kernel."""
+"""A reader's edit to a chapter changes what the chapter shows and what a cluster does."""
 
 import re
+from functools import cache
 
 import nbformat
 import pytest
 
+from kcm_lite.notebook._live import SESSION
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import ApiWrite
 from tests.notebook.support import (
     MAIN_CHAPTERS,
     ROOT,
@@ -60,6 +64,105 @@ def test_the_invited_edit_changes_the_chapter(chapter):
     pairs = zip(shipped.cells, edited.cells, strict=True)
     changed = {after.id for before, after in pairs if results(before) != results(after)}
     assert changed > {cell.id, experiment.id}
+
+
+WORKLOADS = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: c, image: "app:1", resources: {requests: {cpu: 500m}}}]}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: db}
+spec: {scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}, maxReplicas: 5}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: db}
+spec: {selector: {app: db}, ports: [{port: 80}]}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: agent}
+spec:
+  selector: {matchLabels: {app: agent}}
+  template:
+    metadata: {labels: {app: agent}}
+    spec: {containers: [{name: c, image: "app:1"}]}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: report}
+spec:
+  schedule: "* * * * *"
+  jobTemplate:
+    spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "app:1"}]}}}
+"""
+
+
+def api_writes():
+    """Run a scale-up, two rolling updates, a manager outage and a network partition."""
+    cluster = Cluster(nodes=2, load=[{"target": "statefulset/db", "metric": "cpu", "total": 1.5}])
+    cluster.apply(WORKLOADS)
+    cluster.run_until(40)
+    for workload in ("sts/db", "ds/agent"):
+        cluster.set_image(workload, {"c": "app:2"})
+    cluster.run_until(55)
+    cluster.manager.kill()
+    cluster.run_until(130)
+    cluster.manager.start()
+    for node in ("node-1", "node-2"):
+        cluster.kubelets.fall_silent(node)
+    cluster.run_until(200)
+    cluster.close()
+    return [(w.t, w.verb, w.resource, w.name, w.new) for w in cluster.trace.of(ApiWrite)]
+
+
+shipped_api_writes = cache(api_writes)
+
+# Each of these chapters invites an edit to one of its modules. These edits cover the other ones.
+OTHER_EDITS = {
+    "15_statefulset_daemonset": [
+        ("controllers.statefulset.identity", "return 0 if", "return 1 if"),
+        ("controllers.daemonset.placement", "if not matches_node", "if matches_node"),
+        ("controllers.daemonset.rolling", "limit - unavailable", "2 - unavailable"),
+    ],
+    "16_cronjob": [("controllers.cronjob.schedule", "milliseconds=100", "seconds=5")],
+    "17_autoscaling": [
+        ("controllers.horizontalpodautoscaler.calculator", "used * 100", "used * 50")
+    ],
+    "18_node_dies": [("controllers.nodelifecycle.health", "+ grace:", "+ 2 * grace:")],
+    "19_endpoints": [("controllers.endpointslice.packing", "if candidates and", "if False and")],
+}
+
+
+@pytest.mark.parametrize(
+    ("chapter", "module", "old", "new"),
+    [
+        pytest.param(chapter, *edit, id=edit[0])
+        for chapter, edits in OTHER_EDITS.items()
+        for edit in [suggested_edit(*tagged(CHAPTERS[chapter], "experiment")), *edits]
+    ],
+)
+def test_an_edit_to_an_exported_cell_changes_a_cluster(chapter, module, old, new):
+    shipped = shipped_api_writes()
+    cell = exported_cell(CHAPTERS[chapter], module, old)
+    assert "open" in cell.metadata.tags
+    try:
+        SESSION.run_cell(cell.source.replace(old, new), "<cell>", {})
+        assert api_writes() != shipped
+    finally:
+        SESSION.restore()
+
+
+def test_without_an_edit_the_cluster_makes_the_same_writes():
+    assert api_writes() == shipped_api_writes()
 
 
 def test_errors_isolation_and_restore_in_a_kernel():

@@ -1,3 +1,5 @@
+# Generated from book/16_cronjob.ipynb by tools/tangle.py; edit it there.
+
 """Compute which CronJob run is due and when to requeue.
 
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob/utils.go``.
@@ -11,17 +13,33 @@ from typing import NamedTuple
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.cron import Schedule, load_location
 
+
+# %% book/16_cronjob.ipynb#cj-format
+def format_schedule(cron_job: CronJob) -> str:
+    """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
+
+    No prefix is added if the time zone is unset or invalid, or if the schedule already has one.
+    """
+    spec = cron_job.spec
+    if spec.time_zone is None or "TZ" in spec.schedule:
+        return spec.schedule
+    try:
+        load_location(spec.time_zone)
+    except ValueError:
+        return spec.schedule
+    return f"TZ={spec.time_zone} {spec.schedule}"
+
+
+# %% book/16_cronjob.ipynb#cj-due
 MANY_MISSED = 100
 """More missed runs than this trigger a warning, because they suggest clock skew."""
 
 LONGEST_DEADLINE = 10**9
 """The cap on starting deadlines, in seconds. At 31 years, it is effectively unlimited."""
 
-PADDING = timedelta(milliseconds=100)
-"""Added to the requeue delay to allow for small amounts of clock skew."""
-
 # Any client can write lastScheduleTime, and the search for the next run needs room on both sides.
-_EARLIEST, _LATEST = datetime(1000, 1, 1, tzinfo=UTC), datetime(9000, 1, 1, tzinfo=UTC)
+_EARLIEST = datetime(year=1000, month=1, day=1, tzinfo=UTC)
+_LATEST = datetime(year=9000, month=1, day=1, tzinfo=UTC)
 
 
 class Due(NamedTuple):
@@ -39,27 +57,13 @@ class Due(NamedTuple):
     missed: int = 0
 
 
-def format_schedule(cron_job: CronJob) -> str:
-    """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
-
-    No prefix is added if the time zone is unset or invalid, or if the schedule already has one.
-    """
-    spec = cron_job.spec
-    if spec.time_zone is None or "TZ" in spec.schedule:
-        return spec.schedule
-    try:
-        load_location(spec.time_zone)
-    except ValueError:
-        return spec.schedule
-    return f"TZ={spec.time_zone} {spec.schedule}"
-
-
 def allowed_lateness(cron_job: CronJob) -> timedelta | None:
     """Return how late a run may start, or None if there is no deadline."""
     seconds = cron_job.spec.starting_deadline_seconds
     return None if seconds is None else timedelta(seconds=min(seconds, LONGEST_DEADLINE))
 
 
+# %% book/16_cronjob.ipynb#cj-most-recent
 def most_recent_schedule_time(
     cron_job: CronJob, now: datetime, schedule: Schedule, *, with_deadline: bool
 ) -> Due:
@@ -83,13 +87,21 @@ def most_recent_schedule_time(
     if first is not None and second is not None and now < second:
         return Due(since, first)
     if first is None or second is None:
+        # This is upstream's message for a date such as 30 February.
         raise ValueError("time difference between two schedules is less than 1 second")
+    # A wrong clock can imply millions of missed runs, so estimate their number and skip to the last
+    # few. The estimate is exact only if the runs are evenly spaced.
     interval = second - first
     missed = (now - first) // interval + 1
-    latest, at = None, schedule.next(first + (missed - 2) * interval)
-    while at is not None and at <= now:
-        latest, at = at, schedule.next(at)
+    latest, candidate = None, schedule.next(first + (missed - 2) * interval)
+    while candidate is not None and candidate <= now:
+        latest, candidate = candidate, schedule.next(candidate)
     return Due(since, latest, missed)
+
+
+# %% book/16_cronjob.ipynb#cj-requeue
+PADDING = timedelta(milliseconds=100)
+"""Added to the requeue delay to allow for small amounts of clock skew."""
 
 
 def next_schedule_time_duration(cron_job: CronJob, now: datetime, schedule: Schedule) -> float:
@@ -98,6 +110,7 @@ def next_schedule_time_duration(cron_job: CronJob, now: datetime, schedule: Sche
         due = most_recent_schedule_time(cron_job, now, schedule, with_deadline=False)
     except ValueError:
         due = Due(now)
-    last = due.latest or (now if due.missed else due.since)
-    following = schedule.next(last)
-    return 0.0 if following is None else (following + PADDING - now).total_seconds()
+    # With an uneven schedule, the estimate can skip past every missed run.
+    last_run = due.latest or (now if due.missed else due.since)
+    next_run = schedule.next(last_run)
+    return 0.0 if next_run is None else (next_run + PADDING - now).total_seconds()

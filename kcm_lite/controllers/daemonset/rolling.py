@@ -18,7 +18,7 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
 from kcm_lite.controllers.daemonset.manage import surge_count, sync_nodes
 from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
-from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, View, decide
+from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, SyncState, decide
 from kcm_lite.reconcile.podutil import is_pod_available
 
 
@@ -60,14 +60,14 @@ def unavailable_count(ds: DaemonSet, nodes: int) -> int:
     return get_scaled_value_from_int_or_percent(rolling.max_unavailable, nodes, True)
 
 
-def _record_update(dsc: DaemonSetController, view: View, pod: str, why: str) -> None:
+def _record_update(dsc: DaemonSetController, view: SyncState, pod: str, why: str) -> None:
     """Record why an old pod is deleted."""
     decide(dsc, view.ds, "update", f"Pod/{view.ds.metadata.namespace}/{pod}", why)
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-without-surge
 def without_surge(
-    dsc: DaemonSetController, view: View, places: Sequence[Place], limit: int
+    dsc: DaemonSetController, view: SyncState, places: Sequence[Place], limit: int
 ) -> list[str]:
     """Return the old pods to delete: all unavailable ones, plus others up to the limit."""
     min_ready, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
@@ -94,7 +94,7 @@ def without_surge(
 # %% book/15_statefulset_daemonset.ipynb#sd-with-surge
 def with_surge(
     dsc: DaemonSetController,
-    view: View,
+    view: SyncState,
     places: Sequence[Place],
     nodes: dict[str, Node],
     limit: int,
@@ -141,7 +141,7 @@ def with_surge(
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-rolling-update
-async def rolling_update(dsc: DaemonSetController, view: View, pods: PodsByNode) -> None:
+async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
     """Perform the next step of a rolling update.
 
     Raises:

@@ -10,14 +10,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import NamedTuple
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Condition, replace
-from kcm_lite.controllers.nodelifecycle.types import (
-    NodeHealth,
-    NodeLifecycleController,
-    node_condition,
-)
+from kcm_lite.controllers.nodelifecycle.types import NodeHealth, NodeLifecycleController
 
 # %% book/18_node_dies.ipynb#nd-leases
 NODE_LEASES = "kube-node-lease"
@@ -93,7 +90,7 @@ def _observe_status(
             return NodeHealth(node.status, before.probe, before.lease)
         created = node.metadata.creation_timestamp or nc.clock.now()
         return NodeHealth(node.status, now - (nc.clock.now() - created).total_seconds())
-    saved = node_condition(before.status, "Ready") if before else None
+    saved = find_condition(before.status.conditions, "Ready") if before else None
     if before is None or saved is None or saved.last_heartbeat_time != ready.last_heartbeat_time:
         return NodeHealth(node.status, now)
     return before
@@ -133,7 +130,7 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
         OSError: The API server is unreachable.
     """
     now, name = nc.clock.time(), node.metadata.name
-    ready, lease = node_condition(node.status, "Ready"), node_lease(nc, name)
+    ready, lease = find_condition(node.status.conditions, "Ready"), node_lease(nc, name)
     previous = nc.health.get(name)
     health = nc.health[name] = _observe_status(nc, node, ready, previous)
     renewed = probe_of_lease(nc, lease, previous.lease if previous else None)
@@ -147,7 +144,7 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
             nc.ticks.wake(health.probe + grace + 1e-6)
         return Observed(node, status, ready)
     node = _with_unknown_conditions(node, nc.clock.timestamp())
-    new_ready = node_condition(node.status, "Ready")
+    new_ready = find_condition(node.status.conditions, "Ready")
     if new_ready != ready:
         await nc.client.update_status(node)
         # Keep the probe time, because the controller's own write is not a heartbeat.

@@ -19,7 +19,7 @@ from kcm_lite.api.meta import Condition
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
 from kcm_lite.controllers.nodelifecycle.taints import mark_node_as_reachable
 from kcm_lite.controllers.nodelifecycle.types import AGENT, NodeLifecycleController, zone_of
-from kcm_lite.trace import Decision
+from kcm_lite.reconcile._decisions import record_decision
 
 # %% book/18_node_dies.ipynb#nd-zones
 INITIAL, NORMAL = "Initial", "Normal"
@@ -80,10 +80,8 @@ def _describe_rate(ready: Sequence[Condition | None], rate: float) -> str:
 
 
 def _record_disruption(nc: NodeLifecycleController, nodes: Iterable[Node], reason: str) -> None:
-    if nc.trace is not None and nc.trace.detail:
-        for node in nodes:
-            name = node.metadata.name
-            nc.trace.write(Decision(nc.clock.time(), AGENT, name, "disruption", name, reason))
+    for node in nodes:
+        record_decision(nc, AGENT, node.metadata.name, "disruption", reason)
 
 
 # %% book/18_node_dies.ipynb#nd-disruption

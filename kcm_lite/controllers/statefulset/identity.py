@@ -14,7 +14,7 @@ from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.memo import MOST_KNOWN
 from kcm_lite.api.meta import replace
-from kcm_lite.controllers.statefulset.types import View
+from kcm_lite.controllers.statefulset.types import SyncState
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.revisions import REVISION_LABEL, template_of
 
@@ -55,7 +55,7 @@ def ordinals(sts: StatefulSet) -> range:
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-new-pod
-def new_pod(view: View, number: int) -> Pod:
+def new_pod(view: SyncState, number: int) -> Pod:
     """Build the pod for an ordinal.
 
     The pod uses the old template if the rolling update has not reached that ordinal.

@@ -40,7 +40,7 @@ from kcm_lite.controllers.statefulset.status import (
 )
 from kcm_lite.controllers.statefulset.types import (
     StatefulSetController,
-    View,
+    SyncState,
     decide,
     metric_labels,
 )
@@ -54,17 +54,17 @@ def is_ordered(sts: StatefulSet) -> bool:
     return sts.spec.pod_management_policy != "Parallel"
 
 
-def is_available(view: View, pod: Pod) -> bool:
+def is_available(view: SyncState, pod: Pod) -> bool:
     """Whether a pod has been ready for ``minReadySeconds``."""
     return is_pod_available(pod, view.sts.spec.min_ready_seconds, view.now)
 
 
-def is_unavailable(view: View, pod: Pod) -> bool:
+def is_unavailable(view: SyncState, pod: Pod) -> bool:
     """Whether a pod is terminating or not available."""
     return not is_available(view, pod) or pod.metadata.deletion_timestamp is not None
 
 
-def _blocking_reason(view: View, pod: Pod) -> str:
+def _blocking_reason(view: SyncState, pod: Pod) -> str:
     """Return why a pod blocks the following pods, or an empty string if it does not."""
     if pod.metadata.deletion_timestamp is not None:
         return "it is being deleted"
@@ -76,7 +76,7 @@ def _blocking_reason(view: View, pod: Pod) -> str:
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-process-replica
-async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> bool:
+async def process_replica(ssc: StatefulSetController, view: SyncState, pod: Pod) -> bool:
     """Create, wait for or repair a pod whose ordinal is in the desired range."""
     sts, ordered = view.sts, is_ordered(view.sts)
     # The replacement needs the same name, so a finished pod must be deleted first.
@@ -110,7 +110,7 @@ async def process_replica(ssc: StatefulSetController, view: View, pod: Pod) -> b
 
 # %% book/15_statefulset_daemonset.ipynb#sd-process-condemned
 async def process_condemned(
-    ssc: StatefulSetController, view: View, pod: Pod, first_unwell: Pod | None
+    ssc: StatefulSetController, view: SyncState, pod: Pod, first_unwell: Pod | None
 ) -> bool:
     """Delete an excess pod. With ``OrderedReady``, it may have to wait for an unhealthy pod."""
     sts, ordered = view.sts, is_ordered(view.sts)
@@ -161,7 +161,7 @@ async def run_for_all(
 
 # %% book/15_statefulset_daemonset.ipynb#sd-manage-replicas
 async def manage_replicas(
-    ssc: StatefulSetController, view: View, pods: Sequence[Pod]
+    ssc: StatefulSetController, view: SyncState, pods: Sequence[Pod]
 ) -> tuple[StatefulSetStatus, Exception | None]:
     """Create, delete and update pods to move a StatefulSet toward its desired state.
 
@@ -223,7 +223,7 @@ def max_unavailable(sts: StatefulSet) -> int:
 
 # %% book/15_statefulset_daemonset.ipynb#sd-update-replicas
 async def update_replicas(
-    ssc: StatefulSetController, view: View, replicas: Sequence[Pod], status: StatefulSetStatus
+    ssc: StatefulSetController, view: SyncState, replicas: Sequence[Pod], status: StatefulSetStatus
 ) -> tuple[StatefulSetStatus, Exception | None]:
     """Delete the next outdated pods, so that they are recreated from the update revision.
 
