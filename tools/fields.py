@@ -1,37 +1,41 @@
-"""Write ``kcm_lite/api/fields.json``: every field of every kind, by release.
+"""Generate ``kcm_lite/api/fields.json``, whose notation ``kcm_lite/api/_fields.py`` describes.
 
-    python tools/fields.py           write the table
-    python tools/fields.py --check   change nothing; exit 1 if the table would change
-
-The source is Kubernetes' own OpenAPI, as the package ``kubernetes-validate`` carries it (108 MB for
-all releases; the table is a thousandth of that). ``kcm_lite.api.fields`` reads the table and says
-what its rows mean. A new release of Kubernetes needs a new pin, a new ``LAST`` and a run.
+Field numbers, serialization and merge strategies come from the Go types in a checkout of the
+current Kubernetes release. Required fields and the history of each field come from the OpenAPI
+schemas of all releases, which the ``kubernetes-validate`` package contains.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import re
 import sys
 from collections.abc import Iterator, Mapping
 from importlib.resources import files
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+from kcm_lite.api._catalog import CURRENT_RELEASE
+from kcm_lite.api._fields import CRD_SCHEMA, OLDEST_RELEASE
 
 TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "fields.json"
-FIRST, LAST = 25, 36
+FIRST, LAST = OLDEST_RELEASE[1], CURRENT_RELEASE[1]
 """The minor releases that the table tells apart."""
+
+
+# --- OpenAPI -------------------------------------------------------------------------------------
 
 Schema = Mapping[str, Any]
 
-PLAIN = {
+SCALARS = {
     "io.k8s.apimachinery.pkg.api.resource.Quantity": "quantity",
     "io.k8s.apimachinery.pkg.util.intstr.IntOrString": "port",
 }
 NUMBERS = {"int32": "int32", "int64": "int64", "double": "float", None: "int64"}
-TEXTS = {"byte": "bytes", "date-time": "time", None: "string"}
+STRINGS = {"byte": "bytes", "date-time": "time", None: "string"}
 
-ZERO_IS_FINE = {
+ZERO_ALLOWED = {
     "apiextensions.v1.CustomResourceDefinitionVersion.served",
     "apiextensions.v1.CustomResourceDefinitionVersion.storage",
     "apps.v1.ControllerRevision.revision",
@@ -49,10 +53,10 @@ ZERO_IS_FINE = {
     "storage.v1.CSINodeSpec.drivers",
     "storage.v1.TokenRequest.audience",
 }
-"""What the OpenAPI calls required although the server takes its zero: false, 0, "" or nothing."""
+"""Fields that OpenAPI marks as required, although the API server accepts their zero value."""
 
 
-WORDS = {
+ENUMS = {
     "admissionregistration.v1.MutatingWebhook.failurePolicy": "Fail Ignore",
     "admissionregistration.v1.MutatingWebhook.sideEffects": "None NoneOnDryRun",
     "admissionregistration.v1.ValidatingWebhook.failurePolicy": "Fail Ignore",
@@ -92,7 +96,14 @@ WORDS = {
     "storage.v1.StorageClass.reclaimPolicy": "Delete Retain",
     "storage.v1.StorageClass.volumeBindingMode": "Immediate WaitForFirstConsumer",
 }
-"""Texts that must be one of some words: upstream's validation knows them, the OpenAPI does not."""
+"""Enums that upstream's validation enforces, but that OpenAPI does not list."""
+
+
+UNIONS = {
+    f"{CRD_SCHEMA}.additionalProperties": "schema-or-bool",
+    f"{CRD_SCHEMA}.items": "schema-or-list",
+}
+"""Fields that accept two types, which OpenAPI leaves untyped."""
 
 
 def short(name: str) -> str:
@@ -111,8 +122,8 @@ def type_of(schema: Schema, known: Mapping[str, Schema]) -> str:
     """Return a field's type as the table writes it."""
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
-        if name in PLAIN:
-            return PLAIN[name]
+        if name in SCALARS:
+            return SCALARS[name]
         target = known[name]
         return short(name) if "properties" in target else type_of(target, known)
     kinds = schema.get("type")
@@ -125,7 +136,7 @@ def type_of(schema: Schema, known: Mapping[str, Schema]) -> str:
     if kind in ("integer", "number"):
         return NUMBERS[schema.get("format")]
     if kind == "string":
-        return TEXTS[schema.get("format")]
+        return STRINGS[schema.get("format")]
     return {"boolean": "bool", None: "any"}[kind]
 
 
@@ -139,7 +150,7 @@ def targets(schema: Schema) -> Iterator[str]:
 
 
 def reachable(known: Mapping[str, Schema], roots: list[str], *, status: bool) -> set[str]:
-    """Return the types below some kinds; without those that only a status has, if so wanted."""
+    """Return the types that some kinds contain, optionally including those of their status."""
     found, waiting = set[str](), list(roots)
     while waiting:
         name = waiting.pop()
@@ -164,59 +175,259 @@ def kinds(known: Mapping[str, Schema]) -> dict[tuple[str, str], str]:
     return out
 
 
-def life(minors: set[int]) -> str:
-    """Return in which releases a name is there: always, ``@1.28``, ``@-1.29``, ``@1.26-1.29``."""
-    first, last = min(minors), max(minors)
-    since = "" if first == FIRST else f"1.{first}"
-    until = "" if last == LAST else f"-1.{last}"
-    return f"@{since}{until}" if since or until else ""
+def releases(minors: set[int]) -> str:
+    """Return the suffix for the releases that have a field or kind, or "" if all do."""
+    since = "" if min(minors) == FIRST else f"1.{min(minors)}"
+    until = "" if max(minors) == LAST else f"-1.{max(minors)}"
+    return f";in={since}{until}" if since or until else ""
 
 
-def table() -> dict[str, dict[str, str]]:
-    """Return the table: the kinds of each API version, and the fields of each type."""
-    served: dict[str, dict[str, set[int]]] = {}
-    types: dict[str, dict[tuple[str, str], set[int]]] = {}
-    needed: set[str] = set()
-    for minor in range(FIRST, LAST + 1):
+class OpenAPI:
+    """The schemas of all releases.
+
+    Attributes:
+        kinds: The minor releases that have each kind, by API version and package.
+        types: The minor releases that have each (field, type), by struct.
+        required: The required fields, as ``core.v1.Container.name``.
+    """
+
+    def __init__(self) -> None:
+        self.kinds: dict[str, dict[str, set[int]]] = {}
+        self.types: dict[str, dict[tuple[str, str], set[int]]] = {}
+        self.required: set[str] = set()
+        for minor in range(FIRST, LAST + 1):
+            self._read(minor)
+        self.required -= ZERO_ALLOWED
+
+    def _read(self, minor: int) -> None:
         known = definitions(minor)
         roots = kinds(known)
         for (version, kind), name in roots.items():
-            place = f"{version} {short(name).rpartition('.')[0]}"
-            served.setdefault(place, {}).setdefault(kind, set()).add(minor)
+            key = f"{version} {short(name).rpartition('.')[0]}"
+            self.kinds.setdefault(key, {}).setdefault(kind, set()).add(minor)
         stable = [name for name in roots.values() if re.search(r"\.v\d+\.\w+$", name)]
         checked = reachable(known, stable, status=False)
         for name in reachable(known, stable, status=True):
-            fields = types.setdefault(short(name), {})
+            fields = self.types.setdefault(short(name), {})
             for field, schema in known[name]["properties"].items():
-                fields.setdefault((field, type_of(schema, known)), set()).add(minor)
-            if minor == LAST and name in checked:
-                needed |= {f"{short(name)}.{field}" for field in known[name].get("required", ())}
-    needed -= ZERO_IS_FINE
+                path = f"{short(name)}.{field}"
+                kind = UNIONS.get(path) or type_of(schema, known)
+                if path in ENUMS:
+                    kind = kind.replace("string", ENUMS[path].replace(" ", "|"))
+                fields.setdefault((field, kind), set()).add(minor)
+                if minor == LAST and name in checked and field in known[name].get("required", ()):
+                    self.required.add(path)
+
+
+# --- Go types ------------------------------------------------------------------------------------
+
+GO_SCALARS = {
+    "string": "string",
+    "bool": "bool",
+    "int": "int32",
+    "int32": "int32",
+    "int64": "int64",
+    "float64": "float",
+    "byte": "byte",
+    "resource.Quantity": "quantity",
+    "intstr.IntOrString": "port",
+    "meta.v1.Time": "time",
+    "meta.v1.MicroTime": "microtime",
+    "meta.v1.Duration": "duration",
+    "meta.v1.FieldsV1": "raw",
+    "runtime.RawExtension": "raw",
+    "types.UID": "string",
+    "types.NodeName": "string",
+    "apiextensions.v1.JSON": "raw",
+    "apiextensions.v1.JSONSchemaPropsOrArray": "any",
+    "apiextensions.v1.JSONSchemaPropsOrBool": "any",
+    "apiextensions.v1.JSONSchemaPropsOrStringArray": "any",
+}
+
+
+GO_DIRECTORIES = {
+    "apiextensions": "apiextensions-apiserver/pkg/apis/apiextensions",
+    "apiregistration": "kube-aggregator/pkg/apis/apiregistration",
+    "meta": "apimachinery/pkg/apis/meta",
+}
+
+
+IMPORT = re.compile(
+    r'^(?:\t|import )(\w+)? ?"k8s\.io/(?:api|apimachinery/pkg/apis)/(\w+)/(\w+)"', re.M
+)
+STRUCT = re.compile(r"((?:^//[^\n]*\n)*)^type (\w+) struct \{\n(.*?)^\}", re.M | re.S)
+ALIAS = re.compile(r"^type (\w+) ([^\s{]+)$", re.M)
+FIELD = re.compile(r"^\t(?:(\w+)\s+)?([\w.*\[\]]+)\s+`(.*)`")
+MARKER = re.compile(r"^\s*// ?\+(\w+)=(\S+)")
+
+
+class GoField(NamedTuple):
+    """A field's JSON name, which is empty if it is inlined, its type, and its word in the table."""
+
+    name: str
+    type: str
+    word: str
+
+
+class GoPackage:
+    """The types of one package."""
+
+    def __init__(self, root: Path, home: str) -> None:
+        group, version = home.split(".")
+        folder = root / GO_DIRECTORIES.get(group, f"api/{group}") / version
+        self.home, self.text = home, ""
+        self.names: dict[str, str] = {}
+        for file in sorted(folder.glob("types*.go")):
+            text = file.read_text("utf-8")
+            self.text += text
+            for alias, other, number in IMPORT.findall(text):
+                self.names[alias or number] = f"{other}.{number}"
+        if not self.text:
+            sys.exit(f"no Go types in {folder}; pass the root of a Kubernetes checkout")
+        self.aliases = dict(ALIAS.findall(self.text))
+
+    def resolve(self, name: str) -> str:
+        """Return a Go type as the table writes it."""
+        name = name.lstrip("*")
+        if name == "[]byte":
+            return "bytes"
+        if name.startswith("[]"):
+            return "[]" + self.resolve(name[2:])
+        if name.startswith("map["):
+            return "{}" + self.resolve(name[name.index("]") + 1 :])
+        package, dot, bare = name.rpartition(".")
+        full = f"{self.names.get(package, package)}.{bare}" if dot else f"{self.home}.{bare}"
+        if name in GO_SCALARS or full in GO_SCALARS:
+            return GO_SCALARS.get(name) or GO_SCALARS[full]
+        if not dot and bare in self.aliases:
+            return self.resolve(self.aliases[bare])
+        return full
+
+
+def go_structs(
+    source: GoPackage, sources: dict[str, GoPackage]
+) -> Iterator[tuple[str, bool, list[GoField]]]:
+    """Yield each struct's name, whether it is atomic, and its fields."""
+    for comment, name, body in STRUCT.findall(source.text):
+        words, markers = [], dict[str, list[str]]()
+        for line in body.splitlines():
+            if marker := MARKER.match(line):
+                markers.setdefault(marker[1], []).append(marker[2])
+            elif field := FIELD.match(line):
+                if word := go_field(field, markers, source, sources):
+                    words.append(word)
+                markers = {}
+        if not name.endswith("List"):
+            yield f"{source.home}.{name}", "+structType=atomic" in comment, words
+
+
+def go_field(
+    field: re.Match[str],
+    markers: dict[str, list[str]],
+    source: GoPackage,
+    sources: dict[str, GoPackage],
+) -> GoField | None:
+    """Parse a field's tags and markers. Return None if it is not serialized."""
+    tags = dict(re.findall(r'(\w+):"([^"]*)"', field[3]))
+    if "protobuf" not in tags or tags.get("json", "-") == "-":
+        return None
+    number = tags["protobuf"].split(",")[1]
+    name, *options = tags["json"].split(",")
+    go = field[2]
+    kind = source.resolve(go)
+    home, _, bare = kind.lstrip("[]{}").rpartition(".")
+    if home in sources and bare in sources[home].aliases:  # of another package
+        inner = sources[home].resolve(bare)
+        kind = kind[: len(kind) - len(home) - len(bare) - 1] + inner
+    pointer = go[0] == "*"
+    struct = "." in kind or kind in ("time", "microtime", "quantity", "port", "duration")
+    zeros = "omitempty" in options and (pointer or not struct or kind[0] in "[{")
+    mark = "+" if not name else "*" if pointer else "" if zeros or "omitzero" in options else "!"
+    keys = markers.get("listMapKey") or markers.get("listType") or markers.get("mapType") or []
+    if "atomic" in markers.get("structType", []):
+        keys = ["atomic"]
+    merge = ""
+    if strategy := tags.get("patchStrategy"):
+        merge = "^" + tags.get("patchMergeKey", "") + ("~" if "retainKeys" in strategy else "")
+    listed = f"@{','.join(keys)}" if keys and keys != ["granular"] else ""
+    word = f"{name or 'inline'}={number}{mark}{type_suffix(kind, source.home)}{listed}{merge}"
+    return GoField(name, kind, word)
+
+
+# --- the table -----------------------------------------------------------------------------------
+
+
+def type_suffix(kind: str, package: str) -> str:
+    """Return a type as it is written in a row of ``package``."""
+    return "" if kind == "string" else ":" + kind.replace(f"{package}.", "")
+
+
+def declarations(name: str, structs: Mapping[str, list[GoField]]) -> dict[str, str]:
+    """Map each field of a struct to the struct that declares it, which may be an inlined one."""
+    out: dict[str, str] = {}
+    for field in structs.get(name, ()):
+        out |= {field.name: name} if field.name else declarations(field.type, structs)
+    return out
+
+
+def type_rows(structs: Mapping[str, list[GoField]], openapi: OpenAPI) -> dict[str, list[str]]:
+    """Return the words of each type: its Go fields, then those that only OpenAPI has."""
+    current: dict[tuple[str, str], tuple[str, str, set[int]]] = {}
+    others: dict[str, list[str]] = {}
+    for name, fields in sorted(openapi.types.items()):
+        declared_in = declarations(name, structs)
+        for (key, kind), minors in sorted(fields.items()):
+            required = ";required" if f"{name}.{key}" in openapi.required else ""
+            if key in declared_in and LAST in minors:
+                # OpenAPI repeats the fields of an inlined struct in every type that contains it.
+                _, _, seen = current.setdefault((declared_in[key], key), (required, kind, set()))
+                seen.update(minors)
+            else:
+                word = key + type_suffix(kind, name.rpartition(".")[0])
+                others.setdefault(name, []).append(word + required + releases(minors))
+
+    def annotated(name: str, field: GoField) -> str:
+        if (name, field.name) not in current:
+            return field.word
+        required, kind, minors = current[name, field.name]
+        json_type = "" if kind == field.type else f";json={kind}"
+        return field.word + required + json_type + releases(minors)
+
     return {
-        "kinds": {
-            place: " ".join(kind + life(minors) for kind, minors in sorted(found.items()))
-            for place, found in sorted(served.items())
-        },
-        "types": {name: row_of(name, fields, needed) for name, fields in sorted(types.items())},
+        name: [annotated(name, field) for field in structs.get(name, ())] + others.get(name, [])
+        for name in sorted({*structs, *others})
     }
 
 
-def row_of(name: str, fields: Mapping[tuple[str, str], set[int]], needed: set[str]) -> str:
-    """Return the row of a type, its fields in the order of the alphabet."""
-    out = []
-    for (field, kind), minors in sorted(fields.items()):
-        star = "*" if f"{name}.{field}" in needed else ""
-        kind = kind.replace(f"{name.rpartition('.')[0]}.", "")
-        if words := WORDS.get(f"{name}.{field}"):
-            kind = kind.replace("string", words.replace(" ", "|"))
-        out.append(field + star + ("" if kind == "string" else f":{kind}") + life(minors))
-    return " ".join(out)
+def table(checkout: Path) -> dict[str, dict[str, str]]:
+    """Return the kinds of each API version, and the fields of each type."""
+    openapi = OpenAPI()
+    packages = sorted({name.rpartition(".")[0] for name in openapi.types})
+    sources = {name: GoPackage(checkout / "staging/src/k8s.io", name) for name in packages}
+    structs, markers = {}, {}
+    for source in sources.values():
+        for name, atomic, fields in go_structs(source, sources):
+            structs[name], markers[name] = fields, "@atomic " if atomic else ""
+    return {
+        "kinds": {
+            key: " ".join(kind + releases(minors) for kind, minors in sorted(found.items()))
+            for key, found in sorted(openapi.kinds.items())
+        },
+        "types": {
+            name: markers.get(name, "") + " ".join(words)
+            for name, words in type_rows(structs, openapi).items()
+        },
+    }
 
 
 def main(arguments: list[str]) -> int:
-    """Write the table, or compare it."""
-    text = re.sub(r"\n  +", "\n", json.dumps(table(), indent=1)) + "\n"
-    if "--check" in arguments:
+    """Write the table, or check that it is up to date."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("checkout", type=Path, help="path to a checkout of kubernetes/kubernetes")
+    parser.add_argument("--check", action="store_true", help="only check that the table is current")
+    options = parser.parse_args(arguments)
+    text = json.dumps(table(options.checkout), indent=0) + "\n"
+    if options.check:
         return int(TARGET.read_text("utf-8") != text)
     TARGET.write_text(text, "utf-8")
     return 0

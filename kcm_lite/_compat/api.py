@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+import msgspec
+
 from kcm_lite.api._catalog import BUILT_IN, REMOVED_IN, APIResource
 from kcm_lite.api._conversion import from_storage_version, to_storage_version
+from kcm_lite.api._fields import ReleaseRange, field_types
 from kcm_lite.api.scheme import Resource
+from kcm_lite.api.serial import _PARTIAL_TYPES
 
 if TYPE_CHECKING:
     from kcm_lite.apiserver.extensions import Extensions
@@ -80,3 +84,24 @@ def to_kept(place: Any, raw: Any) -> Any:
 def as_asked(place: Any, found: dict[str, Any]) -> dict[str, Any]:
     """Convert a serialized object to the requested API version."""
     return from_storage_version(place.resource, place.api_version, found)
+
+
+class Field(NamedTuple):
+    """A field's name, type and supported releases, and whether it is required."""
+
+    name: str
+    type: str
+    life: ReleaseRange
+    needed: bool
+
+
+def names_of(name: str) -> frozenset[str]:
+    """Return the names of a type's fields in the latest release."""
+    return frozenset(field_types(name))
+
+
+CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
+    struct: names_of(name) - {field.encode_name for field in msgspec.structs.fields(struct)}
+    for struct, name in _PARTIAL_TYPES.items()
+}
+"""The fields that each type does not model."""

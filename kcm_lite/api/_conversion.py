@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._fields import canonical, type_of
 from kcm_lite.api.scheme import Resource
-from kcm_lite.api.structs import canonical, type_of
 
 EVENT_FIELDS = {
     "involvedObject": "regarding",

@@ -1,22 +1,25 @@
-"""The field table: every field of every built-in kind, by Kubernetes release.
+"""Check a manifest's field names and types against the field table of a Kubernetes release.
 
-This module checks the fields of unmodelled kinds and the parts of a pod that are kept as raw data.
-``tools/fields.py`` generates the table, ``fields.json``.
-
-Each row lists the fields of one type, for example
-``env:[]EnvVar name* type:Cluster|Local restartPolicy@1.28``. An asterisk marks a required field.
-The type follows a colon and defaults to string; ``[]`` is a list, ``{}`` is a map, and ``|``
-separates enum values. An ``@`` suffix gives the releases that support the field.
+This covers the kinds without a class, and the parts of other kinds that are kept as raw JSON.
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from importlib.resources import files
 from typing import Any, NamedTuple, NoReturn
 
+from kcm_lite.api._catalog import CURRENT_RELEASE, Release
+from kcm_lite.api._fields import (
+    CRD_SCHEMA,
+    OLDEST_RELEASE,
+    SCHEMA_UNIONS,
+    ReleaseRange,
+    is_struct,
+    kinds,
+    manifest_fields,
+    type_of,
+)
 from kcm_lite.api.golang import quote
 from kcm_lite.api.scalars import (
     DecodeError,
@@ -29,23 +32,8 @@ from kcm_lite.api.scalars import (
     scalar_decoder,
 )
 
-Release = tuple[int, int]
-FIRST, LAST = (1, 25), (1, 36)
-"""The oldest and newest releases that the table covers."""
-
 Check = Callable[[Any], Sequence[DecodeError]]
 """A function that returns the errors in a value."""
-
-
-class Life(NamedTuple):
-    """The releases that support a field or kind, from ``since`` to ``until`` inclusive."""
-
-    since: Release = FIRST
-    until: Release = LAST
-
-    def has(self, release: Release) -> bool:
-        """Return whether a release is within this range."""
-        return self.since <= release <= self.until
 
 
 class Reading(NamedTuple):
@@ -59,7 +47,7 @@ class Reading(NamedTuple):
             for kinds whose own validation reports them.
     """
 
-    release: Release = LAST
+    release: Release = CURRENT_RELEASE
     strict: bool = True
     complete: bool = False
 
@@ -69,80 +57,25 @@ TODAY = Reading()
 MISSING = {"pathType": "Required value: pathType must be specified"}
 """Upstream's messages for missing fields, where they differ from the standard message."""
 
-_SCHEMA = "apiextensions.v1.JSONSchemaProps"
-_UNION_FIELDS = {"items": "schema-or-list", "additionalProperties": "schema-or-bool"}
-"""Fields of a CRD schema that accept two types. OpenAPI, and so the table, leaves them untyped."""
-_SCHEMA_UNIONS = frozenset(_UNION_FIELDS.values())
-
-
-class Field(NamedTuple):
-    """A field's name, type and supported releases, and whether it is required."""
-
-    name: str
-    type: str
-    life: Life
-    needed: bool
-
-
-def _life(text: str) -> Life:
-    """Parse ``1.28``, ``-1.29`` or ``1.26-1.29``. An empty string means all releases."""
-    since, _, until = text.partition("-")
-    return Life(_release(since) or FIRST, _release(until) or LAST)
-
-
-def _release(text: str) -> Release | None:
-    major, _, minor = text.partition(".")
-    return (int(major), int(minor)) if minor else None
-
-
-@cache
-def _table() -> Mapping[str, Mapping[str, str]]:
-    text = files(__package__).joinpath("fields.json").read_text("utf-8")
-    table: Mapping[str, Mapping[str, str]] = json.loads(text)
-    return table
-
-
-@cache
-def kinds() -> Mapping[tuple[str, str], tuple[str, Life]]:
-    """Map each built-in (API version, kind) to its type name and supported releases."""
-    out = {}
-    for place, row in _table()["kinds"].items():
-        version, home = place.split()
-        for word in row.split():
-            kind, _, life = word.partition("@")
-            out[version, kind] = f"{home}.{kind}", _life(life)
-    return out
-
 
 def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[DecodeError]:
     """Return errors for a manifest's unknown fields and values of the wrong type.
 
     Only built-in kinds are checked. A release outside the table's range is treated as the latest.
     """
-    if not FIRST <= reading.release <= LAST:
-        reading = reading._replace(release=LAST)
-    name = _type_of_kind(raw["apiVersion"], raw["kind"])
+    if not OLDEST_RELEASE <= reading.release <= CURRENT_RELEASE:
+        reading = reading._replace(release=CURRENT_RELEASE)
+    name = type_of(raw["apiVersion"], raw["kind"])
     return _checker(name, reading)(raw) if name else ()
-
-
-def _type_of_kind(api_version: str, kind: str) -> str:
-    """Return a kind's type name, or an empty string if the table does not list its fields."""
-    name, _ = kinds().get((api_version, kind), ("", None))
-    return name if name in _table()["types"] else ""
 
 
 def checks_of(name: str, reading: Reading) -> dict[str, Check]:
     """Return a check for each field of a type, given a type name such as ``core.v1.PodSpec``."""
     return {
-        field.name: _check_of(field.type, reading)
-        for field in _fields(name)
-        if field.life.has(reading.release)
+        field.name: _check_of(field.json_type, reading)
+        for field in manifest_fields(name)
+        if field.releases.has(reading.release)
     }
-
-
-def names_of(name: str) -> frozenset[str]:
-    """Return the names of a type's fields in the latest release."""
-    return frozenset(field.name for field in _fields(name) if field.life.has(LAST))
 
 
 def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, str]]) -> str:
@@ -158,7 +91,7 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
     """
     here, _ = kinds().get((api_version, kind), ("any", None))
     for step in steps:
-        if here in ("any", "object", *_SCHEMA_UNIONS):
+        if here in ("any", "object", *SCHEMA_UNIONS):
             return "any"
         if not isinstance(step, str):
             if here[:2] != "[]":
@@ -170,35 +103,19 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
             here = here[2:]
         else:
             here = _field_of(here, step)
-    return "any" if here in _SCHEMA_UNIONS else here
+    return "any" if here in SCHEMA_UNIONS else here
 
 
 def _field_of(name: str, field: str) -> str:
     """Look up the type of ``field`` in the struct ``name``."""
-    if name not in _table()["types"]:
+    if not is_struct(name):
         return "any" if name in ("any", "object") else _no_field(field, ())
-    found = {f.name: f.type for f in _fields(name)}
+    found = {f.name: f.json_type for f in manifest_fields(name)}
     return found[field] if field in found else _no_field(field, found)
 
 
 def _no_field(field: str, choices: Iterable[str]) -> NoReturn:
     raise DecodeError("unknown field", choices=tuple(choices)).inside(field)
-
-
-@cache
-def _fields(name: str) -> tuple[Field, ...]:
-    """Return a type's fields. A field whose type changed between releases appears twice."""
-    home, out = name.rpartition(".")[0], []
-    for word in _table()["types"][name].split():
-        rest, _, life = word.partition("@")
-        field, _, kind = rest.partition(":")
-        if name == _SCHEMA:
-            kind = _UNION_FIELDS.get(field, kind)
-        inner = kind.lstrip("[]{}")
-        if inner[:1].isupper() and "|" not in inner:
-            kind = f"{kind[: len(kind) - len(inner)]}{home}.{inner}"
-        out.append(Field(field.rstrip("*"), kind or "string", _life(life), field.endswith("*")))
-    return tuple(out)
 
 
 @cache
@@ -208,15 +125,17 @@ def _checker(name: str, reading: Reading) -> Check:
     plan = checks_of(name, reading)
     if "status" in plan:  # the server owns the status, so do not require it to be complete
         plan["status"] = checks_of(name, reading._replace(complete=False))["status"]
-    now = [field for field in _fields(name) if field.life.has(release)]
-    needed = [field.name for field in now if field.needed and complete]
-    elsewhere = {field.name: field.life for field in _fields(name) if field.name not in plan}
+    now = [field for field in manifest_fields(name) if field.releases.has(release)]
+    required = [field.name for field in now if field.required and complete]
+    elsewhere = {
+        field.name: field.releases for field in manifest_fields(name) if field.name not in plan
+    }
 
     def unknown(key: Any) -> DecodeError:
         if not isinstance(key, str):
             return mismatch("a string key", key)
-        if (life := elsewhere.get(key)) is not None:
-            return DecodeError(f"unknown field {_when(life, release)}").inside(key)
+        if (releases := elsewhere.get(key)) is not None:
+            return DecodeError(f"unknown field {_when(releases, release)}").inside(key)
         return DecodeError("unknown field", choices=plan).inside(key)
 
     def check(raw: Any) -> Sequence[DecodeError]:
@@ -230,7 +149,7 @@ def _checker(name: str, reading: Reading) -> Check:
                     found.append(unknown(key))
             elif value is not None and (errors := item(value)):  # null means unset
                 found += [error.inside(key) for error in errors]
-        for key in needed:
+        for key in required:
             if _is_zero(raw.get(key)):
                 found.append(DecodeError(MISSING.get(key, "Required value")).inside(key))
         return found
@@ -238,12 +157,12 @@ def _checker(name: str, reading: Reading) -> Check:
     return check
 
 
-def _when(life: Life, release: Release) -> str:
+def _when(releases: ReleaseRange, release: Release) -> str:
     """Describe when a field was added to or removed from Kubernetes."""
     now = f"in {release[0]}.{release[1]}: Kubernetes"
-    if release < life.since:
-        return f"{now} added it in {life.since[0]}.{life.since[1]}"
-    return f"{now} last supported it in {life.until[0]}.{life.until[1]}"
+    if release < releases.since:
+        return f"{now} added it in {releases.since[0]}.{releases.since[1]}"
+    return f"{now} last supported it in {releases.until[0]}.{releases.until[1]}"
 
 
 def _is_zero(value: Any) -> bool:
@@ -261,21 +180,21 @@ def _check_of(kind: str, reading: Reading) -> Check:
         return _one_of(kind.split("|")) if reading.complete else _PLAIN["string"]
     if kind in _PLAIN:
         return _PLAIN[kind]
-    if kind in _SCHEMA_UNIONS:
+    if kind in SCHEMA_UNIONS:
         return _schema_union(kind, reading)
     return lambda raw: _checker(kind, reading)(raw)  # lazy, because types can be recursive
 
 
 def _schema_union(kind: str, reading: Reading) -> Check:
     # Go decodes these fields with a custom unmarshaler, which ignores unknown fields.
-    schema = _check_of(_SCHEMA, reading._replace(strict=False, complete=False))
-    other = _each(schema, f"[]{_SCHEMA}") if kind == "schema-or-list" else _PLAIN["bool"]
+    schema = _check_of(CRD_SCHEMA, reading._replace(strict=False, complete=False))
+    other = _each(schema, f"[]{CRD_SCHEMA}") if kind == "schema-or-list" else _PLAIN["bool"]
     return lambda raw: schema(raw) if isinstance(raw, Mapping) else other(raw)
 
 
 def _each(item: Check, kind: str) -> Check:
     # A null item is an empty struct, which may lack required fields.
-    empty: Any = {} if kind[2:] in _table()["types"] else None
+    empty: Any = {} if is_struct(kind[2:]) else None
 
     def check(raw: Any) -> Sequence[DecodeError]:
         if not isinstance(raw, list | tuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api.structs import fields_of
+from kcm_lite.api._fields import fields_of
 
 MODE = {"defaultMode": 0o644}
 

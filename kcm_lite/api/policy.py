@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import ClassVar
 
+from kcm_lite.api._conditions import find_condition
 from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct, Time, replace
 
@@ -54,7 +55,7 @@ class PodDisruptionBudget(Object, frozen=True, kw_only=True):
 
 def disruption_condition(status: PodDisruptionBudgetStatus) -> Condition | None:
     """Return a PDB's DisruptionAllowed condition, or None."""
-    return next((c for c in status.conditions if c.type == DISRUPTION_ALLOWED), None)
+    return find_condition(status.conditions, DISRUPTION_ALLOWED)
 
 
 def with_condition(

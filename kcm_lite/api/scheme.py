@@ -26,9 +26,9 @@ from kcm_lite.api import (
     services,
 )
 from kcm_lite.api._catalog import BUILT_IN, APIResource
+from kcm_lite.api._paths import has_field
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject
-from kcm_lite.api.paths import has_field
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
@@ -355,16 +355,9 @@ def _register_built_in(kind: type[Object]) -> None:
         has_scale="scale" in entry.subresources,
         short_names=entry.short_names,
         fields=entry.selectable_fields,
-        columns=_PDB_COLUMNS if kind is policy.PodDisruptionBudget else None,
         rules=f"kcm_lite.api.builtin:{constant}",  # by name, because validation imports the scheme
     )
 
-
-_PDB_COLUMNS = {
-    "MIN AVAILABLE": "spec.minAvailable",
-    "MAX UNAVAILABLE": "spec.maxUnavailable",
-    "ALLOWED DISRUPTIONS": "status.disruptionsAllowed",
-}
 
 # Controllers that watch every kind start their informers in this order, so it affects traces.
 for _kind in (

@@ -10,18 +10,16 @@ import json
 import types
 import typing
 from collections.abc import Mapping
-from datetime import UTC as UTC  # like CARRIED: programs may have it from here
 from datetime import datetime
 from functools import cache
 from typing import Any, Literal, TypeVar, Union, overload
 
 import msgspec
 
-from kcm_lite.api._normalize import field_types, normalize
-from kcm_lite.api.carried import CARRIED as CARRIED
-from kcm_lite.api.carried import TYPES
+from kcm_lite.api import claims, coordination, core, meta, services
+from kcm_lite.api._fields import field_types, normalize, type_of
 from kcm_lite.api.errors import BadRequest
-from kcm_lite.api.fields import Check, Reading, _type_of_kind, checks_of
+from kcm_lite.api.fields import Check, Reading, checks_of
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import MICROSECONDS, QUANTITY, Object, OpenObject, OpenStruct
@@ -48,6 +46,33 @@ UNKNOWN = "unknown_fields"
 
 Unknown = Literal["drop", "refuse", "keep"]
 """How the decoder handles fields that a type does not declare."""
+
+_PARTIAL_TYPES: dict[type[msgspec.Struct], str] = {
+    **{
+        struct: f"core.v1.{struct.__name__}"
+        for struct in (
+            core.PodSpec,
+            core.PodStatus,
+            core.Container,
+            core.ContainerPort,
+            core.ContainerState,
+            core.ContainerStatus,
+            core.ResourceRequirements,
+            core.ResourceQuotaSpec,
+            core.NodeSpec,
+            core.NodeStatus,
+        )
+    },
+    services.ServiceSpec: "core.v1.ServiceSpec",
+    services.ServiceStatus: "core.v1.ServiceStatus",
+    services.Endpoint: "discovery.v1.Endpoint",
+    meta.ObjectMeta: "meta.v1.ObjectMeta",
+    claims.PersistentVolumeClaimSpec: "core.v1.PersistentVolumeClaimSpec",
+    claims.PersistentVolumeClaimStatus: "core.v1.PersistentVolumeClaimStatus",
+    coordination.LeaseSpec: "coordination.v1.LeaseSpec",  # unmodelled fields are dropped
+}
+"""The field table's name for each class that keeps some fields as raw JSON."""
+
 
 # --- reading ------------------------------------------------------------------------------------
 
@@ -160,8 +185,8 @@ def _struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
 def _type_name(cls: type[msgspec.Struct]) -> str:
     """Return the field table's name for a built-in type that keeps some fields as raw JSON."""
     if issubclass(cls, OpenObject) and not _has_nulls(cls):
-        return _type_of_kind(cls.API_VERSION, cls.KIND)
-    return TYPES.get(cls, "")
+        return type_of(cls.API_VERSION, cls.KIND)
+    return _PARTIAL_TYPES.get(cls, "")
 
 
 def _has_nulls(cls: type[msgspec.Struct]) -> bool:

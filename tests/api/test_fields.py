@@ -6,15 +6,10 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.carried import CARRIED, TYPES
-from kcm_lite.api.fields import (
-    TODAY,
-    Reading,
-    Release,
-    check_fields,
-    kinds,
-    names_of,
-)
+from kcm_lite.api._catalog import Release
+from kcm_lite.api._fields import CRD_SCHEMA, field_types, fields_of, kinds, manifest_fields, type_of
+from kcm_lite.api.fields import TODAY, Reading, check_fields
+from kcm_lite.api.serial import _PARTIAL_TYPES
 
 COMPLETE = Reading(complete=True)
 
@@ -141,14 +136,33 @@ def test_every_type_of_the_table_can_be_read() -> None:
 
 
 def test_types_that_are_modelled_in_part_name_only_fields_that_exist() -> None:
-    for struct, name in TYPES.items():
+    for struct, name in _PARTIAL_TYPES.items():
         modelled = {*struct.__struct_encode_fields__} - {"extra", "unknownFields"}
-        assert modelled <= names_of(name), struct
-        assert not modelled & CARRIED[struct]
+        assert modelled <= field_types(name).keys(), struct
 
 
 def test_the_table_is_what_its_tool_writes() -> None:
     pytest.importorskip("kubernetes_validate")
-    from tools.fields import main
+    from tools.fields import OpenAPI
 
-    assert main(["--check"]) == 0
+    # The rest of the table needs a Kubernetes checkout: python tools/fields.py --check CHECKOUT
+    openapi = OpenAPI()
+    for name, expected in openapi.types.items():
+        fields = {(field.name, field.json_type): field for field in manifest_fields(name)}
+        assert fields.keys() == expected.keys(), name
+        for key, field in fields.items():
+            assert field.required == (f"{name}.{field.name}" in openapi.required)
+            # An inlined struct can be older than the type, so compare only the type's releases.
+            minors = set().union(*expected.values())
+            assert {m for m in minors if field.releases.has((1, m))} == expected[key], (name, key)
+
+
+def test_field_names_can_contain_punctuation() -> None:
+    fields = fields_of(CRD_SCHEMA)
+    assert {"$ref", "x-kubernetes-list-type"} <= fields.keys()
+    assert fields["type"].number == 5
+
+
+def test_a_custom_group_is_not_mistaken_for_a_built_in_one() -> None:
+    assert type_of("batch/v1", "Job") == "batch.v1.Job"
+    assert type_of("batch.example.com/v1", "Job") == ""

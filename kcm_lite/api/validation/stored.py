@@ -1,6 +1,6 @@
 """Validate kinds that kcm-lite stores but does not act on.
 
-The table in `kcm_lite.api.fields` already checks field types, required fields and enum values for
+The table in `kcm_lite.api._fields` already checks field types, required fields and enum values for
 every kind. This module adds rules that the table cannot express, for the most common kinds.
 See: kubernetes ``pkg/apis/*/validation``.
 """
@@ -10,10 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api._normalize import normalize
-from kcm_lite.api.core import PodTemplateSpec
-from kcm_lite.api.defaults import default_pod_template
-from kcm_lite.api.fields import _type_of_kind, kinds
+from kcm_lite.api._fields import kinds, normalize, type_of
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.serial import DecodeError, convert
 from kcm_lite.api.validation._crd import validate_crd_spec
@@ -34,13 +31,11 @@ from kcm_lite.api.validation.field import (
     too_long,
 )
 from kcm_lite.api.validation.meta import (
-    NEGATIVE,
     NameRule,
     all_invalid,
     validate_generic_meta,
     validate_meta,
 )
-from kcm_lite.api.validation.pod import validate_pod_template
 from kcm_lite.api.validation.probes import validate_port
 from kcm_lite.api.validation.service import validate_network, validate_service_spec
 
@@ -63,7 +58,7 @@ def validate_stored(raw: Raw) -> Causes:
     kind = (raw["apiVersion"], raw["kind"])
     if kind not in kinds():  # a custom resource: its finalizers may have any name
         return validate_generic_meta(meta, False, is_dns1123_subdomain)
-    raw = normalize(raw, _type_of_kind(*kind))
+    raw = normalize(raw, type_of(*kind))
     return validate_meta(meta, namespaced=False, rule=name_rule(*kind)) + validate_rest(raw, meta)
 
 
@@ -81,19 +76,6 @@ def validate_rest(raw: Raw, meta: ObjectMeta) -> Causes:
     if whole := WHOLE.get(kind):
         causes += whole(raw, meta)
     return causes
-
-
-# --- workloads ----------------------------------------------------------------------------------
-
-
-def _validate_template(raw: Raw, path: str) -> Causes:
-    template = convert(raw, PodTemplateSpec)
-    return validate_pod_template(default_pod_template(template), path)
-
-
-def _not_negative(spec: Raw, path: str) -> Causes:
-    numbers = ((field, value) for field, value in spec.items() if isinstance(value, int))
-    return [invalid(f"{path}.{field}", n, NEGATIVE) for field, n in numbers if n < 0]
 
 
 # --- the network --------------------------------------------------------------------------------
