@@ -10,8 +10,10 @@ import msgspec
 from kcm_lite.api._catalog import BUILT_IN, REMOVED_IN, APIResource
 from kcm_lite.api._conversion import from_storage_version, to_storage_version
 from kcm_lite.api._fields import ReleaseRange, field_types
-from kcm_lite.api.scheme import Resource
+from kcm_lite.api.meta import Object
+from kcm_lite.api.scheme import Resource, Rules, Strategy, resource_of
 from kcm_lite.api.serial import _PARTIAL_TYPES
+from kcm_lite.api.strategy import _complete
 
 if TYPE_CHECKING:
     from kcm_lite.apiserver.extensions import Extensions
@@ -105,3 +107,8 @@ CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
     for struct, name in _PARTIAL_TYPES.items()
 }
 """The fields that each type does not model."""
+
+
+def strategy(kind: type[Object], *, generation: bool = False, **hooks: Any) -> Strategy[Any]:
+    """Build a kind's strategy from the hooks of `Rules`."""
+    return _complete(Rules(**hooks), resource_of(kind), generation)

@@ -10,7 +10,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcm_lite.api._fields import canonical, type_of
-from kcm_lite.api.scheme import Resource
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.scheme import Resource, resource_of
 
 EVENT_FIELDS = {
     "involvedObject": "regarding",
@@ -24,6 +25,7 @@ EVENT_FIELDS = {
 """Maps the field names of core Events to their names in events.k8s.io."""
 
 
+HPA_V1 = "autoscaling/v1"
 TARGET, CURRENT = "targetCPUUtilizationPercentage", "currentCPUUtilizationPercentage"
 
 
@@ -40,7 +42,7 @@ def to_storage_version(resource: Resource, api_version: str, raw: Any) -> Any:
     if api_version == "events.k8s.io/v1":
         back = {new: old for old, new in EVENT_FIELDS.items()}
         return {back.get(key, key): value for key, value in out.items()}
-    if api_version == "autoscaling/v1" and isinstance(spec := raw.get("spec"), Mapping):
+    if api_version == HPA_V1 and isinstance(spec := raw.get("spec"), Mapping):
         spec = dict(spec)
         if (percent := spec.pop(TARGET, None)) is not None:
             target = {"type": "Utilization", "averageUtilization": percent}
@@ -60,7 +62,7 @@ def from_storage_version(
     out = {**raw, "apiVersion": api_version}
     if api_version == "events.k8s.io/v1":
         out = {EVENT_FIELDS.get(key, key): value for key, value in out.items()}
-    elif api_version == "autoscaling/v1":
+    elif api_version == HPA_V1:
         spec, status = dict(out.get("spec") or {}), dict(out.get("status") or {})
         if (percent := _utilization(spec.pop("metrics", None), "target")) is not None:
             spec[TARGET] = percent
@@ -78,3 +80,11 @@ def _utilization(metrics: Any, part: str) -> Any:
         if resource.get("name") == "cpu":
             return (resource.get(part) or {}).get("averageUtilization")
     return None
+
+
+def from_old_version(raw: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Convert an ``autoscaling/v1`` HPA manifest to ``v2``. Return other manifests unchanged."""
+    if (raw.get("apiVersion"), raw.get("kind")) != (HPA_V1, HorizontalPodAutoscaler.KIND):
+        return raw
+    converted = to_storage_version(resource_of(HorizontalPodAutoscaler), HPA_V1, raw)
+    return {key: value for key, value in converted.items() if key != "status"}

@@ -11,10 +11,10 @@ from functools import cache
 from typing import Any
 
 from kcm_lite.api._catalog import BUILT_IN, APIResource
+from kcm_lite.api.defaults import DEFAULTS, defaulting
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.plaindefaults import DEFAULTS, defaulting
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.scheme import (
     BY_KIND,

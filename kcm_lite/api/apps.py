@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from kcm_lite.api.claims import VolumeClaimTemplate
-from kcm_lite.api.core import PodTemplateSpec
+from kcm_lite.api.core import PodTemplateSpec, VolumeClaimTemplate
+from kcm_lite.api.golang import parse_int
 from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct
 
@@ -203,7 +203,9 @@ class DaemonSetStatus(Struct, frozen=True, kw_only=True):
     """The observed state of a DaemonSet, expressed as node counts."""
 
     KEPT: ClassVar[tuple[str, ...]] = (
-        *("current_number_scheduled", "number_misscheduled", "desired_number_scheduled"),
+        "current_number_scheduled",
+        "number_misscheduled",
+        "desired_number_scheduled",
         "number_ready",
     )
 
@@ -238,3 +240,16 @@ class ControllerRevision(Object, frozen=True, kw_only=True):
 
     data: Any = None
     revision: int = 0
+
+
+TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
+"""The annotation in which the API server counts changes to a DaemonSet's pod template."""
+
+
+def template_generation(ds: DaemonSet) -> int | None:
+    """Return the template generation: 0 if it is unset, or None if it is not an integer."""
+    text = ds.metadata.annotations.get(TEMPLATE_GENERATION)
+    try:
+        return 0 if text is None else parse_int(text)
+    except ValueError:
+        return None

@@ -7,10 +7,8 @@ from __future__ import annotations
 
 from kcm_lite.api import defaults, strategy
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.autoscalerdefaults import default_autoscaler
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.claims import PersistentVolumeClaim, prepare_claim_for_create
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import (
     ConfigMap,
@@ -18,10 +16,12 @@ from kcm_lite.api.core import (
     LimitRange,
     Namespace,
     Node,
+    PersistentVolumeClaim,
     Pod,
     ReplicationController,
     ResourceQuota,
 )
+from kcm_lite.api.defaults import default_autoscaler
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.services import (
@@ -33,7 +33,8 @@ from kcm_lite.api.services import (
     prepare_service_for_update,
     prepare_slice_for_update,
 )
-from kcm_lite.api.templategeneration import (
+from kcm_lite.api.strategy import (
+    prepare_claim_for_create,
     prepare_daemon_set_for_create,
     prepare_daemon_set_for_update,
 )
@@ -45,21 +46,22 @@ from kcm_lite.api.validation import (
     cron_job,
     deployment,
     job,
-    job_status,
     policy,
     service,
 )
-from kcm_lite.api.validation.claims import check_claim, validate_claim_update
 from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.api.validation.core import check_claim, check_limit_range, validate_claim_update
 from kcm_lite.api.validation.daemonset import (
     check_daemon_set,
     validate_daemon_set_status_update,
     validate_daemon_set_update,
 )
-from kcm_lite.api.validation.limitrange import check_limit_range
 from kcm_lite.api.validation.meta import new, updated, validate_meta_update
-from kcm_lite.api.validation.pod import validate_pod
-from kcm_lite.api.validation.pod_update import validate_pod_status_update, validate_pod_update
+from kcm_lite.api.validation.pod import (
+    validate_pod,
+    validate_pod_status_update,
+    validate_pod_update,
+)
 from kcm_lite.api.validation.statefulset import (
     validate_stateful_set,
     validate_stateful_set_status_update,
@@ -153,7 +155,7 @@ JOB = Rules[Job](
     prepare_for_create=strategy.prepare_job_for_create,
     validate=job.validate_job,
     validate_update=job.validate_job_update,
-    validate_status_update=job_status.validate_job_status_update,
+    validate_status_update=job.validate_job_status_update,
     orphan_dependents=True,
 )
 HORIZONTAL_POD_AUTOSCALER = Rules[HorizontalPodAutoscaler](

@@ -1,4 +1,4 @@
-"""Core objects: pods, nodes, namespaces, replication controllers, quotas, events, config maps.
+"""Types of the core API group, such as pods, nodes, namespaces, PVCs, quotas and events.
 
 Pod types model only the fields that controllers and simulated nodes read. Other fields are
 preserved as raw data.
@@ -15,6 +15,7 @@ import msgspec
 from kcm_lite.api.meta import (
     Condition,
     Int32,
+    LabelSelector,
     MicroTime,
     Object,
     ObjectMeta,
@@ -394,3 +395,215 @@ class Binding(Object, frozen=True, kw_only=True):
     API_VERSION: ClassVar[str] = "v1"
 
     target: ObjectReference = ObjectReference()
+
+
+# --- container fields that are stored as raw JSON and decoded only for validation ----------------
+
+
+class FieldRef(Struct, frozen=True, kw_only=True):
+    """A reference to a field of the pod."""
+
+    api_version: str = "v1"
+    field_path: str = ""
+
+
+class ResourceRef(Struct, frozen=True, kw_only=True):
+    """A reference to a container's resource request or limit."""
+
+    container_name: str = ""
+    resource: str = ""
+    divisor: QuantityText | None = None
+
+
+class KeyRef(Struct, frozen=True, kw_only=True):
+    """A reference to a key in a ConfigMap or Secret."""
+
+    name: str = ""
+    key: str = ""
+
+
+class FileRef(Struct, frozen=True, kw_only=True):
+    """A reference to a key in a file on a volume."""
+
+    volume_name: str = ""
+    path: str = ""
+    key: str = ""
+
+
+class EnvSource(Struct, frozen=True, kw_only=True):
+    """The source of an environment variable's value. Exactly one field must be set."""
+
+    field_ref: FieldRef | None = None
+    resource_field_ref: ResourceRef | None = None
+    config_map_key_ref: KeyRef | None = None
+    secret_key_ref: KeyRef | None = None
+    file_key_ref: FileRef | None = None
+
+
+class EnvVar(Struct, frozen=True, kw_only=True):
+    """An environment variable."""
+
+    name: str = ""
+    value: str = ""
+    value_from: EnvSource | None = None
+
+
+class EnvFrom(Struct, frozen=True, kw_only=True):
+    """A ConfigMap or Secret whose keys all become environment variables."""
+
+    prefix: str = ""
+    config_map_ref: KeyRef | None = None
+    secret_ref: KeyRef | None = None
+
+
+class VolumeMount(Struct, frozen=True, kw_only=True):
+    """A pod volume and its mount path in the container."""
+
+    name: str = ""
+    mount_path: str = ""
+    read_only: bool = False
+    sub_path: str = ""
+    sub_path_expr: str = ""
+    mount_propagation: str | None = None
+    recursive_read_only: str | None = None
+
+
+class VolumeDevice(Struct, frozen=True, kw_only=True):
+    """A pod volume exposed as a raw block device."""
+
+    name: str = ""
+    device_path: str = ""
+
+
+class ExecAction(Struct, frozen=True, kw_only=True):
+    """Run a command in the container."""
+
+    command: tuple[str, ...] = ()
+
+
+class Header(Struct, frozen=True, kw_only=True):
+    """An HTTP request header."""
+
+    name: str = ""
+
+
+class HTTPGetAction(Struct, frozen=True, kw_only=True):
+    """Send an HTTP GET request to the container."""
+
+    port: int | str = 0
+    scheme: str = "HTTP"
+    http_headers: tuple[Header, ...] = ()
+
+
+class PortAction(Struct, frozen=True, kw_only=True):
+    """Open a TCP connection to a port, or run a gRPC health check against it."""
+
+    port: int | str = 0
+
+
+class SleepAction(Struct, frozen=True, kw_only=True):
+    """Sleep for a number of seconds."""
+
+    seconds: int = 0
+
+
+class Handler(Struct, frozen=True, kw_only=True):
+    """The action of a probe or lifecycle hook. Exactly one field must be set."""
+
+    exec: ExecAction | None = None
+    http_get: HTTPGetAction | None = None
+    tcp_socket: PortAction | None = None
+    grpc: PortAction | None = None
+    sleep: SleepAction | None = None
+
+
+class Probe(Handler, frozen=True, kw_only=True):
+    """A startup, readiness or liveness check that the kubelet runs against a container."""
+
+    initial_delay_seconds: int = 0
+    timeout_seconds: int = 0
+    period_seconds: int = 0
+    success_threshold: int = 0
+    failure_threshold: int = 0
+    termination_grace_period_seconds: int | None = None
+
+
+class Lifecycle(Struct, frozen=True, kw_only=True):
+    """Hooks that run after a container starts and before it is stopped."""
+
+    post_start: Handler | None = None
+    pre_stop: Handler | None = None
+
+
+class Parts(Struct, frozen=True, kw_only=True):
+    """The raw container fields that validation decodes and checks."""
+
+    env: tuple[EnvVar, ...] = ()
+    env_from: tuple[EnvFrom, ...] = ()
+    volume_mounts: tuple[VolumeMount, ...] = ()
+    volume_devices: tuple[VolumeDevice, ...] = ()
+    lifecycle: Lifecycle | None = None
+    liveness_probe: Probe | None = None
+    readiness_probe: Probe | None = None
+    startup_probe: Probe | None = None
+
+
+# --- PersistentVolumeClaims (PVCs) ---------------------------------------------------------------
+
+
+PROTECTION = "kubernetes.io/pvc-protection"
+"""The finalizer that blocks deletion of a PVC while a pod uses it."""
+
+
+class VolumeResourceRequirements(Struct, frozen=True, kw_only=True):
+    """A PVC's storage requests and limits, as quantities."""
+
+    limits: Mapping[str, QuantityText] = {}
+    requests: Mapping[str, QuantityText] = {}
+
+
+class PersistentVolumeClaimSpec(Struct, frozen=True, kw_only=True):
+    """The size, access modes and class of the storage that a PVC requests."""
+
+    KEPT: ClassVar[tuple[str, ...]] = ("resources",)
+
+    access_modes: tuple[str, ...] = ()
+    selector: LabelSelector | None = None
+    resources: VolumeResourceRequirements = VolumeResourceRequirements()
+    volume_name: str = ""
+    storage_class_name: str | None = None
+    volume_mode: str | None = None
+    data_source: Mapping[str, Any] | None = None
+    data_source_ref: Mapping[str, Any] | None = None
+    volume_attributes_class_name: str | None = None
+
+
+class PersistentVolumeClaimStatus(OpenStruct, frozen=True, kw_only=True):
+    """The observed state of a PVC."""
+
+    phase: str = ""
+    access_modes: tuple[str, ...] = ()
+    capacity: Mapping[str, QuantityText] = {}
+    conditions: tuple[Condition, ...] = ()
+
+
+class PersistentVolumeClaim(Object, frozen=True, kw_only=True):
+    """A request for storage, which outlives the pods that use it."""
+
+    API_VERSION: ClassVar[str] = "v1"
+    KEPT: ClassVar[tuple[str, ...]] = ("spec", "status")
+
+    spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
+    status: PersistentVolumeClaimStatus = PersistentVolumeClaimStatus()
+
+
+class VolumeClaimTemplate(Struct, frozen=True, kw_only=True):
+    """The template for each StatefulSet pod's PVC. It is serialized with a PVC's ``kind``."""
+
+    KEPT: ClassVar[tuple[str, ...]] = ("api_version", "kind", "spec", "status")
+
+    api_version: str = PersistentVolumeClaim.API_VERSION
+    kind: str = PersistentVolumeClaim.KIND
+    metadata: ObjectMeta = ObjectMeta()
+    spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
+    status: PersistentVolumeClaimStatus = PersistentVolumeClaimStatus()

@@ -9,11 +9,13 @@ from __future__ import annotations
 import functools
 import operator
 import re
+from base64 import b64encode
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 import msgspec
 
+from kcm_lite.api._fields import fields_of
 from kcm_lite.api.apps import (
     ClaimRetentionPolicy,
     DaemonSet,
@@ -26,6 +28,15 @@ from kcm_lite.api.apps import (
     StatefulSet,
     StatefulSetUpdateStrategy,
 )
+from kcm_lite.api.autoscaling import (
+    HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerBehavior,
+    HPAScalingPolicy,
+    HPAScalingRules,
+    MetricSpec,
+    MetricTarget,
+    ResourceMetricSource,
+)
 from kcm_lite.api.batch import (
     ALLOW,
     NON_INDEXED,
@@ -34,22 +45,22 @@ from kcm_lite.api.batch import (
     PodFailurePolicy,
     PodFailurePolicyRule,
 )
-from kcm_lite.api.claims import PersistentVolumeClaim, VolumeClaimTemplate
 from kcm_lite.api.core import (
     Container,
     LimitRange,
     LimitRangeItem,
     Namespace,
     Node,
+    PersistentVolumeClaim,
     Pod,
     PodSpec,
     PodTemplateSpec,
     ReplicationController,
+    VolumeClaimTemplate,
 )
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
-from kcm_lite.api.meta import ObjectMeta, replace
-from kcm_lite.api.partdefaults import filled
+from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -89,8 +100,8 @@ def _filled(part: S, **values: Any) -> S:
 
 def _each(items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
     """Apply defaults to each item, returning the same tuple if nothing changes."""
-    filled = tuple(map(fill, items))
-    return items if all(map(operator.is_, items, filled)) else filled
+    _default_raw = tuple(map(fill, items))
+    return items if all(map(operator.is_, items, _default_raw)) else _default_raw
 
 
 def _or(value: T | None, default: T) -> T:
@@ -106,7 +117,7 @@ def default_container(container: Container) -> Container:
         termination_message_path=container.termination_message_path or "/dev/termination-log",
         termination_message_policy=container.termination_message_policy or "File",
         ports=_each(container.ports, lambda port: _filled(port, protocol=port.protocol or "TCP")),
-        extra=filled(container.extra, "core.v1.Container"),
+        extra=_default_raw(container.extra, "core.v1.Container"),
     )
 
 
@@ -123,7 +134,7 @@ def default_pod_spec(spec: PodSpec) -> PodSpec:
         scheduler_name=spec.scheduler_name or "default-scheduler",
         service_account_name=spec.service_account_name or account,
         service_account=account,
-        volumes=_each(spec.volumes, lambda volume: filled(volume, "core.v1.Volume")),
+        volumes=_each(spec.volumes, lambda volume: _default_raw(volume, "core.v1.Volume")),
         containers=_each(spec.containers, default_container),
         init_containers=_each(spec.init_containers, default_container),
     )
@@ -407,3 +418,211 @@ def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
     return _filled(
         item, default=limits, default_request={**item.min, **limits, **item.default_request}
     )
+
+
+# --- parts of a pod that are kept as raw JSON, such as probes and volumes ------------------------
+
+
+_FILE_MODE = {"defaultMode": 0o644}
+
+_CORE_FIELD_DEFAULTS: Mapping[str, Mapping[str, Any]] = {
+    "AzureDiskVolumeSource": {
+        "cachingMode": "ReadWrite",
+        "fsType": "ext4",
+        "readOnly": False,
+        "kind": "Shared",
+    },
+    "ConfigMapVolumeSource": _FILE_MODE,
+    "DownwardAPIVolumeSource": _FILE_MODE,
+    "FileKeySelector": {"optional": False},
+    "GRPCAction": {"service": ""},
+    "HostPathVolumeSource": {"type": ""},
+    "HTTPGetAction": {"path": "/", "scheme": "HTTP"},
+    "ISCSIVolumeSource": {"iscsiInterface": "default"},
+    "ObjectFieldSelector": {"apiVersion": "v1"},
+    "PersistentVolumeClaimSpec": {"volumeMode": "Filesystem"},
+    "Probe": {
+        "timeoutSeconds": 1,
+        "periodSeconds": 10,
+        "successThreshold": 1,
+        "failureThreshold": 3,
+    },
+    "ProjectedVolumeSource": _FILE_MODE,
+    "RBDVolumeSource": {"pool": "rbd", "user": "admin", "keyring": "/etc/ceph/keyring"},
+    "ScaleIOVolumeSource": {"storageMode": "ThinProvisioned", "fsType": "xfs"},
+    "SecretVolumeSource": _FILE_MODE,
+    "ServiceAccountTokenProjection": {"expirationSeconds": 3600},
+}
+_FIELD_DEFAULTS = {f"core.v1.{name}": values for name, values in _CORE_FIELD_DEFAULTS.items()}
+"""The default field values for each type."""
+
+
+def _default_raw(value: Any, kind: str) -> Any:
+    """Return a value with defaults applied, or the same instance if none are needed.
+
+    Args:
+        value: The value in wire format. It is not modified.
+        kind: The type's name in the field table.
+    """
+    if "." not in kind or value is None:
+        return value
+    if kind[:2] == "[]":
+        items = [_default_raw(item, kind[2:]) for item in value]
+        return value if all(map(operator.is_, items, value)) else items
+    if not isinstance(value, Mapping) or kind[:2] == "{}":
+        return value
+    fields, changes = fields_of(kind), dict[str, Any]()
+    for name, old in value.items():
+        if name in fields and (new := _default_raw(old, fields[name].kind)) is not old:
+            changes[name] = new
+    for name, default in _FIELD_DEFAULTS.get(kind, {}).items():
+        old = value.get(name)
+        if old is None or (not old and not fields[name].pointer):
+            changes[name] = default
+    if kind == "core.v1.Volume" and value.keys() == {"name"}:
+        changes["emptyDir"] = {}
+    return {**value, **changes} if changes else value
+
+
+# --- HorizontalPodAutoscalers --------------------------------------------------------------------
+
+
+CPU_UTILIZATION = 80
+"""The default target CPU utilization, as a percentage of the pods' CPU requests."""
+
+SCALE_UP = HPAScalingRules(
+    stabilization_window_seconds=0,
+    select_policy="Max",
+    policies=(
+        HPAScalingPolicy(type="Pods", value=4, period_seconds=15),
+        HPAScalingPolicy(type="Percent", value=100, period_seconds=15),
+    ),
+)
+SCALE_DOWN = HPAScalingRules(  # the default stabilization window comes from a controller flag
+    select_policy="Max",
+    policies=(HPAScalingPolicy(type="Percent", value=100, period_seconds=15),),
+)
+
+
+def default_autoscaler(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
+    """Default ``minReplicas`` to 1 and the metric to CPU, and complete a partial ``behavior``."""
+    spec = hpa.spec
+    changes: dict[str, Any] = {}
+    if spec.min_replicas is None:
+        changes["min_replicas"] = 1
+    if not spec.metrics:
+        target = MetricTarget(type="Utilization", average_utilization=CPU_UTILIZATION)
+        cpu = ResourceMetricSource(name="cpu", target=target)
+        changes["metrics"] = (MetricSpec(type="Resource", resource=cpu),)
+    if spec.behavior is not None:
+        behavior = HorizontalPodAutoscalerBehavior(
+            scale_up=_default_scaling_rules(spec.behavior.scale_up, SCALE_UP),
+            scale_down=_default_scaling_rules(spec.behavior.scale_down, SCALE_DOWN),
+        )
+        if behavior != spec.behavior:
+            changes["behavior"] = behavior
+    return replace(hpa, spec=replace(spec, **changes)) if changes else hpa
+
+
+def _default_scaling_rules(
+    rules: HPAScalingRules | None, default: HPAScalingRules
+) -> HPAScalingRules:
+    if rules is None:
+        return default
+    given = ((name, getattr(rules, name)) for name in rules.__struct_fields__)
+    return replace(default, **{name: value for name, value in given if value is not None})
+
+
+# --- built-in kinds without a class --------------------------------------------------------------
+
+
+JSON = dict[str, Any]
+Fill = Callable[[JSON], None]
+"""A function that sets defaults in place, in fields other than metadata and status."""
+
+RBAC = "rbac.authorization.k8s.io"
+
+
+def defaulting(fill: Fill) -> Callable[[OpenObject], OpenObject]:
+    """Wrap an in-place defaulting function so that it works on immutable objects."""
+
+    def default(obj: OpenObject) -> OpenObject:
+        extra = _mutable_copy(obj.extra)
+        fill(extra)
+        return obj if extra == obj.extra else replace(obj, extra=extra)
+
+    return default
+
+
+def _mutable_copy(value: Any) -> Any:
+    """Return a mutable deep copy."""
+    if isinstance(value, Mapping):
+        return {key: _mutable_copy(one) for key, one in value.items()}
+    return [_mutable_copy(one) for one in value] if isinstance(value, list | tuple) else value
+
+
+def _set_defaults(part: JSON, **values: Any) -> None:
+    for key, value in values.items():
+        if part.get(key) is None:
+            part[key] = value
+
+
+def _default_secret(secret: JSON) -> None:
+    """Base64-encode ``stringData`` into ``data``, and default the type to Opaque."""
+    if isinstance(given := secret.pop("stringData", None), dict):
+        texts = {key: b64encode(str(text).encode()).decode() for key, text in given.items()}
+        secret["data"] = {**(secret.get("data") or {}), **texts}
+    secret["type"] = secret.get("type") or "Opaque"
+
+
+def _default_persistent_volume(volume: JSON) -> None:
+    spec = volume.setdefault("spec", {})
+    _set_defaults(spec, persistentVolumeReclaimPolicy="Retain", volumeMode="Filesystem")
+
+
+def _default_role_binding(binding: JSON) -> None:
+    _set_defaults(binding.get("roleRef") or {}, apiGroup=RBAC)
+    for subject in binding.get("subjects") or ():
+        if subject.get("kind") in ("User", "Group"):
+            _set_defaults(subject, apiGroup=RBAC)
+
+
+def _default_network_policy(policy: JSON) -> None:
+    spec = policy.setdefault("spec", {})
+    for rule in (*(spec.get("ingress") or ()), *(spec.get("egress") or ())):
+        for port in rule.get("ports") or ():
+            _set_defaults(port, protocol="TCP")
+    if not spec.get("policyTypes"):
+        spec["policyTypes"] = ["Ingress", *(["Egress"] if spec.get("egress") else [])]
+
+
+def _default_webhooks(config: JSON) -> None:
+    for hook in config.get("webhooks") or ():
+        _set_defaults(hook, failurePolicy="Fail", matchPolicy="Equivalent", timeoutSeconds=10)
+        _set_defaults(hook, namespaceSelector={}, objectSelector={})
+        for rule in hook.get("rules") or ():
+            _set_defaults(rule, scope="*")
+        if service := (hook.get("clientConfig") or {}).get("service"):
+            _set_defaults(service, port=443)
+
+
+def _default_mutating_webhooks(config: JSON) -> None:
+    _default_webhooks(config)
+    for hook in config.get("webhooks") or ():
+        _set_defaults(hook, reinvocationPolicy="Never")
+
+
+DEFAULTS: Mapping[str, Fill] = {
+    "ClusterRoleBinding": _default_role_binding,
+    "MutatingWebhookConfiguration": _default_mutating_webhooks,
+    "NetworkPolicy": _default_network_policy,
+    "PersistentVolume": _default_persistent_volume,
+    "PriorityClass": lambda obj: _set_defaults(obj, preemptionPolicy="PreemptLowerPriority"),
+    "RoleBinding": _default_role_binding,
+    "Secret": _default_secret,
+    "StorageClass": lambda obj: _set_defaults(
+        obj, reclaimPolicy="Delete", volumeBindingMode="Immediate"
+    ),
+    "ValidatingWebhookConfiguration": _default_webhooks,
+}
+"""Defaulting functions by kind. No defaults are applied to other untyped kinds."""

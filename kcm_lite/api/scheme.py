@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 import weakref
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
 from typing import Any, Generic, Protocol, TypeVar
 
 import msgspec
@@ -19,7 +20,6 @@ from kcm_lite.api import (
     apps,
     autoscaling,
     batch,
-    claims,
     coordination,
     core,
     policy,
@@ -67,6 +67,23 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
     validate_update: Callable[[O, O], list[Cause]] | None = None
     validate_status_update: Callable[[O, O], list[Cause]] | None = None
     generation: bool = True
+    grace_period: Callable[[O, int | None], int] | None = None
+    orphan_dependents: bool | None = False
+    unconditional_update: bool = True
+    create_on_update: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Strategy(Generic[O]):
+    """A kind's `Rules`, with the standard behaviour filled in for every omitted hook."""
+
+    default: Callable[[O], O]
+    prepare_for_create: Callable[[O], O]
+    prepare_for_update: Callable[[O, O], O]
+    prepare_for_status_update: Callable[[O, O], O]
+    validate: Callable[[O], list[Cause]]
+    validate_update: Callable[[O, O], list[Cause]]
+    validate_status_update: Callable[[O, O], list[Cause]]
     grace_period: Callable[[O, int | None], int] | None = None
     orphan_dependents: bool | None = False
     unconditional_update: bool = True
@@ -367,7 +384,7 @@ for _kind in (
     core.ReplicationController,
     core.ResourceQuota,
     core.LimitRange,
-    claims.PersistentVolumeClaim,
+    core.PersistentVolumeClaim,
     core.ConfigMap,
     core.Event,
     apps.Deployment,

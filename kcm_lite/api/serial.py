@@ -16,7 +16,7 @@ from typing import Any, Literal, TypeVar, Union, overload
 
 import msgspec
 
-from kcm_lite.api import claims, coordination, core, meta, services
+from kcm_lite.api import coordination, core, meta, services
 from kcm_lite.api._fields import field_types, normalize, type_of
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.fields import Check, Reading, checks_of
@@ -67,8 +67,8 @@ _PARTIAL_TYPES: dict[type[msgspec.Struct], str] = {
     services.ServiceStatus: "core.v1.ServiceStatus",
     services.Endpoint: "discovery.v1.Endpoint",
     meta.ObjectMeta: "meta.v1.ObjectMeta",
-    claims.PersistentVolumeClaimSpec: "core.v1.PersistentVolumeClaimSpec",
-    claims.PersistentVolumeClaimStatus: "core.v1.PersistentVolumeClaimStatus",
+    core.PersistentVolumeClaimSpec: "core.v1.PersistentVolumeClaimSpec",
+    core.PersistentVolumeClaimStatus: "core.v1.PersistentVolumeClaimStatus",
     coordination.LeaseSpec: "coordination.v1.LeaseSpec",  # unmodelled fields are dropped
 }
 """The field table's name for each class that keeps some fields as raw JSON."""

@@ -11,13 +11,18 @@ from __future__ import annotations
 
 import pkgutil
 from collections.abc import Callable, Iterator, MutableMapping
-from dataclasses import dataclass
 from functools import cache
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from kcm_lite.api import defaults
 from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api.apps import Deployment
+from kcm_lite.api.apps import (
+    TEMPLATE_GENERATION,
+    DaemonSet,
+    DaemonSetStatus,
+    Deployment,
+    template_generation,
+)
 from kcm_lite.api.batch import (
     CONTROLLER_UID,
     JOB_NAME,
@@ -26,11 +31,26 @@ from kcm_lite.api.batch import (
     Job,
     JobStatus,
 )
-from kcm_lite.api.core import Namespace, NamespaceStatus, Pod, PodIP, PodStatus
+from kcm_lite.api.core import (
+    Namespace,
+    NamespaceStatus,
+    PersistentVolumeClaim,
+    PersistentVolumeClaimStatus,
+    Pod,
+    PodIP,
+    PodStatus,
+)
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
-from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, RESOURCES, Resource, Rules, resource_of
+from kcm_lite.api.scheme import (
+    BY_TYPE,
+    ON_LEAVING,
+    RESOURCES,
+    Resource,
+    Rules,
+    Strategy,
+)
 from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import (
     KUBERNETES,
@@ -43,74 +63,33 @@ from kcm_lite.api.validation.meta import (
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
-@dataclass(frozen=True, slots=True)
-class Strategy(Generic[O]):
-    """The API server's create, update and delete behaviour for one kind.
-
-    Attributes:
-        default: Sets defaults for unset fields.
-        prepare_for_create: Clears fields that cannot be set on creation, and initializes the
-            generation.
-        prepare_for_update: Preserves the status, and increments the generation if the spec changed.
-        prepare_for_status_update: Preserves the spec.
-        grace_period: Takes a pod and the requested grace period, and returns the effective period
-            in seconds. None means that the kind has no graceful deletion.
-        orphan_dependents: Whether a delete without a propagation policy orphans the dependents.
-            None means that the kind is not garbage collected.
-        unconditional_update: Whether an update can omit ``resourceVersion``.
-        create_on_update: Whether updating a nonexistent object creates it.
-    """
-
-    default: Callable[[O], O]
-    prepare_for_create: Callable[[O], O]
-    prepare_for_update: Callable[[O, O], O]
-    prepare_for_status_update: Callable[[O, O], O]
-    validate: Callable[[O], Causes]
-    validate_update: Callable[[O, O], Causes]
-    validate_status_update: Callable[[O, O], Causes]
-    grace_period: Callable[[O, int | None], int] | None = None
-    orphan_dependents: bool | None = False
-    unconditional_update: bool = True
-    create_on_update: bool = False
+def strategy_of(resource: Resource) -> Strategy[Any]:
+    """Build a strategy from a resource's registered rules."""
+    rules = resource.rules
+    if isinstance(rules, str):
+        rules = pkgutil.resolve_name(rules)
+    assert isinstance(rules, Rules)
+    entry = BUILT_IN.get((resource.api_version, resource.kind))
+    return _complete(rules, resource, rules.generation and (entry is None or entry.generation))
 
 
-def strategy(
-    kind: type[O],
-    *,
-    validate: Callable[[O], Causes],
-    validate_update: Callable[[O, O], Causes],
-    validate_status_update: Callable[[O, O], Causes] | None = None,
-    default: Callable[[O], O] | None = None,
-    prepare_for_create: Callable[[O], O] | None = None,
-    prepare_for_update: Callable[[O, O], O] | None = None,
-    prepare_for_status_update: Callable[[O, O], O] | None = None,
-    generation: bool = False,
-    grace_period: Callable[[O, int | None], int] | None = None,
-    orphan_dependents: bool | None = False,
-    unconditional_update: bool = True,
-    create_on_update: bool = False,
-) -> Strategy[O]:
-    """Build a kind's strategy, using the standard behaviour for any omitted hooks.
-
-    Args:
-        generation: Whether spec changes increment ``metadata.generation``.
-    """
-    resource = resource_of(kind)
+def _complete(rules: Rules[Any], resource: Resource, generation: bool) -> Strategy[Any]:
+    """Fill in the standard behaviour for the hooks that the rules omit."""
+    check = rules.check or (lambda obj: [])
+    validate_update = rules.validate_update or updated(check)
+    validate_status_update = rules.validate_status_update or validate_update
     return Strategy(
-        default=default or _same,
-        prepare_for_create=prepare_for_create
-        or _drop_status(kind, resource.has_status, generation),
-        prepare_for_update=prepare_for_update or _keep_status(resource, generation),
-        prepare_for_status_update=prepare_for_status_update or _keep_rest(resource),
-        validate=validate,
+        default=rules.default or _same,
+        prepare_for_create=rules.prepare_for_create or _drop_status(resource, generation),
+        prepare_for_update=rules.prepare_for_update or _keep_status(resource, generation),
+        prepare_for_status_update=rules.prepare_for_status_update or _keep_spec(resource),
+        validate=rules.validate or new(check, namespaced=resource.namespaced),
         validate_update=_with_generic_update(validate_update, resource.namespaced),
-        validate_status_update=_with_generic_update(
-            validate_status_update or validate_update, resource.namespaced
-        ),
-        grace_period=grace_period,
-        orphan_dependents=orphan_dependents,
-        unconditional_update=unconditional_update,
-        create_on_update=create_on_update,
+        validate_status_update=_with_generic_update(validate_status_update, resource.namespaced),
+        grace_period=rules.grace_period,
+        orphan_dependents=rules.orphan_dependents,
+        unconditional_update=rules.unconditional_update,
+        create_on_update=rules.create_on_update,
     )
 
 
@@ -118,20 +97,20 @@ def _same(obj: O) -> O:
     return obj
 
 
-def _drop_status(kind: type[O], has_status: bool, generation: bool) -> Callable[[O], O]:
-    changes: dict[str, Any] = {"status": kind().status} if has_status else {}  # type: ignore[attr-defined]
-    number = 1 if generation else 0
+def _drop_status(resource: Resource, generation: bool) -> Callable[[O], O]:
+    empty: Any = resource.type()
+    changes = {"status": empty.status} if resource.has_status else {}
 
     def prepare(obj: O) -> O:
         meta = obj.metadata
-        if generation and meta.generation != number:
-            meta = replace(meta, generation=number)
+        if generation and meta.generation != 1:
+            meta = replace(meta, generation=1)
         return replace(obj, metadata=meta, **changes)
 
     return prepare
 
 
-def _rest(resource: Resource) -> tuple[str, ...]:
+def _spec_fields(resource: Resource) -> tuple[str, ...]:
     """Return the top-level fields other than metadata and status, usually just the spec."""
     names = resource.type.__struct_fields__
     separate = ("metadata", "status") if resource.has_status else ("metadata",)
@@ -139,7 +118,7 @@ def _rest(resource: Resource) -> tuple[str, ...]:
 
 
 def _keep_status(resource: Resource, generation: bool) -> Callable[[O, O], O]:
-    has_status, rest = resource.has_status, _rest(resource)
+    has_status, rest = resource.has_status, _spec_fields(resource)
 
     def prepare(new: O, old: O) -> O:
         if has_status:
@@ -149,8 +128,8 @@ def _keep_status(resource: Resource, generation: bool) -> Callable[[O, O], O]:
     return prepare
 
 
-def _keep_rest(resource: Resource) -> Callable[[O, O], O]:
-    rest = _rest(resource)
+def _keep_spec(resource: Resource) -> Callable[[O, O], O]:
+    rest = _spec_fields(resource)
 
     def prepare(new: O, old: O) -> O:
         for part in rest:
@@ -189,32 +168,7 @@ def _with_generic_update(
     return check
 
 
-def strategy_of(resource: Resource) -> Strategy[Any]:
-    """Build a strategy from a resource's registered rules."""
-    rules = resource.rules
-    if isinstance(rules, str):
-        rules = pkgutil.resolve_name(rules)
-    assert isinstance(rules, Rules)
-    entry = BUILT_IN.get((resource.api_version, resource.kind))
-    check = rules.check or (lambda obj: [])
-    return strategy(
-        resource.type,
-        validate=rules.validate or new(check, namespaced=resource.namespaced),
-        validate_update=rules.validate_update or updated(check),
-        validate_status_update=rules.validate_status_update,
-        default=rules.default,
-        prepare_for_create=rules.prepare_for_create,
-        prepare_for_update=rules.prepare_for_update,
-        prepare_for_status_update=rules.prepare_for_status_update,
-        generation=rules.generation and (entry is None or entry.generation),
-        grace_period=rules.grace_period,
-        orphan_dependents=rules.orphan_dependents,
-        unconditional_update=rules.unconditional_update,
-        create_on_update=rules.create_on_update,
-    )
-
-
-class _Made(dict[type[Object], Strategy[Any]]):
+class _StrategyCache(dict[type[Object], Strategy[Any]]):
     def __missing__(self, kind: type[Object]) -> Strategy[Any]:
         found = self[kind] = strategy_of(BY_TYPE[kind])
         return found
@@ -224,17 +178,17 @@ class Strategies(MutableMapping[type[Object], Strategy[Any]]):
     """A mapping from each kind to its strategy, which is built on first use."""
 
     def __init__(self) -> None:
-        self._made = _Made()
-        ON_LEAVING.append(self._made.clear)
+        self._cache = _StrategyCache()
+        ON_LEAVING.append(self._cache.clear)
 
     def __getitem__(self, kind: type[Object]) -> Strategy[Any]:
-        return self._made[kind]
+        return self._cache[kind]
 
     def __setitem__(self, kind: type[Object], rules: Strategy[Any]) -> None:
-        self._made[kind] = rules
+        self._cache[kind] = rules
 
     def __delitem__(self, kind: type[Object]) -> None:
-        del self._made[kind]  # revert to the kind's registered rules
+        del self._cache[kind]  # revert to the kind's registered rules
 
     def __iter__(self) -> Iterator[type[Object]]:
         return (resource.type for resource in RESOURCES)
@@ -381,3 +335,34 @@ def prepare_job_for_create(job: Job) -> Job:
     selector = replace(selector, match_labels=wanted)
     spec = replace(job.spec, template=template, selector=selector)
     return replace(job, metadata=meta, spec=spec, status=JobStatus())
+
+
+def prepare_claim_for_create(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
+    """Reset a new PVC's status to Pending."""
+    return replace(claim, status=PersistentVolumeClaimStatus(phase="Pending"))
+
+
+def _with_generations(ds: DaemonSet, template: int, generation: int) -> DaemonSet:
+    annotations = {**ds.metadata.annotations, TEMPLATE_GENERATION: str(template)}
+    meta = replace(ds.metadata, annotations=annotations, generation=generation)
+    return replace(ds, metadata=meta)
+
+
+def prepare_daemon_set_for_create(ds: DaemonSet) -> DaemonSet:
+    """Clear the status and initialize both generations.
+
+    A malformed annotation is kept so that validation rejects it.
+    """
+    ds, number = replace(ds, status=DaemonSetStatus()), template_generation(ds)
+    if number is None:
+        return replace(ds, metadata=replace(ds.metadata, generation=1))
+    return _with_generations(ds, max(1, number), 1)
+
+
+def prepare_daemon_set_for_update(new: DaemonSet, old: DaemonSet) -> DaemonSet:
+    """Preserve the status, and increment the template and object generations as needed."""
+    new = replace(new, status=old.status)
+    template, generation = template_generation(old) or 0, old.metadata.generation
+    if new.spec.template != old.spec.template:
+        template += 1
+    return _with_generations(new, template, generation + (new.spec != old.spec))

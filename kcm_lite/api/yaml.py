@@ -6,6 +6,7 @@ rejected. Errors include the file name, document number and line number.
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 import sys
@@ -16,11 +17,9 @@ from typing import Any, ClassVar, NamedTuple, TextIO
 
 from kcm_lite.api._json import sanitize
 from kcm_lite.api.documents import Document, Node, Part, parts
-from kcm_lite.api.encodings import NotText, text_of
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode, to_wire
-from kcm_lite.api.templates import explained
 from kcm_lite.api.yamlreader import DEEPEST as DEEPEST  # released under this module too
 from kcm_lite.api.yamlreader import TAG, Unreadable, read_value
 from kcm_lite.api.yamlreader import TOO_DEEP as TOO_DEEP
@@ -265,3 +264,81 @@ def dump(*objects: Object | Mapping[str, Any]) -> str:
         width=10_000,
     )
     return text
+
+
+# --- text encodings ------------------------------------------------------------------------------
+
+
+MARKS = (
+    (codecs.BOM_UTF8, "utf-8"),
+    (codecs.BOM_UTF16_LE, "utf-16-le"),
+    (codecs.BOM_UTF16_BE, "utf-16-be"),
+)
+
+
+class NotText(ValueError):
+    """The data is binary or uses an unsupported encoding.
+
+    The message gives the position of the problem and suggests a fix.
+    """
+
+
+def text_of(data: bytes) -> str:
+    """Detect the encoding of a file's contents and decode them.
+
+    Windows PowerShell writes UTF-16 when output is redirected. Manifests start with ASCII, so data
+    without a byte order mark is treated as UTF-16 if one of its first two bytes is zero.
+
+    Raises:
+        NotText: The data is not valid UTF-8 or UTF-16.
+    """
+    mark, encoding = next((m for m in MARKS if data.startswith(m[0])), (b"", _unmarked(data[:4])))
+    try:
+        text = data[len(mark) :].decode(encoding)
+        return text if "\n" in text else text.replace("\r", "\n")  # classic Mac OS line endings
+    except UnicodeDecodeError as error:
+        at = len(mark) + error.start
+        if encoding != "utf-8":
+            raise NotText(f"not UTF-16 text (byte {at}): save the file as UTF-8") from None
+        line = data.count(b"\n", 0, at) + 1
+        found = f"line {line} has the byte 0x{data[at]:02X}"
+        raise NotText(f"not UTF-8 text: {found} (byte {at}); save the file as UTF-8") from None
+
+
+def _unmarked(start: bytes) -> str:
+    if len(start) >= 2 and start[1] == 0 != start[0]:
+        return "utf-16-le"
+    return "utf-16-be" if len(start) >= 2 and start[0] == 0 != start[1] else "utf-8"
+
+
+# --- errors caused by unrendered templates -------------------------------------------------------
+
+
+RENDER = 'render it first, as in "helm template CHART | kcm-lite simulate -"'
+"""The advice to show for an unrendered template."""
+
+TRIES = 10
+"""The maximum number of template expressions before an error to test as its cause."""
+
+_TEMPLATE = re.compile(r"\{\{[^\n]*?\}\}|\{%[^\n]*?%\}|\{\{[^\n]*")
+
+
+def explained(text: str, error: Unreadable) -> Unreadable:
+    """If a template expression caused a parse error, return an error that points to it.
+
+    Ordinary strings can also contain ``{{``, so an expression is reported only if removing it lets
+    the parser get further.
+    """
+    end = re.compile(f"(?:[^\n]*\n){{{error.line - 1}}}[^\n]*").match(text)
+    found = [*_TEMPLATE.finditer(text, 0, end.end() if end else len(text))]
+    for template in reversed(found[-TRIES:]):
+        before, after = text[: template.start()], text[template.end() :]
+        alone = not before.rpartition("\n")[2].strip() and not after.partition("\n")[0].strip()
+        try:
+            read_value(f"{before}{'' if alone else 'x'}{after}", {})
+        except Unreadable as later:
+            if later.line <= error.line and str(later) == str(error):
+                continue
+        line = text.count("\n", 0, template.start()) + 1
+        return Unreadable(f"{template[0]} is a template: {RENDER}", line)
+    return error

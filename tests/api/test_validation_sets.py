@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.claims import PersistentVolumeClaim
+from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import replace
 from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.strategy import STRATEGIES

@@ -8,12 +8,17 @@ See: kubernetes ``pkg/apis/core/validation``.
 
 from __future__ import annotations
 
-from kcm_lite.api.core import Container, ContainerPort, PodSpec
-from kcm_lite.api.podparts import Parts, parts_of
+from collections.abc import Mapping
+from typing import Any
+
+from kcm_lite.api.core import Container, ContainerPort, Parts, PodSpec
+from kcm_lite.api.scalars import DecodeError
+from kcm_lite.api.serial import convert
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_valid_port_name,
     is_valid_port_num,
+    range_message,
 )
 from kcm_lite.api.validation.env import validate_env, validate_env_from
 from kcm_lite.api.validation.field import (
@@ -28,7 +33,6 @@ from kcm_lite.api.validation.field import (
 from kcm_lite.api.validation.meta import all_invalid
 from kcm_lite.api.validation.probes import refuse_probes, validate_probes
 from kcm_lite.api.validation.resources import validate_requirements
-from kcm_lite.api.validation.security import validate_ids
 from kcm_lite.api.validation.volumes import NO_VOLUMES, Volumes, validate_mounts
 
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")
@@ -159,3 +163,40 @@ def validate_image_of_pod(container: Container, path: str) -> Causes:
         return []
     detail = "must not have leading or trailing whitespace"
     return [invalid(f"{path}.image", container.image, detail)]
+
+
+_NOTHING = Parts()
+
+
+def parts_of(container: Container, path: str) -> Parts:
+    """Decode a container's raw fields.
+
+    Raises:
+        DecodeError: A field has a value of the wrong type.
+    """
+    if not container.extra:
+        return _NOTHING
+    try:
+        return convert(container.extra, Parts)
+    except DecodeError as error:
+        raise error.inside(path) from None
+
+
+# --- security contexts ---------------------------------------------------------------------------
+
+
+MAX_ID = 2**31 - 1
+
+
+def validate_ids(context: Mapping[str, Any], path: str) -> Causes:
+    """Check that user and group IDs are within range."""
+    groups = [
+        (f"supplementalGroups[{i}]", group)
+        for i, group in enumerate(context.get("supplementalGroups") or ())
+    ]
+    single = [(field, context.get(field)) for field in ("fsGroup", "runAsUser", "runAsGroup")]
+    return [
+        invalid(f"{path}.{field}", number, range_message(0, MAX_ID))
+        for field, number in (*single, *groups)
+        if number is not None and not 0 <= number <= MAX_ID
+    ]

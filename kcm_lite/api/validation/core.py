@@ -10,13 +10,18 @@ from collections.abc import Mapping
 from kcm_lite.api.core import (
     ConfigMap,
     Event,
+    LimitRange,
+    LimitRangeItem,
     Namespace,
     Node,
+    PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
     ReplicationController,
     ResourceQuota,
     Taint,
 )
-from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.meta import replace
+from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.selectors import selector_from_set
 from kcm_lite.api.validation.apps import validate_template_of
 from kcm_lite.api.validation.content import (
@@ -31,6 +36,7 @@ from kcm_lite.api.validation.field import (
     duplicate,
     forbidden,
     invalid,
+    not_supported,
     one_of,
     required,
     too_long,
@@ -38,9 +44,11 @@ from kcm_lite.api.validation.field import (
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
     all_invalid,
+    immutable,
     nonnegative,
     validate_finalizer_is_known,
     validate_generic_meta,
+    validate_label_selector,
     validate_meta,
     validate_meta_update,
 )
@@ -50,6 +58,7 @@ from kcm_lite.api.validation.resources import (
     is_standard_quota_resource,
     validate_amount,
     validate_quota_resource_name,
+    validate_resource_name,
 )
 
 Amounts = Mapping[str, str | int | float]
@@ -297,3 +306,171 @@ def _validate_new_style(event: Event) -> Causes:
     if len(event.message.encode()) > 1024:
         causes.append(invalid("message", "", "can have at most 1024 characters"))
     return causes
+
+
+# --- LimitRanges ---------------------------------------------------------------------------------
+
+
+TYPES = ("Pod", "Container", "PersistentVolumeClaim")
+_FIELDS = ("max", "min", "default", "default_request", "max_limit_request_ratio")
+_ORDER = (
+    ("min", "min", "max", "min value {} is greater than max value {}"),
+    (
+        "defaultRequest",
+        "min",
+        "default_request",
+        "min value {} is greater than default request value {}",
+    ),
+    (
+        "defaultRequest",
+        "default_request",
+        "max",
+        "default request value {} is greater than max value {}",
+    ),
+    (
+        "defaultRequest",
+        "default_request",
+        "default",
+        "default request value {} is greater than default limit value {}",
+    ),
+    ("default", "min", "default", "min value {} is greater than default value {}"),
+    ("default", "default", "max", "default value {} is greater than max value {}"),
+)  # (field to report, lower value, upper value, message)
+_WIRE = {"default_request": "defaultRequest", "max_limit_request_ratio": "maxLimitRequestRatio"}
+
+
+def check_limit_range(found: LimitRange) -> Causes:
+    """Check the bounds of a LimitRange."""
+    causes: Causes = []
+    seen: set[str] = set()
+    for i, item in enumerate(found.spec.limits):
+        path = f"spec.limits[{i}]"
+        wrong = all_invalid(f"{path}.type", item.type, is_qualified_name(item.type))
+        if not wrong and "/" not in item.type and item.type not in TYPES:
+            detail = "must be a standard limit type or fully qualified"
+            wrong = [invalid(f"{path}.type", item.type, detail)]
+        causes += wrong
+        if item.type in seen:
+            causes.append(duplicate(f"{path}.type", item.type))
+        seen.add(item.type)
+        causes += _check_item(item, path)
+    return causes
+
+
+def _check_item(item: LimitRangeItem, path: str) -> Causes:
+    causes: Causes = []
+    amounts: dict[str, dict[str, Quantity]] = {}
+    for field in _FIELDS:
+        wire, given = _WIRE.get(field, field), getattr(item, field)
+        if item.type == "Pod" and field.startswith("default") and given:
+            detail = "may not be specified when `type` is 'Pod'"
+            causes.append(forbidden(f"{path}.{wire}", detail))
+            given = {}
+        for name in sorted(given):
+            causes += validate_resource_name(name, f"{path}.{wire}[{name}]")
+        amounts[field] = {name: parse_quantity(amount) for name, amount in given.items()}
+    if item.type == "PersistentVolumeClaim" and not {"storage"} & {*item.min, *item.max}:
+        detail = "either minimum or maximum storage value is required, but neither was provided"
+        causes.append(required(f"{path}.limits", detail))
+    for name in sorted({name for given in amounts.values() for name in given}):
+        for field, lower, upper, text in _ORDER:
+            least, most = amounts[lower].get(name), amounts[upper].get(name)
+            if least is not None and most is not None and least > most:
+                shown = str(amounts[{"defaultRequest": "default_request"}.get(field, field)][name])
+                detail = text.format(least, most)
+                causes.append(invalid(f"{path}.{field}[{name}]", shown, detail))
+        ratio = amounts["max_limit_request_ratio"].get(name)
+        if ratio is not None and ratio < parse_quantity(1):
+            detail = f"ratio {ratio} is less than 1"
+            causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
+    return causes
+
+
+# --- PersistentVolumeClaims ----------------------------------------------------------------------
+
+
+ACCESS_MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
+VOLUME_MODES = ("Block", "Filesystem")
+BOUND = "Bound"
+
+
+def check_claim(claim: PersistentVolumeClaim) -> Causes:
+    """Check a PVC's spec."""
+    return check_claim_spec(claim.spec, "spec")
+
+
+def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
+    """Check the spec of a PVC or of a StatefulSet's volume claim template."""
+    causes: Causes = []
+    if not spec.access_modes:
+        causes.append(required(f"{path}.accessModes", "at least 1 access mode is required"))
+    causes += validate_label_selector(spec.selector, f"{path}.selector")
+    causes += [
+        not_supported(f"{path}.accessModes", mode, ACCESS_MODES)
+        for mode in spec.access_modes
+        if mode not in ACCESS_MODES
+    ]
+    known = {mode for mode in spec.access_modes if mode in ACCESS_MODES}
+    if "ReadWriteOncePod" in known and len(known) > 1:
+        detail = "may not use ReadWriteOncePod with other access modes"
+        causes.append(forbidden(f"{path}.accessModes", detail))
+    asked = spec.resources.requests.get("storage")
+    if asked is None:
+        causes.append(required(f"{path}.resources[storage]"))
+    elif parse_quantity(asked).nanos <= 0:
+        causes.append(invalid(f"{path}.resources[storage]", asked, "must be greater than zero"))
+    for name, field in (
+        (spec.storage_class_name, "storageClassName"),
+        (spec.volume_attributes_class_name, "volumeAttributesClassName"),
+    ):
+        if name:
+            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
+    if spec.volume_mode is not None and spec.volume_mode not in VOLUME_MODES:
+        causes.append(not_supported(f"{path}.volumeMode", spec.volume_mode, VOLUME_MODES))
+    return causes
+
+
+def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim) -> Causes:
+    """Check a PVC update.
+
+    The spec is mostly immutable, but a PVC can be bound to a volume, and a bound PVC can request
+    more storage.
+    """
+    causes = validate_meta_update(new.metadata, old.metadata)
+    causes += validate_meta(new.metadata) + check_claim(new)
+    now, was = new.spec, old.spec
+    if _without_changeable(new, old) != was:
+        detail = (
+            "spec is immutable after creation except resources.requests and"
+            " volumeAttributesClassName for bound claims"
+        )
+        causes.append(forbidden("spec", detail))
+    asked, before = (s.resources.requests.get("storage", 0) for s in (now, was))
+    size = parse_quantity(asked)
+    if size < parse_quantity(before) and not (
+        parse_quantity(old.status.capacity.get("storage", 0)) < size
+    ):
+        detail = "field can not be less than status.capacity"
+        causes.append(forbidden("spec.resources.requests.storage", detail))
+    return causes + immutable(now.volume_mode, was.volume_mode, "volumeMode")
+
+
+def _without_changeable(
+    new: PersistentVolumeClaim, old: PersistentVolumeClaim
+) -> PersistentVolumeClaimSpec:
+    """Return the new spec with its mutable fields reset to their old values."""
+    spec, was = new.spec, old.spec
+    if not was.volume_name:
+        spec = replace(spec, volume_name="")
+    if was.storage_class_name is None:
+        spec = replace(spec, storage_class_name=None)
+    if new.status.phase == BOUND:
+        requests = {**spec.resources.requests}
+        if "storage" in was.resources.requests:
+            requests["storage"] = was.resources.requests["storage"]
+        spec = replace(
+            spec,
+            resources=replace(spec.resources, requests=requests),
+            volume_attributes_class_name=was.volume_attributes_class_name,
+        )
+    return spec

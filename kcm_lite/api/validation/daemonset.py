@@ -5,9 +5,14 @@ See: kubernetes ``pkg/apis/apps/validation`` (``ValidateDaemonSet``).
 
 from __future__ import annotations
 
-from kcm_lite.api.apps import DaemonSet, DaemonSetUpdateStrategy, RollingUpdateDaemonSet
+from kcm_lite.api.apps import (
+    TEMPLATE_GENERATION,
+    DaemonSet,
+    DaemonSetUpdateStrategy,
+    RollingUpdateDaemonSet,
+    template_generation,
+)
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.api.templategeneration import TEMPLATE_GENERATION, template_generation
 from kcm_lite.api.validation.apps import same_selector
 from kcm_lite.api.validation.deployment import (
     number_of,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite.api.podparts import EnvFrom, EnvSource, EnvVar, FieldRef, FileRef, KeyRef, ResourceRef
+from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, FileRef, KeyRef, ResourceRef
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,
@@ -25,15 +25,25 @@ _NAME_MESSAGE = (
 )
 
 ENV_FIELDS = (
-    *("metadata.name", "metadata.namespace", "metadata.uid"),
-    *("spec.nodeName", "spec.serviceAccountName"),
-    *("status.hostIP", "status.hostIPs", "status.podIP", "status.podIPs"),
+    "metadata.name",
+    "metadata.namespace",
+    "metadata.uid",
+    "spec.nodeName",
+    "spec.serviceAccountName",
+    "status.hostIP",
+    "status.hostIPs",
+    "status.podIP",
+    "status.podIPs",
 )
 """The pod fields that the downward API can expose as environment variables."""
 
 _OTHER_FIELDS = (
-    *("metadata.annotations", "metadata.labels", "spec.restartPolicy", "spec.schedulerName"),
-    *("status.phase", "spec.host"),
+    "metadata.annotations",
+    "metadata.labels",
+    "spec.restartPolicy",
+    "spec.schedulerName",
+    "status.phase",
+    "spec.host",
 )
 _AMOUNTS = tuple(
     f"{kind}.{name}"

@@ -1,4 +1,4 @@
-"""Validate Job specs and updates.
+"""Validate Jobs: their specs, policies, updates and status.
 
 See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 """
@@ -6,7 +6,8 @@ See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sized
+from functools import partial
 from typing import Any
 
 from kcm_lite.api.batch import (
@@ -18,18 +19,40 @@ from kcm_lite.api.batch import (
     NON_INDEXED,
     Job,
     JobSpec,
+    JobStatus,
+    OnExitCodes,
+    OnPodCondition,
+    PodFailurePolicy,
+    PodFailurePolicyRule,
+    SuccessPolicy,
+    SuccessPolicyRule,
+    UncountedTerminatedPods,
     is_condition_true,
+    is_indexed,
+    is_job_finished,
 )
 from kcm_lite.api.core import PodSpec
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.golang import parse_int, quote
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, regex_message
-from kcm_lite.api.validation.field import Causes, invalid, not_supported, required, too_long
-from kcm_lite.api.validation.job_policies import (
-    validate_pod_failure_policy,
-    validate_pod_replacement_policy,
-    validate_success_policy,
+from kcm_lite.api.validation.content import (
+    is_dns1123_label,
+    is_dns1123_subdomain,
+    is_qualified_name,
+    regex_message,
+)
+from kcm_lite.api.validation.field import (
+    Causes,
+    duplicate,
+    each,
+    invalid,
+    not_supported,
+    omitted,
+    one_of,
+    required,
+    too_long,
+    too_many,
 )
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
@@ -311,3 +334,381 @@ def _with_resources(old: PodSpec, new: PodSpec) -> PodSpec:
                 for a, b in zip(was, now, strict=True)
             )
     return replace(old, **changes)
+
+
+# --- failure policies, success policies and indexes ----------------------------------------------
+
+
+ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
+OPERATORS = ("In", "NotIn")
+CONDITION_STATUSES = ("False", "True", "Unknown")
+REPLACEMENT_POLICIES = ("Failed", "TerminatingOrFailed")
+MOST_RULES = MOST_PATTERNS = 20
+MOST_EXIT_CODES = 255
+LONGEST_INDEXES = 64 * 1024
+
+
+def _one_of(value: str, allowed: tuple[str, ...], path: str) -> Causes:
+    """Check a required enum value, listing the valid values if it is missing."""
+    return one_of(value, allowed, path, f"valid values: [{' '.join(map(quote, allowed))}]")
+
+
+def _max_items(items: Sized, limit: int, path: str) -> Causes:
+    return [too_many(path, len(items), limit)] if len(items) > limit else []
+
+
+def validate_pod_failure_policy(spec: JobSpec, policy: PodFailurePolicy) -> Causes:
+    """Check the rules in a Job's ``podFailurePolicy``."""
+    path = "spec.podFailurePolicy.rules"
+    causes = _max_items(policy.rules, MOST_RULES, path)
+    return causes + each(policy.rules, partial(_validate_rule, spec), path)
+
+
+def _validate_rule(spec: JobSpec, rule: PodFailurePolicyRule, path: str) -> Causes:
+    causes: Causes = []
+    if rule.action != "FailIndex":
+        causes += _one_of(rule.action, ACTIONS, f"{path}.action")
+    elif spec.backoff_limit_per_index is None:
+        detail = "requires the backoffLimitPerIndex to be set"
+        causes.append(invalid(f"{path}.action", rule.action, detail))
+    codes, conditions = rule.on_exit_codes, rule.on_pod_conditions
+    if codes is not None:
+        causes += _validate_exit_codes(spec, codes, f"{path}.onExitCodes")
+    if conditions:
+        causes += _validate_conditions(conditions, f"{path}.onPodConditions")
+    if codes is not None and conditions:
+        detail = "specifying both OnExitCodes and OnPodConditions is not supported"
+        causes.append(omitted(path, detail))
+    if codes is None and not conditions:
+        detail = "specifying one of OnExitCodes and OnPodConditions is required"
+        causes.append(omitted(path, detail))
+    return causes
+
+
+def _validate_conditions(patterns: tuple[OnPodCondition, ...], path: str) -> Causes:
+    causes = _max_items(patterns, MOST_PATTERNS, path)
+    for i, pattern in enumerate(patterns):
+        name = pattern.type
+        causes += all_invalid(f"{path}[{i}].type", name, is_qualified_name(name))
+        causes += _one_of(pattern.status, CONDITION_STATUSES, f"{path}[{i}].status")
+    return causes
+
+
+def _validate_exit_codes(spec: JobSpec, codes: OnExitCodes, path: str) -> Causes:
+    causes = _one_of(codes.operator, OPERATORS, f"{path}.operator")
+    pod = spec.template.spec
+    names = {container.name for container in (*pod.containers, *pod.init_containers)}
+    if codes.container_name is not None and codes.container_name not in names:
+        detail = "must be one of the container or initContainer names in the pod template"
+        causes.append(invalid(f"{path}.containerName", codes.container_name, detail))
+    path, values = f"{path}.values", codes.values
+    if not values:
+        causes.append(invalid(path, values, "at least one value is required"))
+    causes += _max_items(values, MOST_EXIT_CODES, path)
+    for i, value in enumerate(values):
+        if codes.operator == "In" and value == 0:
+            causes.append(invalid(f"{path}[{i}]", value, "must not be 0 for the In operator"))
+        if value in values[:i]:
+            causes.append(duplicate(f"{path}[{i}]", value))
+    if list(values) != sorted(values):
+        causes.append(invalid(path, values, "must be ordered"))
+    return causes
+
+
+def validate_pod_replacement_policy(spec: JobSpec) -> Causes:
+    """Check ``podReplacementPolicy``, which must be Failed if there is a pod failure policy."""
+    policy, path = spec.pod_replacement_policy, "spec.podReplacementPolicy"
+    allowed = REPLACEMENT_POLICIES if spec.pod_failure_policy is None else ("Failed",)
+    if policy is None or policy in allowed:
+        return []
+    return [not_supported(path, policy, allowed)]
+
+
+def validate_success_policy(spec: JobSpec, policy: SuccessPolicy) -> Causes:
+    """Check ``successPolicy``, which is allowed only for Indexed Jobs."""
+    path = "spec.successPolicy"
+    if spec.completion_mode != INDEXED:
+        shown = show_internal(policy, "SuccessPolicy")
+        return [invalid(path, shown, "requires indexed completion mode")]
+    path = f"{path}.rules"
+    causes: Causes = []
+    if not policy.rules:
+        detail = "at least one rules must be specified when the successPolicy is specified"
+        causes.append(required(path, detail))
+    causes += _max_items(policy.rules, MOST_RULES, path)
+    return causes + each(policy.rules, partial(_validate_success_rule, spec), path)
+
+
+def _validate_success_rule(spec: JobSpec, rule: SuccessPolicyRule, path: str) -> Causes:
+    causes: Causes = []
+    count, indexes, completions = rule.succeeded_count, rule.succeeded_indexes, spec.completions
+    if count is None and indexes is None:
+        detail = "at least one of succeededCount or succeededIndexes must be specified"
+        causes.append(required(path, detail))
+    total = 0
+    if indexes is not None:
+        if len(indexes.encode()) > LONGEST_INDEXES:
+            causes.append(too_long(f"{path}.succeededIndexes", LONGEST_INDEXES))
+        try:
+            total = check_indexes(indexes, completions or 0)
+        except ValueError as error:
+            detail = f"error parsing succeededIndexes: {error}"
+            causes.append(invalid(f"{path}.succeededIndexes", indexes, detail))
+    if count is not None:
+        path = f"{path}.succeededCount"
+        causes += nonnegative(count, path)
+        for limit, what in (
+            (completions or 0, "the number of specified completions"),
+            (total, "the number of indexes in the specified succeededIndexes field"),
+        ):
+            if count > limit and (indexes is not None or what.endswith("completions")):
+                detail = f"must be less than or equal to {limit} ({what})"
+                causes.append(invalid(path, count, detail))
+    return causes
+
+
+def check_indexes(text: str, completions: int) -> int:
+    """Validate an index list such as ``1,3-5``, and return the number of indexes in it.
+
+    Raises:
+        ValueError: An index is out of order, not an integer, or too large.
+    """
+    total, last = 0, -(2**31)
+    for part in text.split(",") if text else ():
+        first, end = index_interval(part, completions)
+        if last >= first:
+            raise ValueError(f"non-increasing order, previous: {last}, current: {first}")
+        total, last = total + end - first + 1, end
+    return total
+
+
+def index_interval(text: str, completions: int) -> tuple[int, int]:
+    """Parse an index interval: ``3-5`` becomes (3, 5), and ``3`` becomes (3, 3).
+
+    Raises:
+        ValueError: See `check_indexes`.
+    """
+    parts = text.split("-")
+    if len(parts) > 2:
+        raise ValueError(
+            f"the fragment {quote(text)} violates the requirement that an index interval can have"
+            " at most two parts separated by '-'"
+        )
+    ends = []
+    for part in parts:
+        try:
+            ends.append(parse_int(part))
+        except ValueError:
+            raise ValueError(f"cannot convert string to integer for index: {quote(part)}") from None
+        if ends[-1] >= completions:
+            raise ValueError(f"too large index: {quote(part)}")
+    if len(ends) == 2 and ends[0] >= ends[1]:
+        raise ValueError(f"non-increasing order, previous: {ends[0]}, current: {ends[1]}")
+    return ends[0], ends[-1]
+
+
+def overlap_of(completed: str, failed: str, completions: int) -> int | None:
+    """Return the first index that appears in both lists, ignoring malformed intervals."""
+
+    def intervals(text: str) -> list[tuple[int, int]]:
+        found = []
+        for part in text.split(","):
+            try:
+                found.append(index_interval(part, completions))
+            except ValueError:
+                continue
+        return found
+
+    done, bad = intervals(completed), intervals(failed)
+    i = j = 0
+    while i < len(done) and j < len(bad):
+        if done[i][0] <= bad[j][1] and bad[j][0] <= done[i][1]:
+            return max(done[i][0], bad[j][0])
+        if done[i][0] <= bad[j][0]:
+            i += 1
+        else:
+            j += 1
+    return None
+
+
+# --- status updates ------------------------------------------------------------------------------
+
+
+COMPLETE, FAILED, FINISHED = "Complete", "Failed", "Finished"
+MET, TARGET, SUSPENDED = "SuccessCriteriaMet", "FailureTarget", "Suspended"
+_NOTHING = UncountedTerminatedPods()
+_CONDITIONS, _COMPLETION_TIME = "status.conditions", "status.completionTime"
+
+
+def validate_job_status_update(new: Job, old: Job) -> Causes:
+    """Check a status update from the Job controller or an external controller."""
+    causes = validate_meta_update(new.metadata, old.metadata)
+    if new.status is old.status:
+        return causes
+    causes += _validate_counts(new.status)
+    for rules in (_of_end, _of_finished, _of_indexes, _of_totals, _of_criteria, _of_change):
+        causes += rules(new, old)
+    return causes
+
+
+def _holds(job: Job, name: str) -> bool:
+    """Return whether a condition is True. Finished means either Complete or Failed."""
+    return is_job_finished(job) if name == FINISHED else is_condition_true(job, name)
+
+
+def _changed(new: Job, old: Job, *names: str) -> bool:
+    """Return whether any of the named fields or conditions changed."""
+    return any(
+        getattr(new.status, name) != getattr(old.status, name)
+        if name in JobStatus.__struct_fields__
+        else _holds(new, name) != _holds(old, name)
+        for name in names
+    )
+
+
+def _validate_counts(status: JobStatus) -> Causes:
+    causes: Causes = []
+    for name in ("active", "succeeded", "failed", "ready", "terminating"):
+        causes += nonnegative(getattr(status, name), f"status.{name}")
+    uncounted, seen = status.uncounted_terminated_pods or _NOTHING, set[str]()
+    for name in ("succeeded", "failed"):
+        for i, uid in enumerate(getattr(uncounted, name)):
+            path = f"status.uncountedTerminatedPods.{name}[{i}]"
+            if not uid:
+                causes.append(invalid(path, uid, "must not be empty"))
+            elif uid in seen:
+                causes.append(duplicate(path, uid))
+            seen.add(uid)
+    return causes
+
+
+def _of_end(new: Job, old: Job) -> Iterator[Cause]:
+    """Check Complete and Failed: mutual exclusion, interim conditions and ``completionTime``."""
+    status, complete, failed = new.status, _holds(new, COMPLETE), _holds(new, FAILED)
+    end = status.completion_time
+    if _changed(new, old, COMPLETE, FAILED) and complete and failed:
+        yield omitted(_CONDITIONS, "cannot set Complete=True and Failed=true conditions")
+    if _changed(new, old, COMPLETE, TARGET) and complete and _holds(new, TARGET):
+        yield omitted(_CONDITIONS, "cannot set Complete=True and FailureTarget=true conditions")
+    if _changed(new, old, COMPLETE, "completion_time"):
+        if end is not None and not complete:
+            detail = "cannot set completionTime when there is no Complete=True condition"
+            yield invalid(_COMPLETION_TIME, end, detail)
+        if end is None and complete:
+            yield required(_COMPLETION_TIME, "completionTime is required for Complete jobs")
+    early = end is not None and status.start_time is not None and end < status.start_time
+    if _changed(new, old, "start_time", "completion_time") and early:
+        yield invalid(_COMPLETION_TIME, end, "must be equal to or after `startTime`")
+    if _changed(new, old, FAILED, "failed_indexes") and failed and not _holds(new, TARGET):
+        detail = "cannot set Failed=True condition without the FailureTarget=true condition"
+        yield omitted(_CONDITIONS, detail)
+    if _changed(new, old, COMPLETE, MET) and complete and not _holds(new, MET):
+        detail = "cannot set Complete=True condition without the SuccessCriteriaMet=true condition"
+        yield omitted(_CONDITIONS, detail)
+
+
+def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
+    """Check that a finished Job has a start time and no active or uncounted pods."""
+    status = new.status
+    if not is_job_finished(new):
+        return
+    if _changed(new, old, FINISHED, "active") and status.active > 0:
+        yield invalid("status.active", status.active, "active>0 is invalid for finished job")
+    never_ran = new.spec.suspend is True and new.spec.completions == 0
+    if _changed(new, old, FINISHED, "start_time") and status.start_time is None and not never_ran:
+        yield required("status.startTime", "startTime is required for finished job")
+    uncounted = status.uncounted_terminated_pods
+    if _changed(new, old, FINISHED, "uncounted_terminated_pods") and uncounted not in (
+        None,
+        _NOTHING,
+    ):
+        path = "status.uncountedTerminatedPods"
+        yield invalid(path, uncounted, "must be empty for finished job")
+
+
+def _of_indexes(new: Job, old: Job) -> Iterator[Cause]:
+    """Check that index lists are well-formed, disjoint and used only by Indexed Jobs."""
+    status, spec = new.status, new.spec
+    done, failed, completions = status.completed_indexes, status.failed_indexes, spec.completions
+    per_index = spec.backoff_limit_per_index is not None
+    done_changed, failed_changed = (
+        _changed(new, old, "completed_indexes"),
+        _changed(new, old, "failed_indexes"),
+    )
+    if done_changed and completions is not None:
+        yield from _unreadable(done, completions, "completedIndexes")
+    if failed_changed and completions is not None and per_index and failed is not None:
+        yield from _unreadable(failed, completions, "failedIndexes")
+    if done_changed and done and not is_indexed(new):
+        detail = "cannot set non-empty completedIndexes when non-indexed completion mode"
+        yield invalid("status.completedIndexes", done, detail)
+    if failed is None:
+        return
+    if failed_changed and not per_index:
+        detail = "cannot set non-null failedIndexes when backoffLimitPerIndex is null"
+        yield invalid("status.failedIndexes", failed, detail)
+    if (done_changed or failed_changed) and completions is not None:
+        both = overlap_of(done, failed, completions)
+        if both is not None:
+            detail = f"failedIndexes and completedIndexes overlap at index: {both}"
+            yield invalid("status.failedIndexes", failed, detail)
+
+
+def _unreadable(text: str, completions: int, name: str) -> Iterator[Cause]:
+    try:
+        check_indexes(text, completions)
+    except ValueError as error:
+        yield invalid(f"status.{name}", text, f"error parsing {name}: {error}")
+
+
+def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
+    """Check that a finished Job has no terminating pods, and that ``ready <= active``."""
+    status = new.status
+    ready, terminating = status.ready or 0, status.terminating or 0
+    if _changed(new, old, FINISHED, "terminating") and terminating > 0 and is_job_finished(new):
+        detail = "terminating>0 is invalid for finished job"
+        yield invalid("status.terminating", terminating, detail)
+    if _changed(new, old, "ready", "active") and ready > status.active:
+        yield invalid("status.ready", ready, "cannot set more ready pods than active")
+
+
+def _of_criteria(new: Job, old: Job) -> Iterator[Cause]:
+    """Check that SuccessCriteriaMet is consistent with the other conditions."""
+    met = _holds(new, MET)
+    if met and _holds(new, FAILED):
+        yield omitted(_CONDITIONS, "cannot set SuccessCriteriaMet=True and Failed=true conditions")
+    if met and _holds(new, TARGET):
+        detail = "cannot set SuccessCriteriaMet=True and FailureTarget=true conditions"
+        yield omitted(_CONDITIONS, detail)
+    if new.spec.success_policy is not None and not met and _holds(new, COMPLETE):
+        detail = (
+            "cannot set Complete=True for Job with SuccessPolicy unless SuccessCriteriaMet=True"
+        )
+        yield omitted(_CONDITIONS, detail)
+
+
+def _of_change(new: Job, old: Job) -> Iterator[Cause]:
+    """Check that terminal conditions and timestamps are kept, and counters do not decrease."""
+    now, was = new.status, old.status
+    for name in (FAILED, COMPLETE, TARGET):
+        if _holds(old, name) and not _holds(new, name):
+            yield omitted(_CONDITIONS, f"cannot disable the terminal {name}=True condition")
+    if now.failed < was.failed:
+        yield invalid("status.failed", now.failed, "cannot decrease the failed counter")
+    elastic = is_indexed(new) and new.spec.completions == new.spec.parallelism
+    if now.succeeded < was.succeeded and not elastic:
+        yield invalid("status.succeeded", now.succeeded, "cannot decrease the succeeded counter")
+    end, before = now.completion_time, was.completion_time
+    if end is not None and before is not None and end != before:
+        yield invalid(_COMPLETION_TIME, end, IMMUTABLE)
+    resuming = _holds(old, SUSPENDED) and any(
+        c.type == SUSPENDED and c.status == "False" for c in now.conditions
+    )
+    if was.start_time not in (None, now.start_time) and not new.spec.suspend and not resuming:
+        detail = "field is immutable for unsuspended job once set"
+        yield invalid("status.startTime", now.start_time, detail)
+    if _holds(old, MET) and not _holds(new, MET):
+        yield omitted(_CONDITIONS, "cannot disable the SuccessCriteriaMet=True condition")
+    if _holds(old, COMPLETE) and not _holds(old, MET) and _holds(new, MET):
+        detail = "cannot set SuccessCriteriaMet=True for Job already has Complete=true conditions"
+        yield omitted(_CONDITIONS, detail)

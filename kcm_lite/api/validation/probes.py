@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite.api.podparts import Handler, HTTPGetAction, Lifecycle, Parts, Probe
+from kcm_lite.api.core import Handler, HTTPGetAction, Lifecycle, Parts, Probe
 from kcm_lite.api.validation.content import is_valid_port_name, is_valid_port_num, regex_message
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import NEGATIVE, all_invalid

@@ -11,8 +11,8 @@ from kcm_lite.api.apps import RollingUpdateStatefulSet, StatefulSet, StatefulSet
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import replace
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
-from kcm_lite.api.validation.claims import check_claim_spec
 from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.api.validation.core import check_claim_spec
 from kcm_lite.api.validation.deployment import (
     number_of,
     validate_not_more_than_100_percent,
@@ -37,8 +37,13 @@ ROLLING_UPDATE, ON_DELETE = "RollingUpdate", "OnDelete"
 RETAIN, DELETE = "Retain", "Delete"
 
 CHANGEABLE = (
-    *("replicas", "template", "update_strategy", "min_ready_seconds", "ordinals"),
-    *("revision_history_limit", "persistent_volume_claim_retention_policy"),
+    "replicas",
+    "template",
+    "update_strategy",
+    "min_ready_seconds",
+    "ordinals",
+    "revision_history_limit",
+    "persistent_volume_claim_retention_policy",
 )
 """The fields of the spec that an update may change."""
 

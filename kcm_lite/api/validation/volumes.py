@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api.podparts import Parts, VolumeDevice, VolumeMount
+from kcm_lite.api.core import Parts, VolumeDevice, VolumeMount
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.field import (
     Causes,
@@ -64,7 +64,13 @@ SOURCES = {
 """The volume source types in upstream's order, with the required fields of each."""
 
 HOST_PATH_TYPES = (
-    *("", "BlockDevice", "CharDevice", "Directory", "DirectoryOrCreate", "File", "FileOrCreate"),
+    "",
+    "BlockDevice",
+    "CharDevice",
+    "Directory",
+    "DirectoryOrCreate",
+    "File",
+    "FileOrCreate",
     "Socket",
 )
 PROPAGATIONS = ("Bidirectional", "HostToContainer", "None")
