@@ -13,12 +13,12 @@ from datetime import datetime, timedelta
 from functools import partial
 
 from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import Conflict, NotFound, StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import Condition, OwnerReference, controller_of, object_key, replace
 from kcm_lite.api.policy import (
     SYNC_FAILED,

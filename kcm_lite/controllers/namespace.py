@@ -12,9 +12,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod
 from kcm_lite.api.errors import Conflict, NotFound, StatusError
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import Condition, DeleteOptions, replace
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.client.clientset import Client

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.errors import Conflict, NotFound
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import DeleteOptions, Object, OwnerReference, Preconditions
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.client.clientset import Client

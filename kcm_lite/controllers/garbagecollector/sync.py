@@ -9,8 +9,8 @@ import asyncio
 from functools import partial
 from typing import Any
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.core import Event
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.client.cache import Tombstone

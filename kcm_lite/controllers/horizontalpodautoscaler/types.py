@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, Scale
 from kcm_lite.api.core import Pod
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.selectors import Selector, label_selector_as_selector
 from kcm_lite.client.clientset import Client
