@@ -12,12 +12,12 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api import _cells as cells
 from kcm_lite.api._cells import JSON, NONE, UNKNOWN, UNSET, Row
+from kcm_lite.api._fields import type_of
 from kcm_lite.api._paths import jsonpath, value_at
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import encode, to_wire
-from kcm_lite.api.structs import type_of
 
 Cell = Callable[[Row], Any]
 

@@ -12,10 +12,10 @@ from datetime import datetime
 from typing import Any
 
 from kcm_lite.api._timestamps import add_seconds
-from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import (
     Container,
     Event,
+    PersistentVolumeClaim,
     Pod,
     PodSpec,
     ResourceQuota,

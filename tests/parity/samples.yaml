@@ -145,5 +145,5 @@
   spec: {type: Limited, limited: {nominalConcurrencyShares: 1 => 2, limitResponse: {type: Reject}}}
 - {apiVersion: storage.k8s.io/v1, kind: VolumeAttachment, spec: {attacher: a, nodeName: b, source: {persistentVolumeName: c}}}
 - {apiVersion: storage.k8s.io/v1, kind: VolumeAttributesClass, driverName: a, parameters: {b: c}}
-- {apiVersion: resource.k8s.io/v1, kind: ResourceSlice, spec: {driver: a, nodeName: b, pool: {name: c, resourceSliceCount: 1}}}
+- {apiVersion: resource.k8s.io/v1, kind: ResourceSlice, spec: {driver: a, nodeName: b, pool: {name: c, generation: 1, resourceSliceCount: 1}}}
 - {apiVersion: resource.k8s.io/v1, kind: ResourceClaim, spec: {devices: {requests: [{name: a, exactly: {deviceClassName: b}}]}}}
