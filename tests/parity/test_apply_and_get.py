@@ -11,6 +11,7 @@ import yaml
 
 from kcm_lite import Cluster
 from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api.core import Node
 from kcm_lite.api.serial import encode
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
@@ -62,7 +63,7 @@ def servers(control_plane, kubectl):
         for api in pair:
             for index in (0, 1):
                 kubectl(api, "apply", "-f-", objects=manifests(index))
-        # Only kcm-lite starts a kubelet for the node, so copy the status that it reports.
+        # Only serve starts a kubelet for the node, so copy the status that it reports.
         node = f"/api/v1/nodes/{NAME}"
         status = pair.ours.wait_for(node, lambda r: '"Ready"' in r.text).json()["status"]
         pair.real.request("PATCH", f"{node}/status", {"status": status}, STRATEGIC)
@@ -75,7 +76,6 @@ def cluster():
     cluster = Cluster(controllers=[], nodes=0, namespace=NAME)
     for index in (0, 1):
         cluster.apply(manifests(index))
-    cluster.run_for(1)
     return cluster
 
 
@@ -143,6 +143,8 @@ def test_cells(servers, obj):
 
 @pytest.mark.parametrize("wide", [False, True])
 def test_a_cluster_prints_what_kubectl_prints(servers, cluster, kubectl, wide):
+    status = servers.real.request("GET", f"/api/v1/nodes/{NAME}").json()["status"]
+    cluster.server.patch(Node, "", NAME, {"status": status}, subresource="status")
     objects = [obj for obj in manifests(1) if obj["kind"] not in NEW_COLUMNS]
     output = kubectl(servers.real, "get", "-f-", *["-owide"] * wide, objects=objects)
     tables = re.sub(rf"\S+/{NAME}", NAME, output).split("\n\n")
