@@ -15,6 +15,9 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
+from kcm_lite.api._catalog import BUILT_IN_GROUPS
+from kcm_lite.api._fields import type_of
+from kcm_lite.api._patchmeta import patch_meta
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object, replace
@@ -32,28 +35,16 @@ O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 JSON = Mapping[str, Any]
 
 SERVERS_OWN = (
-    *("uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp"),
-    *("deletionGracePeriodSeconds", "managedFields", "selfLink"),
+    "uid",
+    "resourceVersion",
+    "generation",
+    "creationTimestamp",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
+    "managedFields",
+    "selfLink",
 )
 """Metadata that ``kubectl get -o yaml`` prints and no manifest can set."""
-
-RETAINED = frozenset(
-    {"spec.strategy", "spec.volumes", "spec.resourceClaims", "status.resourceClaimStatuses"}
-)
-"""Fields with mutually exclusive members, where a patch lists the keys to keep (``$retainKeys``).
-
-See the ``patchStrategy`` tags of ``k8s.io/api``.
-"""
-
-OWN_GROUPS = frozenset({"", "apps", "autoscaling", "batch", "extensions", "policy"}) | {
-    f"{name}.k8s.io"
-    for name in (
-        *("admissionregistration", "authentication", "authorization", "certificates"),
-        *("coordination", "discovery", "events", "flowcontrol.apiserver", "networking", "node"),
-        *("rbac.authorization", "resource", "scheduling", "storage", "storagemigration"),
-    )
-}
-"""The built-in API groups. Other groups define no merge keys, so their lists are replaced."""
 
 
 class Applied(list[Object]):
@@ -119,8 +110,9 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
         )
     annotations = {**(new["metadata"].get("annotations") or {}), LAST_APPLIED: text}
     new["metadata"] = {**new["metadata"], "annotations": annotations}
-    own = resource_of(obj).group in OWN_GROUPS
-    patch = three_way(last, new, encode(live), strategic=own)
+    # Custom resources define no merge keys, so their lists are replaced.
+    own = resource_of(obj).group in BUILT_IN_GROUPS
+    patch = three_way(last, new, encode(live), type_of(obj.API_VERSION, obj.KIND), strategic=own)
     if not patch:
         return live
     kind = "strategic" if own else "merge"
@@ -158,16 +150,17 @@ def three_way(
         last: The last applied manifest, or an empty mapping.
         new: The manifest.
         live: The live object.
-        at: The name of the parent field, in recursive calls.
+        at: The type of the object, which determines the merge keys of its fields.
         strategic: Return a strategic merge patch, not a merge patch.
     """
     patch: dict[str, Any] = {}
     for key, value in new.items():
         path, before, now = f"{at}.{key}", last.get(key), live.get(key)
-        if isinstance(value, Mapping) and isinstance(now, Mapping):
+        meta = patch_meta(at, key)
+        if isinstance(value, Mapping) and isinstance(now, Mapping) and not meta.replace:
             before = before if isinstance(before, Mapping) else {}
-            changes = three_way(before, value, now, key, strategic=strategic)
-            if strategic and path in RETAINED:
+            changes = three_way(before, value, now, meta.type, strategic=strategic)
+            if strategic and meta.retain_keys:
                 _retain(changes, value, now)
             if changes:
                 patch[key] = changes
@@ -194,7 +187,9 @@ def _retain(changes: dict[str, Any], new: JSON, live: JSON) -> None:
 
 def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[str, Any]:
     """Return the patch for the items and order of a mergeable list."""
-    key, field = merge_key(path) or "", path.rpartition(".")[2]
+    parent, _, field = path.rpartition(".")
+    meta = patch_meta(parent, field)
+    key = meta.merge_key or ""
     known, wanted, there = (_numbered(items, key) for items in (last, new, live))
     gone = [name for name in known if name not in wanted]
     patch: dict[str, Any] = {}
@@ -204,8 +199,8 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
             if name not in there or not isinstance(item, Mapping):
                 items.append(item)
                 continue
-            changes = three_way(known.get(name, {}), item, there[name], field)
-            if path in RETAINED:
+            changes = three_way(known.get(name, {}), item, there[name], meta.type)
+            if meta.retain_keys:
                 _retain(changes, item, there[name])
             if changes:
                 items.append(changes | {key: name[0]})

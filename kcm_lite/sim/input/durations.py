@@ -78,23 +78,3 @@ def stamp(seconds: float) -> str:
     hours, minutes = divmod(minutes, 60)
     head = f"{hours}:{minutes:02d}" if hours else f"{minutes:02d}"
     return f"{head}:{tenths // 10:02d}.{tenths % 10}"
-
-
-def age(seconds: float) -> str:
-    """Return an age as kubectl shows it: ``5s``, ``2m10s``, ``12m``, ``3h5m``, ``2d17h``."""
-    s = int(seconds)
-    if s < 120:
-        return "<invalid>" if s < -1 else f"{max(s, 0)}s"
-    minutes, hours, days = s // 60, s // 3600, s // 86400
-    for most, number, unit, rest, small in (
-        (10, minutes, "m", s % 60, "s"),
-        (180, minutes, "m", 0, ""),
-        (8 * 60, hours, "h", minutes % 60, "m"),
-        (48 * 60, hours, "h", 0, ""),
-        (8 * 24 * 60, days, "d", hours % 24, "h"),
-        (2 * 365 * 24 * 60, days, "d", 0, ""),
-        (8 * 365 * 24 * 60, days // 365, "y", days % 365, "d"),
-    ):
-        if minutes < most:
-            return f"{number}{unit}{rest}{small}" if rest else f"{number}{unit}"
-    return f"{days // 365}y"
