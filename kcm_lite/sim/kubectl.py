@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import Invalid, NotFound, StatusError
 from kcm_lite.api.meta import Object, controller_of
@@ -27,12 +27,11 @@ from kcm_lite.controllers.deployment.revisions import NOT_COPIED
 from kcm_lite.controllers.deployment.revisions import revision as number_of
 from kcm_lite.controllers.deployment.status import PROGRESSING, TIMED_OUT, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
-from kcm_lite.reconcile.revisions import template_of
-from kcm_lite.sim.revisions import revisions_of, rollback_patch
-from kcm_lite.sim.revisions import status_text as status_of_set
+from kcm_lite.reconcile.revisions import in_order, template_data, template_of
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 CHANGE_CAUSE = "kubernetes.io/change-cause"
+ROLLING_UPDATE = "RollingUpdate"
 RESTARTABLE = ("Deployment", "DaemonSet", "StatefulSet")
 
 Target = tuple[Resource, str, str]
@@ -285,7 +284,7 @@ class Rollout:
         _, obj = self._get(ref, namespace)
         if isinstance(obj, StatefulSet | DaemonSet):
             try:
-                return status_of_set(obj)
+                return _update_status(obj)
             except ValueError as error:
                 raise CommandError(str(error)) from None
         _, d = self._deployment(ref, namespace, "status viewer", revision)
@@ -394,3 +393,81 @@ def _described(template: PodTemplateSpec, cause: str | None) -> list[str]:
 def _pairs(head: str, values: Mapping[str, str], sign: str) -> list[str]:
     lines = [f"{k}{sign}{values[k]}" for k in sorted(values)] or ["<none>"]
     return [head + lines[0], *(f"\t{line}" for line in lines[1:])]
+
+
+# ---- StatefulSets and DaemonSets, whose history is in ControllerRevisions
+
+
+def revisions_of(server: APIServer, obj: StatefulSet | DaemonSet) -> list[ControllerRevision]:
+    """Return the revisions of an object, the oldest first."""
+    every = server.list(ControllerRevision, obj.metadata.namespace).items
+    uid = obj.metadata.uid
+    return in_order(r for r in every if (ref := controller_of(r)) and ref.uid == uid)
+
+
+def rollback_patch(
+    server: APIServer, obj: StatefulSet | DaemonSet, number: int
+) -> dict[str, Any] | None:
+    """Return the patch that restores a revision's template, or None if it already matches.
+
+    Args:
+        number: The revision number, or 0 for the previous revision.
+
+    Raises:
+        LookupError: The revision does not exist.
+    """
+    history = revisions_of(server, obj)
+    if number:
+        found = [revision for revision in history if revision.revision == number]
+    else:
+        found = history[-2:-1]
+        if not found:
+            raise LookupError("no last revision to roll back to")
+    if not found:
+        raise LookupError(f"unable to find specified revision {number} in history")
+    data: dict[str, Any] = to_wire(found[0].data)
+    return None if found[0].data == template_data(obj.spec.template) else data
+
+
+def _update_status(obj: StatefulSet | DaemonSet) -> str:
+    """Return the rollout status message.
+
+    Raises:
+        ValueError: The update strategy is not RollingUpdate.
+    """
+    if obj.spec.update_strategy.type != ROLLING_UPDATE:
+        raise ValueError(f"rollout status is only available for {ROLLING_UPDATE} strategy type")
+    seen = obj.status.observed_generation
+    if obj.metadata.generation > seen or not seen:
+        kind = "statefulset" if isinstance(obj, StatefulSet) else "daemon set"
+        return f"Waiting for {kind} spec update to be observed..."
+    return _stateful_set_status(obj) if isinstance(obj, StatefulSet) else _daemon_set_status(obj)
+
+
+def _stateful_set_status(sts: StatefulSet) -> str:
+    status, desired = sts.status, sts.spec.replicas or 0
+    if status.ready_replicas < desired:
+        return f"Waiting for {desired - status.ready_replicas} pods to be ready..."
+    rolling = sts.spec.update_strategy.rolling_update
+    if rolling is not None:
+        new, due = status.updated_replicas, desired - (rolling.partition or 0)
+        if new < due:
+            done = f"{new} out of {due} new pods have been updated..."
+            return f"Waiting for partitioned roll out to finish: {done}"
+        return f"partitioned roll out complete: {new} new pods have been updated..."
+    if status.update_revision != status.current_revision:
+        done = f"{status.updated_replicas} pods at revision {status.update_revision}..."
+        return f"waiting for statefulset rolling update to complete {done}"
+    done = f"{status.current_replicas} pods at revision {status.current_revision}..."
+    return f"statefulset rolling update complete {done}"
+
+
+def _daemon_set_status(ds: DaemonSet) -> str:
+    status, desired = ds.status, ds.status.desired_number_scheduled
+    waiting = f'Waiting for daemon set "{ds.metadata.name}" rollout to finish:'
+    if status.updated_number_scheduled < desired:
+        new = status.updated_number_scheduled
+        return f"{waiting} {new} out of {desired} new pods have been updated..."
+    if status.number_available < desired:
+        return f"{waiting} {status.number_available} of {desired} updated pods are available..."
+    return f'daemon set "{ds.metadata.name}" successfully rolled out'
