@@ -21,6 +21,7 @@ from kcm_lite.client.resourcelock import timeout
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.context import RELEASE_1_22, TODAY, ControllerContext, Gates, Idle, Run
+from kcm_lite.manager._context import create_controller_context
 from kcm_lite.manager.config import CompletedConfig, Config
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.flags import flags_of
@@ -229,7 +230,8 @@ def new_context(
     """Connect a config to a cluster, without starting tasks or sending requests."""
     config, crew = completed.config, Crew(clock)
     requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
-    controllers = ControllerContext(
+    controllers = create_controller_context(
+        transport,
         crew,
         trace,
         lambda agent: config.client.new_client(transport, crew, agent, requests),

@@ -32,7 +32,8 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.resourcemetrics import NO_METRICS
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock, VirtualClock
-from kcm_lite.controllers.context import CONTROLLERS, TODAY, ControllerContext, Gates, Idle
+from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates, Idle
+from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.sim.apply import Applied as Applied  # programs look for it here
 from kcm_lite.sim.apply import apply, outcome
@@ -193,6 +194,9 @@ class Cluster:
     def _client(self, transport: Transport, clock: Clock, agent: str) -> Client:
         return Client(transport, clock, agent=agent, qps=self._qps, burst=self._burst)
 
+    def _connect(self, process: Process) -> Transport:
+        return DiscoveryTransport(process.transport, self.server.kinds, self.load or NO_METRICS)
+
     def _build(self, process: Process, trace: Trace, lives: int) -> None:
         """Start the controllers in a process."""
         transport, clock = process.transport, process.clock
@@ -204,7 +208,8 @@ class Cluster:
             name="shared-informers",
             trace=trace,
         )
-        context = ControllerContext(
+        context = create_controller_context(
+            self._connect(process),
             clock,
             trace,
             partial(self._client, transport, clock),
@@ -212,8 +217,6 @@ class Cluster:
             self._gates,
             random.Random(f"{life}/controllers"),
             self._settings,
-            resource_metrics=self.load or NO_METRICS,
-            kinds=self.server.kinds,
             root_ca=lambda: self._root_ca,
         )
         runs = {name: CONTROLLERS[name](context) for name in self._controllers}

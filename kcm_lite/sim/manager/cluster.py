@@ -5,16 +5,18 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.client.metrics import Registry
 from kcm_lite.controllers.context import DebugHandler
 from kcm_lite.manager.config import CompletedConfig
+from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
-from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.scenario._cluster import cluster_arguments
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.trace import Trace
 
@@ -46,7 +48,7 @@ class ManagedCluster(Cluster):
 
     Args:
         completed: The manager's config.
-        scenario: The cluster and its faults. The scenario's client rate limits are ignored.
+        scenario: The cluster and its faults. The config sets the release and the manager's flags.
         on_exit: Called with the exit code and reason when the newest manager exits on its own.
         on_built: Called with the name of each controller after it is built.
         metrics: The registry for the manager's metrics.
@@ -71,16 +73,8 @@ class ManagedCluster(Cluster):
     ) -> None:
         self._completed, self._metrics = completed, metrics
         self._on_exit, self._on_built = on_exit, on_built
-        super().__init__(
-            scenario.nodes,
-            scenario.seed,
-            profile=scenario.profile,
-            controllers=(),
-            start=START.replace(second=scenario.start_at_second),
-            namespace=scenario.namespace,
-            faults=scenario.faults,
-            node=scenario.node,
-        )
+        scenario = replace(scenario, release=text_of(completed.config.feature_gates.release))
+        super().__init__(**cluster_arguments(scenario), controllers=())
 
     def _build(self, process: Process, trace: Trace, lives: int) -> None:
         """Start a manager in a process."""
@@ -89,7 +83,7 @@ class ManagedCluster(Cluster):
         self.ensure_namespace(election.resource_namespace)
         self.candidate = Manager(
             self._completed,
-            process.transport,
+            self._connect(process),
             process.clock,
             new_identity(HOST, rng),
             rng,

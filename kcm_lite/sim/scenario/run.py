@@ -12,15 +12,13 @@ from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.tainteviction.sync import stay
-from kcm_lite.manager.featuregates import FeatureGates
-from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.input.manifests import Inert, live_owners
 from kcm_lite.sim.nodes.podstatus import Seen
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._cluster import cluster_arguments
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.restore import restore
@@ -74,25 +72,9 @@ def cluster_of(
         controllers: The names of the controllers to run. Defaults to all of them.
         root_ca: See `Cluster`.
     """
-    gates = FeatureGates.for_release(scenario.release)
+    scenario = replace(scenario, start=start or scenario.start, faults=(*scenario.faults, *faults))
     return Cluster(
-        scenario.nodes,
-        scenario.seed,
-        profile=scenario.profile,
-        qps=scenario.qps,
-        burst=scenario.burst,
-        controllers=controllers,
-        gates=gates_for(gates),
-        api=gates,
-        start=start or scenario.start or START.replace(second=scenario.start_at_second),
-        detail=detail,
-        namespace=scenario.namespace,
-        faults=(*scenario.faults, *faults),
-        node=scenario.node,
-        load=scenario.load,
-        heartbeat=scenario.heartbeat,
-        settings=scenario.settings,
-        root_ca=root_ca,
+        **cluster_arguments(scenario), controllers=controllers, detail=detail, root_ca=root_ca
     )
 
 
