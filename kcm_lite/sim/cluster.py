@@ -18,11 +18,11 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar
 
+from kcm_lite.api._catalog import LATEST
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
-from kcm_lite.api.served import LATEST
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.serviceaddresses import reserve
@@ -32,9 +32,10 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.resourcemetrics import NO_METRICS
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock, VirtualClock
-from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates, Idle
+from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
+from kcm_lite.reconcile.loop import Idle
 from kcm_lite.sim.apply import Applied as Applied  # programs look for it here
 from kcm_lite.sim.apply import apply, outcome
 from kcm_lite.sim.faults.injection import Injection

@@ -10,10 +10,10 @@ from typing import Any
 
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers.context import DebugHandler
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start
+from kcm_lite.reconcile.loop import DebugHandler
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.scenario._cluster import cluster_arguments

@@ -11,7 +11,7 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.apiserver.serviceaddresses import reserve
-from kcm_lite.controllers.tainteviction.sync import stay
+from kcm_lite.controllers.tainteviction import stay
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
