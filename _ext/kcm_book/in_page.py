@@ -13,10 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.yaml import ManifestError
-from kcm_lite.cli import options_of, parser
-from kcm_lite.sim.command.reading import read_input
-from kcm_lite.sim.command.report import notes, places, verdicts
-from kcm_lite.sim.command.simulate import simulate
+from kcm_lite.cli._parser import parser
+from kcm_lite.cli._simulate import options_of, simulate
+from kcm_lite.sim._analysis.results import diagnostics, notes, verdicts
+from kcm_lite.sim._loader.inputs import read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
@@ -61,7 +61,10 @@ def _answer(arguments: Any) -> dict[str, Any]:
     lines = timeline(run.cluster.trace)
     return {
         "verdicts": [[answer.line, *answer.facts] for answer in found],
-        "notes": [*places(run.cluster, found), *(line for part in notes(run) for line in part)],
+        "notes": [
+            *diagnostics(run.cluster, found),
+            *(line for part in notes(run) for line in part),
+        ],
         "pictures": [picture._asdict() for picture in pictures(run)],
         "timeline": [[stamp(line.t), line.text] for line in lines[:MOST_LINES]],
         "left_out": max(0, len(lines) - MOST_LINES),

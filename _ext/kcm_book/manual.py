@@ -26,12 +26,12 @@ from sphinx.ext.napoleon.docstring import GoogleDocstring
 from kcm_book import scenario_format
 from kcm_book.scenario_format import Key, Section
 from kcm_lite import cli
+from kcm_lite.cli._controllermanager import own_flag_help
+from kcm_lite.cli._simulate import simulate
 from kcm_lite.manager.command import answer
+from kcm_lite.sim._analysis.results import as_json
+from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.controllermanager import _own_flag_help
-from kcm_lite.sim.command.files import as_json
-from kcm_lite.sim.command.reading import Options, read_input
-from kcm_lite.sim.command.simulate import simulate
 from kcm_lite.sim.faults.types import ERRORS
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.filters import controller_agents
@@ -90,7 +90,7 @@ def command(name: str) -> Iterator[str]:
 
 def own_manager_flags() -> Iterator[str]:
     """List the flags that kcm-lite adds to those of kube-controller-manager."""
-    for flag, text in _own_flag_help().items():
+    for flag, text in own_flag_help().items():
         yield _entry(f"`{flag}`", _prose(text))
 
 

@@ -9,7 +9,7 @@ import plotly.graph_objects as go
 from plotly.subplots import make_subplots
 
 from kcm_lite.api.yaml import load_documents
-from kcm_lite.sim.command.report import expectations
+from kcm_lite.sim._analysis.results import assertion_lines
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.filters import ASIDE, controller_agents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
@@ -120,7 +120,7 @@ def case_readout(run: Run) -> str:
         shown[half:-half] = [f"... {len(shown) - LINES} more lines ..."]
     out = [f"{case.title} (release {case.release})", ""]  # the page wraps long lines
     out += [" ".join(case.lesson.split()), "", *shown, ""]
-    return "\n".join([*out, *map(clipped, expectations(run.outcomes, lines))])
+    return "\n".join([*out, *map(clipped, assertion_lines(run.outcomes, lines))])
 
 
 def clipped(line: str) -> str:

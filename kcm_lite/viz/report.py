@@ -14,7 +14,7 @@ from typing import Any
 from plotly.offline import get_plotlyjs
 
 from kcm_lite import __version__
-from kcm_lite.sim.command.report import conditions, final_state, verdicts
+from kcm_lite.sim._analysis.results import describe_settings, final_state, verdicts
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run
@@ -88,7 +88,7 @@ def _head(run: Run, title: str) -> list[str]:
     if run.outcomes:
         held = sum(o.ok for o in run.outcomes)
         tiles.append((f"{held} of {len(run.outcomes)}", "assertions passed"))
-    sub = conditions(scenario)
+    sub = describe_settings(scenario)
     inert = ", ".join(dict.fromkeys(map(str, run.cluster.inert)))
     return [
         f'<h1>{escape(title)}</h1><p class="sub">{escape(sub)}</p><div class="tiles">',

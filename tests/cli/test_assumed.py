@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.cli import main
+from kcm_lite.sim._analysis.assumptions import assumption_lines, assumptions_of
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.assumed import assumed, told
 
 PREFERENCE = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "preference": {}}]}
 
@@ -67,7 +67,7 @@ def test_what_is_assumed(made: dict[str, Any], line: list[str]) -> None:
     cluster = Cluster(1)
     cluster.apply(made)
     cluster.run_for(2)
-    assert told(cluster) == line
+    assert assumption_lines(cluster) == line
 
 
 def test_what_the_manifests_hold_is_not_assumed() -> None:
@@ -78,7 +78,7 @@ def test_what_the_manifests_hold_is_not_assumed() -> None:
     cluster.apply({**priority, "metadata": {"name": "d"}})
     sources = [{"configMapRef": {"name": "a"}}, {"secretRef": {"name": "b"}}]
     cluster.apply(pod({"envFrom": sources}, serviceAccountName="c", priorityClassName="d"))
-    assert assumed(cluster)["missing"] == []
+    assert assumptions_of(cluster)["missing"] == []
 
 
 def test_the_report_and_the_data_say_it(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.sim.command.claims import shared_claims
-from kcm_lite.sim.command.report import report
+from kcm_lite.cli._report import report
+from kcm_lite.sim._analysis.assumptions import multi_attach_warnings
 from tests.support.sim import deployment, run
 
 NEW = {"at": 10, "do": "setImage", "kind": "Deployment", "name": "web", "image": "app:2"}
@@ -47,7 +47,7 @@ def using(replicas: int = 1, **spec: Any) -> dict[str, Any]:
 )
 def test_a_claim_on_two_nodes_at_once(objects: list[Any], nodes: int, told: str) -> None:
     done = run(objects=objects, nodes=nodes, actions=[NEW], until=30)
-    lines = shared_claims(done.cluster)
+    lines = multi_attach_warnings(done.cluster)
     assert len(lines) == bool(told)
     if told:
         assert lines[0].startswith("PVC data is ReadWriteOnce, but web-") and told in lines[0]

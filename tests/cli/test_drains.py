@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.sim.command.drains import drain_lines, drain_reports
-from kcm_lite.sim.command.report import report
+from kcm_lite.cli._report import report
+from kcm_lite.sim._analysis.blockers import drain_lines, drain_reports
 from tests.support.sim import deployment, run
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.sim.command.report import verdicts
+from kcm_lite.sim._analysis.results import verdicts
 from tests.support.sim import daemon_set, deployment, job, replica_set, run, stateful_set
 
 SELECTED = {"nodeSelector": {"disk": "ssd"}}

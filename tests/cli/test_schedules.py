@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from kcm_lite.cli import main
-from kcm_lite.sim.command.schedules import cron_job_answers
+from kcm_lite.sim._analysis.workloads import cron_job_outcomes
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.sim import autoscaler, cron_job, daemon_set, deployment, job, scenario
@@ -64,7 +64,7 @@ def test_a_cron_job_whose_last_job_failed() -> None:
     run = run_scenario(
         scenario(objects=[raw], until=100, kubelet={"exit": {"after": 5, "code": 1}})
     )
-    (answer,) = cron_job_answers(run.cluster, 100)
+    (answer,) = cron_job_outcomes(run.cluster, 100)
     assert (answer.state, answer.data["failed"]) == ("Failed", 1)
 
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.services import lost_services
 from tests.support.sim import deployment, service
 
 
@@ -70,4 +70,4 @@ def test_services_without_a_way(objects: list[Any], told: list[str]) -> None:
     cluster = Cluster()
     cluster.apply(objects)
     cluster.run_for(5)
-    assert lost_services(cluster) == told
+    assert service_warnings(cluster) == told

@@ -13,11 +13,11 @@ import pytest
 
 import kcm_lite
 from kcm_lite._extras import install_hint
+from kcm_lite._files import write_file
 from kcm_lite.api.yaml import dump
 from kcm_lite.cli import main
-from kcm_lite.sim.command.files import write_file
-from kcm_lite.sim.command.report import shortened
-from kcm_lite.sim.command.simulate import Meter
+from kcm_lite.cli._simulate import Meter
+from kcm_lite.sim._analysis.results import truncate
 from tests.golden.replay import OWN
 from tests.support.sim import deployment, pod, replica_set
 
@@ -405,7 +405,7 @@ def test_long_reports_are_shortened_unless_all_is_asked_for(
     assert "21 lines omitted; use --all to show them" in short
     assert len(full.splitlines()) > len(short.splitlines())
     assert "omitted" not in full
-    assert shortened(["x"] * 40, False) == ["x"] * 40
+    assert truncate(["x"] * 40, False) == ["x"] * 40
 
 
 def test_a_progress_line_on_a_terminal_only(tmp_path: Path, capsys: Capture) -> None:

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite.cli import main
+from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.workloads import answers
 from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.report.jobs import job_courses
 from tests.support.sim import (
@@ -937,7 +937,7 @@ def test_a_course_agrees_with_what_the_cluster_holds(
         d.status.updated_replicas == d.status.available_replicas == d.status.replicas
         and d.status.replicas == spec["replicas"]
     )
-    (answer,) = answers(cluster, end)
+    (answer,) = workload_outcomes(cluster, end)
     assert answer.state == ("finished" if course.finished is not None else "unfinished")
 
 

@@ -1,9 +1,11 @@
-"""Output paths: which are streams, which are the same file, and which may be overwritten."""
+"""Write output files and streams without overwriting the user's data."""
 
 from __future__ import annotations
 
 import errno
 import os
+import shutil
+import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -76,3 +78,44 @@ def check_overwrite(path: Path, flag: str, what: str, is_ours: Callable[[Path], 
         "choose another path, or move the file first"
     )
     raise FileExistsError(errno.EEXIST, message, str(path))
+
+
+def check_writable(path: str) -> None:
+    """Check that an output file is writable before starting the simulation.
+
+    Raises:
+        OSError: The file is not writable.
+    """
+    code, target = 0, Path(path)
+    if not path or not target.parent.is_dir():
+        code = errno.ENOENT
+    elif target.is_dir():
+        code = errno.EISDIR
+    elif not os.access(target if target.exists() else target.parent, os.W_OK):
+        code = errno.EACCES
+    if code:
+        raise OSError(code, os.strerror(code), path or '""')
+
+
+def write_file(path: str, text: str) -> None:
+    """Write a file atomically.
+
+    Raises:
+        OSError: The file cannot be written.
+    """
+    data = text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
+    try:
+        if is_stream(Path(path)):
+            with open_stream(Path(path)) as stream:
+                stream.write(data)
+            return
+        target = Path(path).resolve()
+        # In a new directory, the partial file cannot collide with one of the user's.
+        with tempfile.TemporaryDirectory(prefix=".kcm-lite-", dir=target.parent) as directory:
+            part = Path(directory, target.name)
+            part.write_bytes(data)
+            if target.exists():
+                shutil.copymode(target, part)
+            part.replace(target)
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, path) from None

@@ -5,14 +5,23 @@ The upstream flags select and configure the controllers. Additional flags select
 
 from __future__ import annotations
 
+import shutil
+import sys
 import textwrap
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from datetime import datetime
-from typing import Protocol
+from datetime import UTC, datetime
+from typing import Any, Protocol
 
+from kcm_lite._extras import install_hint
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.yaml import ManifestError
+from kcm_lite.cli._report import report
+from kcm_lite.cli._terminal import (
+    escape,
+    print_error,
+    print_line,
+)
 from kcm_lite.manager.command import Answer, answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -21,8 +30,7 @@ from kcm_lite.manager.govalues import BOOL, STRING
 from kcm_lite.manager.options import NAME
 from kcm_lite.manager.settings import Group, Setting
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.sim.command.reading import Options, read_input
-from kcm_lite.sim.command.report import report
+from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import parse_duration
 from kcm_lite.sim.kubectl import CommandError
@@ -96,7 +104,7 @@ class OwnFlags(Group):
     )
 
 
-def _own_flag_help() -> dict[str, str]:
+def own_flag_help() -> dict[str, str]:
     """Return the description of each flag in `OwnFlags`, for the help and the reference page."""
     placeholders = {"cluster": " FILE", "until": " TIME", "token": " TOKEN"}
     return {
@@ -108,7 +116,7 @@ def _own_flag_help() -> dict[str, str]:
 def _usage(columns: int) -> list[str]:
     """Return the part of the help that precedes the upstream flags, in the same layout."""
     lines = [*USAGE.splitlines(), "", "Flags specific to kcm-lite:", ""]
-    for flag, text in _own_flag_help().items():
+    for flag, text in own_flag_help().items():
         if columns > 24:
             wrapped = textwrap.wrap(text, columns - 16, break_on_hyphens=False)
             lines += [f"      {flag}", *(" " * 16 + line for line in wrapped)]
@@ -185,7 +193,9 @@ def command(
     except FlagError as error:
         raise Refused(f"{error} ({error.hint})" if error.hint else error) from None
     except InvalidOptions as error:
-        raise Refused(*(_told(problem, said.config) for problem in error.problems)) from None
+        raise Refused(
+            *(_with_flag_value(problem, said.config) for problem in error.problems)
+        ) from None
     except (CommandError, StatusError) as error:
         raise Refused(f"--cluster={own.cluster}: {error}") from None
     lines = report(done, every_line=own.all)
@@ -221,7 +231,7 @@ def _until(own: OwnFlags) -> float | None:
         raise Refused(f"--until={own.until}: {error}") from None
 
 
-def _told(problem: Problem, completed: CompletedConfig | None) -> Problem:
+def _with_flag_value(problem: Problem, completed: CompletedConfig | None) -> Problem:
     """Add the flag's value to a problem that was found after the config was completed."""
     flags = {} if completed is None else flags_of(completed.config.component)
     value = flags[problem.flag].value if problem.flag in flags else ""
@@ -287,3 +297,26 @@ def skipped(run: Run) -> list[str]:
     notes = run.cluster.trace.of(Note, source=NAME)
     reasons = {name: reason for note in notes for name, reason in note.data.items()}
     return [f"{name}: {reason}" for name, reason in reasons.items()]
+
+
+def main(words: list[str]) -> int:
+    """Run the controller manager, and return the exit code."""
+    columns = shutil.get_terminal_size().columns if sys.stdout.isatty() else 0
+    try:
+        now = datetime.now(UTC)
+        lines, ok = command(words, columns=columns, now=now, say=print_line, remote=_remote)
+    except Refused as error:
+        return print_error(*map(str, error.lines), code=1)
+    for line in lines:
+        print(escape(line))
+    return 0 if ok else 1
+
+
+def _remote(completed: CompletedConfig, **more: Any) -> tuple[int, str]:
+    """Run the controller manager against a real API server (requires the remote extra)."""
+    try:
+        from kcm_lite.remote.manager import run_manager
+    except ImportError as error:
+        text = f"a real API server needs the remote extra ({error.name}): {install_hint('remote')}"
+        raise InvalidOptions([Problem(text)]) from None
+    return run_manager(completed, **more)

@@ -1,38 +1,29 @@
 """What-if options for manifests, such as ``--set-image`` and ``--fail``.
 
 Each option becomes a timed action or a pod behavior override for one workload, the *target*. By
-default, Job pods succeed after `DURATION` seconds.
+default, Job pods succeed after `JOB_DURATION` seconds.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from dataclasses import replace as with_fields
 from fractions import Fraction
 from typing import Any
 
-from kcm_lite.api.apps import Deployment
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.core import Container, Pod
+from kcm_lite.api.core import Container, Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.yaml import ManifestError, load_documents
-from kcm_lite.sim.command.schedules import long_enough
-from kcm_lite.sim.command.targets import (
-    ENDING,
-    FIRST,
-    ROLLING,
-    SERVING,
-    SIZED,
-    WORKLOADS,
-    Workload,
-    name_of,
-    template_of,
+from kcm_lite.sim._analysis.workloads import (
+    next_runs,
 )
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
-from kcm_lite.sim.input.durations import LONGEST_SPAN
+from kcm_lite.sim.input.durations import LONGEST_SPAN, START
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.nodes.containers import helpers
@@ -41,13 +32,37 @@ from kcm_lite.sim.scenario.actions import ACTIONS
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.steps import Step, check_action
 
-DURATION = 10.0
+ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
+SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
+LONG_RUNNING: tuple[type[Object], ...] = (*SCALABLE, DaemonSet)
+BATCH: tuple[type[Object], ...] = (Job, CronJob)
+WORKLOADS = (*LONG_RUNNING, *BATCH)
+
+Workload = Deployment | ReplicaSet | ReplicationController | StatefulSet | DaemonSet | Job | CronJob
+PREFERRED_TARGETS: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, Job)
+"""The preferred kinds when several workloads match and ``--target`` is not set."""
+
+
+def name_of(obj: Object, namespace: str = "") -> str:
+    """Return ``kind/name``, or ``kind/namespace/name`` for an object in another namespace."""
+    meta = obj.metadata
+    where = f"{meta.namespace}/" if namespace and meta.namespace != namespace else ""
+    return f"{obj.KIND.lower()}/{where}{meta.name or meta.generate_name}"
+
+
+def template_of(target: Workload) -> PodTemplateSpec:
+    """Return a workload's pod template."""
+    made = target.spec.job_template if isinstance(target, CronJob) else target
+    return made.spec.template or PodTemplateSpec()
+
+
+JOB_DURATION = 10.0
 """Default run time of a Job's pods, in seconds."""
 
-AT = 30.0
+ACTION_TIME = 30.0
 """Default time at which actions run, in seconds."""
 
-LONGEST = 3600.0
+TIME_LIMIT = 3600.0
 """Default time limit, in seconds, for a run that never becomes idle."""
 
 DAY = 86400.0
@@ -59,7 +74,7 @@ Span = float | Range
 
 
 @dataclass(frozen=True)
-class Questions:
+class WhatIf:
     """The what-if options. Each field matches the flag of the same name and is None if unset."""
 
     target: str | None = None
@@ -75,17 +90,17 @@ class Questions:
     do: tuple[str, ...] = ()
 
 
-NO_QUESTIONS = Questions()
+NO_WHAT_IF = WhatIf()
 
-KINDS: dict[str, tuple[type[Object], ...]] = {
+SUPPORTED_KINDS: dict[str, tuple[type[Object], ...]] = {
     "set_image": ROLLING,
-    "scale": SIZED,
-    "fail_ready": SERVING,
+    "scale": SCALABLE,
+    "fail_ready": LONG_RUNNING,
     "start": WORKLOADS,
-    "ready": SERVING,
-    "exit_code": ENDING,
-    "fail": ENDING,
-    "duration": ENDING,
+    "ready": LONG_RUNNING,
+    "exit_code": BATCH,
+    "fail": BATCH,
+    "duration": BATCH,
     "do": WORKLOADS,
 }
 """The workload kinds that each option supports."""
@@ -99,18 +114,18 @@ def flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"
 
 
-def asked(questions: Questions) -> list[str]:
+def options_set(questions: WhatIf) -> list[str]:
     """Return the names of the options that are set, excluding ``target`` and ``at``."""
-    return [name for name in KINDS if getattr(questions, name) not in (None, ())]
+    return [name for name in SUPPORTED_KINDS if getattr(questions, name) not in (None, ())]
 
 
-def check_use(questions: Questions, *, scenario: bool) -> None:
+def validate_what_if(questions: WhatIf, *, scenario: bool) -> None:
     """Validate the combination of options, independently of the manifests.
 
     Raises:
         BadInput: A what-if option is used with a scenario, or without an option that it requires.
     """
-    names = asked(questions)
+    names = options_set(questions)
     extra = [name for name in ("target", "at") if getattr(questions, name) is not None]
     problems = []
     if scenario:
@@ -121,7 +136,9 @@ def check_use(questions: Questions, *, scenario: bool) -> None:
         problems = [Problem(flag(name), where) for name in [*names, *extra]]
     elif questions.target is not None and not names:
         problems.append(
-            Problem("--target", f"this option requires one of {', '.join(map(flag, KINDS))}")
+            Problem(
+                "--target", f"this option requires one of {', '.join(map(flag, SUPPORTED_KINDS))}"
+            )
         )
     if not scenario and questions.at is not None and not TIMED & {*names}:
         problems.append(Problem("--at", "this option requires --set-image, --scale or --do"))
@@ -131,25 +148,25 @@ def check_use(questions: Questions, *, scenario: bool) -> None:
         raise BadInput(problems)
 
 
-def ask(
-    scenario: Scenario, objects: Sequence[Object | Inert], questions: Questions, *, ends: bool
+def apply_what_if(
+    scenario: Scenario, objects: Sequence[Object | Inert], questions: WhatIf, *, ends: bool
 ) -> Scenario:
     """Return the scenario with the what-if options applied.
 
     Args:
         scenario: The base scenario, without the manifests.
         objects: The manifests.
-        questions: The options, already validated by `check_use`.
+        questions: The options, already validated by `validate_what_if`.
         ends: Whether the user set the duration. If not, a run with what-if options or Jobs
             continues until the cluster is idle, and one with CronJobs covers their first runs.
 
     Raises:
         BadInput: An option does not apply to the manifests.
     """
-    names = asked(questions)
+    names = options_set(questions)
     jobs = [o for o in objects if isinstance(o, Job)]
     cron_jobs = [o for o in objects if isinstance(o, CronJob)]
-    overrides = [_ends(Match(owner="Job"), 0, DURATION)] if jobs or cron_jobs else []
+    overrides = [_exit_override(Match(owner="Job"), 0, JOB_DURATION)] if jobs or cron_jobs else []
     notes: list[str] = []
     for job in jobs:
         if serving := helpers(job.spec.template.spec):
@@ -162,10 +179,10 @@ def ask(
     steps: list[Step] = []
     if names:
         problems: list[Problem] = []
-        steps = _done(objects, questions, scenario.namespace, problems)
+        steps = _do_steps(objects, questions, scenario.namespace, problems)
         if {*names} != {"do"}:
             target = find_target(objects, questions, scenario.namespace)
-            problems += _misfits(target, names)
+            problems += _unsupported_options(target, names)
             if not problems:
                 steps += _steps(target, questions, problems)
                 overrides += _overrides(target, questions)
@@ -186,14 +203,16 @@ def ask(
         notes=(*scenario.notes, *notes),
     )
     if cron_jobs and not ends:  # a cluster with CronJobs never becomes idle
-        more = _most(questions.duration)
-        return with_fields(scenario, until=max(long_enough(cron_jobs) + more, questions.at or 0))
+        more = _upper_bound(questions.duration)
+        return with_fields(
+            scenario, until=max(cron_run_length(cron_jobs) + more, questions.at or 0)
+        )
     if (names or jobs) and not ends:
-        scenario = with_fields(scenario, until=_longest(objects, questions), settle=True)
+        scenario = with_fields(scenario, until=_time_limit(objects, questions), settle=True)
     return scenario
 
 
-def _longest(objects: Sequence[Object | Inert], questions: Questions) -> float:
+def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
     """Return the run's time limit, extended for long durations in options or manifests."""
     spans = (questions.start, questions.ready, questions.duration)
     waits = [0]
@@ -203,11 +222,11 @@ def _longest(objects: Sequence[Object | Inert], questions: Questions) -> float:
         elif isinstance(obj, Job):
             deadline, keep = obj.spec.active_deadline_seconds, obj.spec.ttl_seconds_after_finished
             waits.append((deadline or 0) + (keep or 0))
-    more = ROUNDS * sum(map(_most, spans)) + min(max(waits), DAY) + (questions.at or 0.0)
-    return min(LONGEST + more, LONGEST_SPAN) if more > LONGEST / 2 else LONGEST
+    more = ROUNDS * sum(map(_upper_bound, spans)) + min(max(waits), DAY) + (questions.at or 0.0)
+    return min(TIME_LIMIT + more, LONGEST_SPAN) if more > TIME_LIMIT / 2 else TIME_LIMIT
 
 
-def _most(span: Span | None) -> float:
+def _upper_bound(span: Span | None) -> float:
     """Return a duration, or the upper bound of a range."""
     return span.high if isinstance(span, Range) else span or 0.0
 
@@ -215,9 +234,7 @@ def _most(span: Span | None) -> float:
 # ---- target selection
 
 
-def find_target(
-    objects: Sequence[Object | Inert], questions: Questions, namespace: str
-) -> Workload:
+def find_target(objects: Sequence[Object | Inert], questions: WhatIf, namespace: str) -> Workload:
     """Return the workload that the what-if options apply to.
 
     Raises:
@@ -226,13 +243,13 @@ def find_target(
     every = [o for o in objects if isinstance(o, Workload) and not o.metadata.owner_references]
     found = {name_of(o, namespace): o for o in every}  # deduplicates repeated manifests
     every = [*found.values()]
-    first, have = flag(asked(questions)[0]), ", ".join(found)
+    first, have = flag(options_set(questions)[0]), ", ".join(found)
     if not found:
         kinds = ", ".join(k.KIND for k in WORKLOADS)
         raise BadInput([Problem(first, f"the manifests contain no workload ({kinds})")])
     if questions.target is None:
-        fit = [o for o in every if not _misfits(o, asked(questions))]
-        fit = [o for o in fit if isinstance(o, FIRST)] or fit
+        fit = [o for o in every if not _unsupported_options(o, options_set(questions))]
+        fit = [o for o in fit if isinstance(o, PREFERRED_TARGETS)] or fit
         if len(every) > 1 and len(fit) != 1:
             have = ", ".join(name_of(o, namespace) for o in fit or every)
             text = f"found several workloads; set --target to one of {have}"
@@ -253,24 +270,24 @@ def find_target(
     return found[wanted]
 
 
-def _misfits(target: Workload, names: Sequence[str]) -> list[Problem]:
+def _unsupported_options(target: Workload, names: Sequence[str]) -> list[Problem]:
     """Return a problem for each option that the target's kind does not support."""
     return [
         Problem(
             flag(name),
             f"this option cannot be used with {name_of(target)}; supported kinds: "
-            f"{', '.join(k.KIND for k in KINDS[name])}",
+            f"{', '.join(k.KIND for k in SUPPORTED_KINDS[name])}",
         )
         for name in names
-        if not isinstance(target, KINDS[name])
+        if not isinstance(target, SUPPORTED_KINDS[name])
     ]
 
 
 # ---- actions
 
 
-def _steps(target: Workload, questions: Questions, problems: list[Problem]) -> list[Step]:
-    at = AT if questions.at is None else questions.at
+def _steps(target: Workload, questions: WhatIf, problems: list[Problem]) -> list[Step]:
+    at = ACTION_TIME if questions.at is None else questions.at
     meta = target.metadata
     about = {"kind": target.KIND, "name": meta.name, "namespace": meta.namespace}
     steps = [
@@ -279,42 +296,42 @@ def _steps(target: Workload, questions: Questions, problems: list[Problem]) -> l
     ]
     if questions.scale is not None:
         steps.append(Step(at, "scale", {**about, "replicas": questions.scale}, "--scale"))
-    problems += _nameless(target, steps[0].where) if steps else []
+    problems += _require_name(target, steps[0].where) if steps else []
     return steps
 
 
-def _nameless(target: Workload, where: str) -> list[Problem]:
+def _require_name(target: Workload, where: str) -> list[Problem]:
     """Reject an action on a workload that only has a ``generateName``."""
     text = f"{name_of(target)} has no name yet; set metadata.name instead of generateName"
     return [] if target.metadata.name else [Problem(where, text)]
 
 
-def _done(
+def _do_steps(
     objects: Sequence[Object | Inert],
-    questions: Questions,
+    questions: WhatIf,
     namespace: str,
     problems: list[Problem],
 ) -> list[Step]:
     """Parse the ``--do`` actions. Each applies to the target unless it specifies an object."""
     steps = []
     for text in questions.do:
-        raw = _action(text)
-        raw.setdefault("at", AT if questions.at is None else questions.at)
+        raw = _parse_action(text)
+        raw.setdefault("at", ACTION_TIME if questions.at is None else questions.at)
         action = ACTIONS.get(raw["do"])
         if action is not None and {"kind", "name"} <= {*action.required} - {*raw}:
             target = find_target(objects, questions, namespace)
-            problems += _nameless(target, f"--do {raw['do']}")
+            problems += _require_name(target, f"--do {raw['do']}")
             raw |= {"kind": target.KIND, "name": target.metadata.name}
             if "namespace" in action.fields:
                 raw["namespace"] = target.metadata.namespace
         elif raw["do"] == PodChaos.fault or (action and {"pick", "kind"} & {*action.required}):
-            raw.setdefault("namespace", _home(objects, questions, namespace))
+            raw.setdefault("namespace", _action_namespace(objects, questions, namespace))
         step = check_action(raw, f"--do {raw['do']}", problems, namespace=namespace)
         steps += [step] if step is not None else []
     return steps
 
 
-def _home(objects: Sequence[Object | Inert], questions: Questions, namespace: str) -> str:
+def _action_namespace(objects: Sequence[Object | Inert], questions: WhatIf, namespace: str) -> str:
     """Return an action's default namespace: the target's, or the one that all workloads share."""
     if questions.target is not None:
         return find_target(objects, questions, namespace).metadata.namespace
@@ -322,7 +339,7 @@ def _home(objects: Sequence[Object | Inert], questions: Questions, namespace: st
     return homes.pop() if len(homes) == 1 else namespace
 
 
-def _action(text: str) -> dict[str, Any]:
+def _parse_action(text: str) -> dict[str, Any]:
     """Parse an inline scenario action such as ``undo, at: 60``."""
     try:
         (document,) = load_documents(f"{{do: {text}}}", "--do")
@@ -378,20 +395,20 @@ def _pods_of(target: Workload) -> Match:
     return Match(owner=f"{target.KIND}{name}", namespace=where)
 
 
-def _overrides(target: Workload, questions: Questions) -> list[Override]:
+def _overrides(target: Workload, questions: WhatIf) -> list[Override]:
     pods, out = _pods_of(target), []
     for field, span in (("start_after", questions.start), ("ready_after", questions.ready)):
         if isinstance(span, Range):
             out.append(Override(match=pods, changes={}, ranges={field: span}))
         elif span is not None:
             out.append(Override(match=pods, changes={field: span}))
-    if isinstance(target, ENDING):
+    if isinstance(target, BATCH):
         code = 1 if questions.exit_code is None else questions.exit_code
         good = 0 if questions.exit_code is None or questions.fail is not None else code
-        duration = DURATION if questions.duration is None else questions.duration
-        out.append(_ends(pods, good, duration))
+        duration = JOB_DURATION if questions.duration is None else questions.duration
+        out.append(_exit_override(pods, good, duration))
         if questions.fail is not None:
-            out.append(_ends(replace(pods, share=questions.fail), code, duration))
+            out.append(_exit_override(replace(pods, share=questions.fail), code, duration))
     elif questions.fail_ready is not None:
         images = new_images(target, questions.set_image, []) or None
         match = replace(pods, share=questions.fail_ready, images=images)
@@ -399,10 +416,34 @@ def _overrides(target: Workload, questions: Questions) -> list[Override]:
     return out
 
 
-def _ends(pods: Match, code: int, duration: Span) -> Override:
+def _exit_override(pods: Match, code: int, duration: Span) -> Override:
     """Make pods exit with a code. Failing containers keep failing after each restart."""
     changes: dict[str, Any] = {"exit": Exit(after=0.0, code=code), "restarts": -1 if code else 0}
     if isinstance(duration, Range):
         return Override(match=pods, changes=changes, ranges={EXIT_AFTER: duration})
     changes["exit"] = Exit(after=duration, code=code)
     return Override(match=pods, changes=changes)
+
+
+# ---- CronJobs
+
+
+CRON_WINDOW, CRON_MAX_WAIT, CRON_MARGIN = 3600.0, 40 * 86400.0, 60.0
+CRON_RUNS = 3
+
+
+def cron_run_length(cron_jobs: Iterable[CronJob]) -> float:
+    """Return how many seconds to simulate to cover each CronJob's first runs.
+
+    The simulation covers up to three runs in the first hour, plus one minute. If no run is due in
+    that hour, it covers the first run, provided that it is due within 40 days.
+    """
+    seconds = [CRON_MARGIN]
+    for cron_job in cron_jobs:
+        runs = next_runs(cron_job, START, CRON_RUNS)
+        times = [(run - START).total_seconds() for run in runs]
+        near = [t for t in times if t <= CRON_WINDOW] or [
+            t for t in times[:1] if t <= CRON_MAX_WAIT
+        ]
+        seconds += [t + CRON_MARGIN for t in near]
+    return max(seconds)

@@ -1,29 +1,34 @@
-"""The text report of ``kcm-lite simulate``: workload outcomes, timeline and final state."""
+"""The results of a run, as the text, JSON and HTML reports present them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from math import inf
-from textwrap import wrap
+from typing import Any
 
 from kcm_lite.api.core import Namespace, Node
+from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.api.serial import encode
 from kcm_lite.api.validation._crd import skipped_checks
+from kcm_lite.sim._analysis.assumptions import (
+    assumption_lines,
+    assumptions_of,
+    multi_attach_warnings,
+)
+from kcm_lite.sim._analysis.blockers import (
+    drain_lines,
+    drain_reports,
+    max_pods_warning,
+    unschedulable_pods,
+)
+from kcm_lite.sim._analysis.services import service_warnings
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command._escape import escape
-from kcm_lite.sim.command.assumed import told
-from kcm_lite.sim.command.claims import shared_claims
-from kcm_lite.sim.command.drains import drain_lines
-from kcm_lite.sim.command.look import PAGE, Look
-from kcm_lite.sim.command.placement import crowded, unplaced
-from kcm_lite.sim.command.services import lost_services
-from kcm_lite.sim.command.summary import endings
-from kcm_lite.sim.command.workloads import Answer, answers
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
-from kcm_lite.sim.report.digest import digest
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario.expect import Outcome
@@ -31,7 +36,7 @@ from kcm_lite.sim.scenario.parse import RELEASES, Scenario
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite
 
-FINAL = (
+FINAL_STATE_KINDS = (
     "HorizontalPodAutoscaler",
     "Deployment",
     "CronJob",
@@ -45,65 +50,19 @@ FINAL = (
 )
 """The kinds shown in the final state. Nodes appear only if one is unready, cordoned or tainted."""
 
-LONGEST = 40
+MAX_LINES = 40
 """Maximum number of table rows or timeline lines to print before truncating."""
 
 
-TABLES = 12
-"""Maximum number of final-state tables to print. There is one table per kind and namespace."""
-
-TIME = 9
-"""Width of the timeline's timestamp column."""
-
-
-def report(run: Run, *, every_line: bool = False, look: Look = PAGE) -> list[str]:
-    """Return the lines of a run's report, including outcomes, assertions and the timeline.
-
-    The outcomes come first on a terminal, and last in a pipe or file, where scripts read them.
-    """
-    scenario, cluster = run.scenario, run.cluster
-    title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
-    lines = timeline(cluster.trace)
-    found = verdicts(run)
-    ending = endings(found, scenario.until, every_line=every_line, look=look)
-    ending += [part for line in places(cluster, found) for part in look.wrapped(line)]
-    expected = expectations(run.outcomes, lines) if run.outcomes else []
-    said = [
-        part for paragraph in notes(run) for line in ("", *paragraph) for part in look.wrapped(line)
-    ]
-    happened = [
-        part
-        for line in digest(lines, len(lines) if every_line else LONGEST)
-        for part in look.wrapped(line, TIME)
-    ]
-    state = ["", look.bold(f"after {stamp(scenario.until)}")]
-    tables = final_state(cluster)
-    for name, table in tables if every_line else tables[:TABLES]:
-        # Escaping changes the width of a cell, so it must precede the layout.
-        escaped = Table(table.columns, tuple(tuple(map(escape, row)) for row in table.rows))
-        state += ["", name, *shortened(str(fitted(escaped, look)).splitlines(), every_line)]
-    if len(tables) > TABLES and not every_line:
-        state += ["", f"... {len(tables) - TABLES} tables omitted; use --all to show them"]
-    answer = [line for part in (ending, expected) if part for line in ("", *part)]
-    parts = [answer, said, ["", *happened], state]
-    if not look.terminal:
-        parts = [["", *happened], said, state, answer]
-    out = [look.bold(f"{title}  ({conditions(scenario)})")]
-    out += [line for part in parts for line in part]
-    if scenario.lesson:
-        out += ["", *wrap(scenario.lesson, 80)]
-    if scenario.reference:
-        out += ["", f"reported: {scenario.reference}"]
-    return [escape(line) for line in out]
-
-
-def places(cluster: Cluster, found: Iterable[Answer]) -> list[str]:
+def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]:
     """Return drain, scheduling, Service and volume diagnostics that the outcomes do not cover."""
     said = "\n".join(answer.reason for answer in found)
-    groups = [group for group in unplaced(cluster) if group.hints or group.why not in said]
+    groups = [
+        group for group in unschedulable_pods(cluster) if group.hints or group.why not in said
+    ]
     lines = [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
-    lines += lost_services(cluster)
-    return shortened(lines, False) + shared_claims(cluster) + crowded(cluster)
+    lines += service_warnings(cluster)
+    return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
 
 
 def notes(run: Run) -> list[Sequence[str]]:
@@ -115,7 +74,7 @@ def notes(run: Run) -> list[Sequence[str]]:
         out.append([f"stored, not simulated: {names}"])
     if skipped := {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}:
         out.append(sorted(skipped))
-    if assumptions := told(cluster):
+    if assumptions := assumption_lines(cluster):
         out.append(assumptions)
     if said := (*scenario.notes, *api_note(scenario.release)):
         out.append(said)
@@ -158,7 +117,7 @@ def _unchecked_intervals(scenario: Scenario) -> list[str]:
     ]
 
 
-def conditions(scenario: Scenario) -> str:
+def describe_settings(scenario: Scenario) -> str:
     """Summarize a run's node count, seed, rate limits and Kubernetes version."""
     count = scenario.nodes + sum(isinstance(obj, Node) for obj in scenario.objects)
     nodes = "1 node" if count == 1 else f"{count} nodes"
@@ -169,31 +128,21 @@ def conditions(scenario: Scenario) -> str:
     return f"{nodes}, seed {scenario.seed}, {limits}{release}"
 
 
-def shortened(lines: list[str], every_line: bool) -> list[str]:
+def truncate(lines: list[str], every_line: bool) -> list[str]:
     """Truncate a long list of lines by omitting the middle."""
-    if every_line or len(lines) <= LONGEST:
+    if every_line or len(lines) <= MAX_LINES:
         return lines
-    half = LONGEST // 2
+    half = MAX_LINES // 2
     left_out = f"... {len(lines) - 2 * half} lines omitted; use --all to show them"
     return [*lines[:half], left_out, *lines[-half:]]
-
-
-def fitted(table: Table, look: Look) -> Table:
-    """Drop a table's IP column if the terminal is too narrow."""
-    width = max(map(len, str(table).splitlines()))
-    if not look.terminal or width <= look.columns or "IP" not in table.columns:
-        return table
-    i = table.columns.index("IP")
-    columns, *rows = (row[:i] + row[i + 1 :] for row in (table.columns, *table.rows))
-    return Table(columns, tuple(rows))
 
 
 def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
     """Return the heading and table for each reported kind that has objects."""
     out = []
-    for kind in FINAL:
+    for kind in FINAL_STATE_KINDS:
         resource = resource_named(kind)
-        if kind == "Node" and not any(map(_remarkable, cluster.machines.by_name.values())):
+        if kind == "Node" and not any(map(_needs_attention, cluster.machines.by_name.values())):
             continue
         for namespace in _namespaces(cluster) if resource.namespaced else [""]:
             if cluster.objects(resource.type, namespace=namespace):
@@ -203,7 +152,7 @@ def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
     return out
 
 
-def _remarkable(machine: Machine) -> bool:
+def _needs_attention(machine: Machine) -> bool:
     return not machine.ready or machine.unschedulable or bool(machine.taints)
 
 
@@ -213,12 +162,12 @@ def _namespaces(cluster: Cluster) -> list[str]:
     return [cluster.namespace, *(n for n in every if n != cluster.namespace)]
 
 
-def verdicts(run: Run) -> list[Answer]:
+def verdicts(run: Run) -> list[WorkloadOutcome]:
     """Return each workload's outcome, which shows whether it reached its desired state."""
-    return answers(run.cluster, run.scenario.until, settled=run.settled)
+    return workload_outcomes(run.cluster, run.scenario.until, settled=run.settled)
 
 
-def expectations(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str]:
+def assertion_lines(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str]:
     """Format the assertion results, with a timeline excerpt around each failure."""
     out = []
     good = [o for o in outcomes if o.ok]
@@ -234,3 +183,59 @@ def expectations(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str
         out += [f"    {line}" for line in around(lines, outcome.t)]
     out.append(f"{len(good)} of {len(good) + len(bad)} assertions passed")
     return out
+
+
+# ---- JSON
+
+
+SCENARIO_FIELDS = ("title", "until", "seed", "nodes", "release", "reference", "lesson")
+"""The scenario fields that are included in the JSON report."""
+
+JSON_VERSION = 1
+"""Format version of `as_json`. Changing a key requires a new version; adding one does not."""
+
+
+def as_json(run: Run) -> dict[str, Any]:
+    """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
+    cluster = run.cluster
+    objects = [
+        encode(obj)
+        for resource in RESOURCES
+        for obj in cluster.objects(resource.type, namespace="")
+        if obj.metadata.namespace not in ("kube-system", "kube-public", "kube-node-lease")
+    ]
+    return {
+        "version": JSON_VERSION,
+        "scenario": run.scenario.id,
+        **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
+        "ok": run.ok,
+        "verdicts": [
+            {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data}
+            for a in verdicts(run)
+        ],
+        "unplaced": [
+            {"pods": list(group.pods), "message": group.why, "hints": list(group.hints)}
+            for group in unschedulable_pods(cluster)
+        ],
+        "drains": drain_reports(cluster),
+        "sharedClaims": multi_attach_warnings(cluster),
+        "lostServices": service_warnings(cluster),
+        "assumed": assumptions_of(cluster),
+        "timeline": [
+            {"t": line.t, "end": line.end, "subject": line.subject, "text": line.text}
+            for line in timeline(cluster.trace)
+        ],
+        "expect": [
+            {
+                "where": o.expectation.where,
+                "text": o.expectation.text,
+                "ok": o.ok,
+                "t": o.t,
+                "found": o.found,
+            }
+            for o in run.outcomes
+        ],
+        "objects": objects,
+        "not_simulated": [i.raw for i in cluster.inert],
+        "not_followed": [],  # always empty; kept for compatibility
+    }

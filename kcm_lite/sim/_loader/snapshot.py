@@ -1,23 +1,26 @@
-"""Reproduce the failures of pods that were exported from a live cluster."""
+"""Reproduce the failures and the placement of pods that were exported from a live cluster."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api.apps import Deployment
+from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
+from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
+from kcm_lite.sim.nodes.shape import NodeShape
 
-ON_THE_WAY = ("", "ContainerCreating", "PodInitializing")
-CRASHING = "CrashLoopBackOff"
+STARTING_REASONS = ("", "ContainerCreating", "PodInitializing")
+CRASH_LOOP = "CrashLoopBackOff"
 
 
 def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list[str]]:
@@ -35,12 +38,12 @@ def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list
         and progress.status == "False"
     }
     overrides: list[Override] = []
-    lines = _unexplained(every, late)
+    lines = _missing_pod_notes(every, late)
     for pod in every:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
             continue
-        changes, why = _trouble(pod, late)
-        override = Override(match=_siblings(pod), changes=changes)
+        changes, why = _failure_of(pod, late)
+        override = Override(match=_same_template(pod), changes=changes)
         if changes and override not in overrides:
             overrides.append(override)
             lines.append(
@@ -50,7 +53,7 @@ def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list
     return overrides, lines
 
 
-def _unexplained(every: Iterable[Object | Inert], late: set[tuple[str, str]]) -> list[str]:
+def _missing_pod_notes(every: Iterable[Object | Inert], late: set[tuple[str, str]]) -> list[str]:
     """Return a note for each timed-out Deployment that was exported without its pods."""
     owners = [
         (obj.metadata.namespace, ref.name.rpartition("-")[0])
@@ -93,14 +96,14 @@ def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], lis
     return overrides, lines
 
 
-def _trouble(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
+def _failure_of(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
     """Return the behavior that reproduces a pod's failure, and a description of it."""
     status, meta = pod.status, pod.metadata
     for state in (*status.init_container_statuses, *status.container_statuses):
         reason = (state.state.waiting or {}).get("reason") or ""
-        if reason == CRASHING and state not in status.init_container_statuses:
+        if reason == CRASH_LOOP and state not in status.init_container_statuses:
             return {"never_ready": True}, f"was in {reason}"
-        if reason not in ON_THE_WAY:
+        if reason not in STARTING_REASONS:
             return {"never_start": True}, f"was in {reason}"
     ref = controller_of(pod)
     owner = ref.name.rpartition("-")[0] if ref is not None else ""
@@ -109,10 +112,39 @@ def _trouble(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], s
     return {}, ""
 
 
-def _siblings(pod: Pod) -> Match:
+def _same_template(pod: Pod) -> Match:
     """Return a matcher for all pods that share this pod's template."""
     meta, ref = pod.metadata, controller_of(pod)
     if ref is None:
         return Match(name=meta.name, namespace=meta.namespace)
     labels = {key: meta.labels[key] for key in (HASH_LABEL, REVISION_LABEL) if key in meta.labels}
     return Match(owner=f"{ref.kind}/{ref.name}", labels=labels, namespace=meta.namespace)
+
+
+def nodes_of_pods(
+    objects: Iterable[Object | Inert], *, least: int, namespace: str, shape: NodeShape
+) -> list[Node]:
+    """Return a Node for each node name that the exported pods refer to.
+
+    Args:
+        objects: The loaded manifests.
+        least: The minimum node count. Ignored if DaemonSet pods already identify every node.
+        namespace: Used in the node labels.
+        shape: The resources, labels and taints of each node.
+    """
+    pods = [obj for obj in objects if isinstance(obj, Pod) and obj.metadata.uid]
+    names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))
+    everywhere = any(
+        (ref := controller_of(pod)) is not None and ref.kind == DaemonSet.KIND for pod in pods
+    )
+    if not names:
+        return []
+    out = []
+    for number in range(1, max(len(names), 0 if everywhere else least) + 1):
+        node = node_object(number, scenario=namespace, now=START, shape=shape)
+        meta = node.metadata
+        if number <= len(names):
+            name = names[number - 1]
+            meta = replace(meta, name=name, labels={**meta.labels, **own_labels(name)})
+        out.append(replace(node, metadata=meta))
+    return out

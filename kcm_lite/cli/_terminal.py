@@ -1,14 +1,13 @@
-"""Escape control characters, so that a manifest cannot send commands to the terminal.
+"""Print messages with control characters escaped, so that a manifest cannot control the terminal.
 
 See: upstream ``cli-runtime/pkg/printers/terminal.go``.
 """
 
 from __future__ import annotations
 
-import argparse
 import logging
 import re
-from typing import NoReturn
+import sys
 
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")  # all except tab and newline
 _KUBECTL = {"\x1b": "^[", "\r": "\\r"}
@@ -36,15 +35,20 @@ def escape_page(html: str) -> str:
     return escape(visible) + end + scripts
 
 
-class EscapingParser(argparse.ArgumentParser):
-    """An argument parser that escapes the arguments that its errors quote."""
-
-    def error(self, message: str) -> NoReturn:
-        super().error(escape(message))
-
-
 class EscapingFormatter(logging.Formatter):
     """A log formatter that escapes messages and tracebacks."""
 
     def format(self, record: logging.LogRecord) -> str:
         return escape(super().format(record))
+
+
+def print_line(line: str) -> None:
+    """Print a line immediately, even if standard output is a pipe."""
+    print(escape(line), flush=True)
+
+
+def print_error(*lines: str, code: int = 2) -> int:
+    """Print error messages, and return the exit code."""
+    for line in lines:
+        print(f"kcm-lite: {escape(line)}", file=sys.stderr)
+    return code

@@ -17,14 +17,14 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.manifests import Inert
 
 
-def lost_services(cluster: Cluster) -> list[str]:
+def service_warnings(cluster: Cluster) -> list[str]:
     """Return a warning for each Service whose selector or target port matches no pod.
 
     A Service is skipped if its pods might be defined elsewhere, because its namespace has no known
     pods or contains a custom resource that could create them.
     """
     there: dict[str, list[Pod]] = {}
-    for pod in _pods(cluster):
+    for pod in _representative_pods(cluster):
         there.setdefault(pod.metadata.namespace, []).append(pod)
     custom = {i.namespace for i in cluster.inert if (i.api_version, i.kind) not in kinds()}
     out: list[str] = []
@@ -34,7 +34,7 @@ def lost_services(cluster: Cluster) -> list[str]:
             continue
         found = [p for p in there[home] if selector.items() <= p.metadata.labels.items()]
         if found:
-            out += _lost_ports(service, found)
+            out += _port_warnings(service, found)
         elif home not in custom:
             wanted = ", ".join(f"{key}={value}" for key, value in sorted(selector.items()))
             labels = (p.metadata.labels.items() for p in there[home])
@@ -44,10 +44,10 @@ def lost_services(cluster: Cluster) -> list[str]:
             )
     ingress = ("networking.k8s.io/v1", "Ingress")  # other API groups also define an Ingress kind
     ours = [i for i in cluster.inert if (i.api_version, i.kind) == ingress]
-    return out + [line for i in ours for line in _lost(i, cluster)]
+    return out + [line for i in ours for line in _ingress_warnings(i, cluster)]
 
 
-def _lost(ingress: Inert, cluster: Cluster) -> Iterator[str]:
+def _ingress_warnings(ingress: Inert, cluster: Cluster) -> Iterator[str]:
     """Yield a warning for each backend with a misspelled Service name or an unknown port."""
     services = cluster.objects(Service, namespace=ingress.namespace)
     there = {service.metadata.name: service for service in services}
@@ -76,7 +76,7 @@ def _backends(spec: Mapping[str, Any]) -> Iterator[tuple[str, int | str]]:
             yield service["name"], port.get("name") or port.get("number", 0)
 
 
-def _lost_ports(service: Service, pods: list[Pod]) -> Iterator[str]:
+def _port_warnings(service: Service, pods: list[Pod]) -> Iterator[str]:
     for port in service.spec.ports:
         if any(find_port(pod, port) is not None for pod in pods):
             continue
@@ -88,7 +88,7 @@ def _lost_ports(service: Service, pods: list[Pod]) -> Iterator[str]:
         )
 
 
-def _pods(cluster: Cluster) -> Iterator[Pod]:
+def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
     """Yield one pod per owner and label set, plus one built from each workload's template."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):

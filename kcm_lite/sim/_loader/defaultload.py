@@ -1,8 +1,8 @@
-"""Default load and outcomes for HorizontalPodAutoscalers (HPAs) in ``kcm-lite simulate``."""
+"""The default load for HorizontalPodAutoscalers (HPAs) whose scenario defines none."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from kcm_lite.api.autoscalerdefaults import default_autoscaler
@@ -14,14 +14,8 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver.limitranger import with_defaults
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import milli
-from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
-from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.answer import Answer
-from kcm_lite.sim.command.holdups import plural
 from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.nodes.load import Load
-from kcm_lite.trace import ApiWrite
 
 
 def assumed_load(
@@ -90,57 +84,15 @@ def _at_target(
         return Load(metric=metric.pods.metric.name, total=total, target=where)
     if metric.object is not None:
         about = metric.object.described_object
-        total = ((0.0, _whole(metric.object.target, pods)),)
+        total = ((0.0, _total_at_target(metric.object.target, pods)),)
         return Load(metric=metric.object.metric.name, total=total, object=(about.kind, about.name))
     assert metric.external is not None
-    total = ((0.0, _whole(metric.external.target, pods)),)
+    total = ((0.0, _total_at_target(metric.external.target, pods)),)
     return Load(metric=metric.external.metric.name, total=total)
 
 
-def _whole(target: MetricTarget, pods: int) -> int:
+def _total_at_target(target: MetricTarget, pods: int) -> int:
     """Return the value that puts an Object or External metric on target."""
     if target.average_value is not None:
         return pods * milli(target.average_value)
     return milli(target.value)
-
-
-# --- outcomes
-
-
-def autoscaler_answers(cluster: Cluster) -> list[Answer]:
-    """Return the outcome of each HPA in the cluster."""
-    autoscalers = cluster.objects(HorizontalPodAutoscaler, namespace="")
-    steps: dict[tuple[str, str, str], list[int]] = {}
-    for w in cluster.trace.of(ApiWrite, agent=AGENT) if autoscalers else ():
-        old: Any = w.old
-        new: Any = w.new
-        if w.subresource == "scale" and w.code < 300 and old is not None and new is not None:
-            key = (new.KIND, w.namespace, w.name)
-            steps.setdefault(key, [old.spec.replicas or 0]).append(new.spec.replicas or 0)
-    return [_answer(hpa, steps) for hpa in autoscalers]
-
-
-def _answer(
-    hpa: HorizontalPodAutoscaler, steps: Mapping[tuple[str, str, str], list[int]]
-) -> Answer:
-    meta, ref, status = hpa.metadata, hpa.spec.scale_target_ref, hpa.status
-    subject, target = f"{hpa.KIND}/{meta.name}", f"{ref.kind}/{ref.name}"
-    sizes = steps.get((ref.kind, meta.namespace, ref.name), [])
-    data = {"subject": subject, "namespace": meta.namespace, "target": target, "sizes": sizes}
-    bad = next(
-        (c for c in status.conditions if c.status == "False" and c.type != SCALING_LIMITED), None
-    )
-    if bad is not None:
-        reason = f"{bad.reason}: {bad.message}"
-        line = f"{subject} cannot scale {target}: {reason}"
-        return Answer(subject, "stuck", line, data={**data, "state": "stuck"}, reason=reason)
-    if not status.conditions:
-        line = f"{subject} has not evaluated {target} yet; it syncs every 15 s"
-    elif sizes:
-        times = "once" if len(sizes) == 2 else f"{len(sizes) - 1} times"
-        span = f"between {min(sizes)} and {max(sizes)} pods, {sizes[-1]} at the end"
-        line = f"{subject} scaled {target} {times}: {span}"
-    else:
-        pods = status.current_replicas
-        line = f"{subject} kept {target} at {pods} {plural(pods)}"
-    return Answer(subject, "scaling", line, data={**data, "state": "scaling"})

@@ -9,14 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api.claims import PersistentVolumeClaim
 from kcm_lite.api.core import ConfigMap, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.serial import to_wire
 from kcm_lite.api.services import ServiceAccount
+from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.trace import ApiWrite
 
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
-GRANTED = {
+ASSUMED = {
     "containers[].readinessProbe": "probes succeed",
     "containers[].livenessProbe": "probes succeed",
     "containers[].startupProbe": "probes succeed",
@@ -35,15 +39,15 @@ IGNORED = {
 }
 """Features that the simulator ignores."""
 
-OF_CONTAINERS = {
+CONTAINER_REFERENCES = {
     "envFrom[].configMapRef": ("ConfigMap", "name"),
     "env[].valueFrom.configMapKeyRef": ("ConfigMap", "name"),
     "envFrom[].secretRef": ("Secret", "name"),
     "env[].valueFrom.secretKeyRef": ("Secret", "name"),
 }
 REFERENCES = {
-    **{f"containers[].{path}": to for path, to in OF_CONTAINERS.items()},
-    **{f"initContainers[].{path}": to for path, to in OF_CONTAINERS.items()},
+    **{f"containers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
+    **{f"initContainers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
     "volumes[].configMap": ("ConfigMap", "name"),
     "volumes[].secret": ("Secret", "secretName"),
     "volumes[].projected.sources[].configMap": ("ConfigMap", "name"),
@@ -51,48 +55,50 @@ REFERENCES = {
 }
 """Objects that a container needs in order to start, as (kind, name field) pairs."""
 
-NEEDED = {
+ADMISSION_REFERENCES = {
     "priorityClassName": ("PriorityClass", ("system-cluster-critical", "system-node-critical")),
     "serviceAccountName": ("ServiceAccount", ("default",)),
 }
 """Objects that must exist for a pod to be admitted, as (kind, built-in names) pairs."""
 
-EVERYWHERE = {"PriorityClass"}
-"""The cluster-scoped kinds in `NEEDED`."""
+CLUSTER_SCOPED = {"PriorityClass"}
+"""The cluster-scoped kinds in `ADMISSION_REFERENCES`."""
 
 
-def found(value: Any, path: str) -> Iterator[Any]:
+def values_at(value: Any, path: str) -> Iterator[Any]:
     """Yield the non-empty values at a field path."""
     head, _, rest = path.partition(".")
     inner = value.get(head.removesuffix("[]")) if isinstance(value, Mapping) else None
     for item in (inner or ()) if head.endswith("[]") else [inner]:
         if item and rest:
-            yield from found(item, rest)
+            yield from values_at(item, rest)
         elif item:
             yield item
 
 
-def assumed(cluster: Cluster) -> dict[str, list[str]]:
+def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
     there = {
         (kind.KIND, obj.metadata.namespace, obj.metadata.name)
         for kind in (ConfigMap, ServiceAccount)
         for obj in cluster.objects(kind, namespace="")
     }
-    there |= {(i.kind, "" if i.kind in EVERYWHERE else i.namespace, i.name) for i in cluster.inert}
+    there |= {
+        (i.kind, "" if i.kind in CLUSTER_SCOPED else i.namespace, i.name) for i in cluster.inert
+    }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
     for namespace, spec in _specs(cluster):
-        for table, out in ((GRANTED, granted), (IGNORED, ignored)):
-            out |= dict.fromkeys(text for path, text in table.items() if any(found(spec, path)))
+        for table, out in ((ASSUMED, granted), (IGNORED, ignored)):
+            out |= dict.fromkeys(text for path, text in table.items() if any(values_at(spec, path)))
         scheduler = spec.get("schedulerName", "default-scheduler")
         if scheduler != "default-scheduler":
             ignored[f"the scheduler {scheduler}"] = None
-        for field, (kind, usual) in NEEDED.items():
-            name, home = spec.get(field), "" if kind in EVERYWHERE else namespace
+        for field, (kind, usual) in ADMISSION_REFERENCES.items():
+            name, home = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
             if name and name not in usual and (kind, home, name) not in there:
                 missing[f"{kind}/{name}"] = None
         for path, (kind, field) in REFERENCES.items():
-            for reference in found(spec, path):
+            for reference in values_at(spec, path):
                 name = reference.get(field)
                 if name == "kube-root-ca.crt":  # every namespace has it
                     continue
@@ -111,9 +117,9 @@ def _specs(cluster: Cluster) -> Iterator[tuple[str, Mapping[str, Any]]]:
             yield pod.metadata.namespace, to_wire(pod.spec)
 
 
-def told(cluster: Cluster) -> list[str]:
+def assumption_lines(cluster: Cluster) -> list[str]:
     """Format the assumptions as a single line, or return an empty list if there are none."""
-    lists, most = assumed(cluster), 3
+    lists, most = assumptions_of(cluster), 3
     granted, missing, ignored = lists["granted"], lists["missing"], lists["ignored"]
     if missing:
         more = ", ..." if len(missing) > most else ""
@@ -122,3 +128,53 @@ def told(cluster: Cluster) -> list[str]:
     parts = [f"assumed: {', '.join(granted)}"] if granted else []
     parts += [f"ignored: {', '.join(ignored)}"] if ignored else []
     return ["; ".join(parts)] if parts else []
+
+
+# ---- volume attachment
+
+
+SINGLE_NODE_MODES = {"ReadWriteOnce", "ReadWriteOncePod"}
+
+
+def multi_attach_warnings(cluster: Cluster) -> list[str]:
+    """Return a warning for each ReadWriteOnce PVC that several nodes used concurrently.
+
+    Volume attachment is not simulated, so these pods start normally. In a real cluster, the second
+    pod would wait for the first to release the volume.
+    """
+    alone = {
+        (claim.metadata.namespace, claim.metadata.name)
+        for claim in cluster.objects(PersistentVolumeClaim, namespace="")
+        if {*claim.spec.access_modes} <= SINGLE_NODE_MODES
+    }
+    users: dict[tuple[str, str], dict[str, Pod]] = {key: {} for key in alone}
+    found: dict[tuple[str, str], str] = {}
+    for write in cluster.trace.of(ApiWrite, resource="pods") if alone else ():
+        pod = write.new if write.new is not None else write.old
+        if not isinstance(pod, Pod) or not pod.spec.node_name:
+            continue
+        for key in _claims_of(pod) & alone - found.keys():
+            if write.new is None or is_pod_terminal(pod):
+                users[key].pop(pod.metadata.uid, None)
+                continue
+            users[key][pod.metadata.uid] = pod
+            if len({user.spec.node_name for user in users[key].values()}) > 1:
+                found[key] = _multi_attach_warning(key[1], [*users[key].values()], write.t)
+    return [found[key] for key in sorted(found)]
+
+
+def _claims_of(pod: Pod) -> set[tuple[str, str]]:
+    sources = (volume.get("persistentVolumeClaim") for volume in pod.spec.volumes)
+    return {(pod.metadata.namespace, source["claimName"]) for source in sources if source}
+
+
+def _multi_attach_warning(claim: str, pods: list[Pod], when: float) -> str:
+    first, second = (f"{pod.metadata.name} on {pod.spec.node_name}" for pod in pods[-2:])
+    line = (
+        f"PVC {claim} is ReadWriteOnce, but {second} needs it at {stamp(when)} while {first} "
+        "is using it; with most volume types, the new pod would be blocked (Multi-Attach error)"
+    )
+    owners = [ref for pod in pods if (ref := controller_of(pod)) is not None]
+    if len({ref.uid for ref in owners if ref.kind == "ReplicaSet"}) > 1:
+        line += "; use strategy: {type: Recreate} to terminate the old pod first"
+    return line

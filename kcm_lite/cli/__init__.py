@@ -1,0 +1,58 @@
+"""The ``kcm-lite`` command.
+
+It exits with status 0 on success, 1 if an assertion fails, and 2 if the input is invalid.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import sys
+import warnings
+from collections.abc import Sequence
+from io import TextIOWrapper
+
+from kcm_lite.cli._parser import parser as parser
+from kcm_lite.cli._parser import run_command
+from kcm_lite.cli._terminal import EscapingFormatter, print_error
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command and return its exit code."""
+    words = list(sys.argv[1:] if argv is None else argv) or ["--help"]
+    if isinstance(sys.stdout, TextIOWrapper) and sys.stdout.errors in ("strict", "surrogateescape"):
+        sys.stdout.reconfigure(errors="replace")  # a title may not be encodable
+    if logging.lastResort is not None:
+        logging.lastResort.setFormatter(EscapingFormatter())
+    try:
+        code = _run(words)
+        if sys.stdout is not None:  # it is None if the caller closed it
+            sys.stdout.flush()
+        return code
+    except BrokenPipeError:  # the reader closed the pipe, as head does
+        _discard_output()
+        return 0
+    except OSError as error:
+        if error.filename is not None:
+            raise
+        _discard_output()
+        return print_error(f"standard output: {error.strerror}")
+    except KeyboardInterrupt:
+        # The run's tasks are abandoned midway, and Python would report each as it collects them.
+        logging.disable()
+        warnings.filterwarnings("ignore", "coroutine .* was never awaited", RuntimeWarning)
+        sys.unraisablehook = lambda _: None
+        return 130
+
+
+def _run(words: list[str]) -> int:
+    if words[0] == "controller-manager":  # its flags follow Go's syntax, not argparse's
+        return run_command("controllermanager", words[1:])
+    args = parser().parse_args(words)
+    code: int = args.run(args)
+    return code
+
+
+def _discard_output() -> None:
+    """Discard buffered output so that Python reports no flush error at exit."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -1,0 +1,512 @@
+"""The arguments and help text of every command that uses argparse.
+
+``--help`` must not load the simulator, which is slow to import. That is why the options are not
+defined in their commands' modules, and why the parsers of option values defer their imports.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+from collections.abc import Callable
+from functools import partial
+from importlib import import_module
+from pathlib import Path
+from typing import Any, NoReturn
+
+from kcm_lite import __version__
+from kcm_lite.cli._terminal import (
+    escape,
+)
+from kcm_lite.sim.scenario.parse import MOST_NODES
+
+TOP_LEVEL_EPILOG = """\
+try:
+  kcm-lite simulate example:web
+  kcm-lite simulate example:deployment --set-image registry.example/shop:2 --fail-ready 20%
+  kcm-lite simulate example:job --fail 30% --duration 20s..40s
+
+Run "kcm-lite COMMAND --help" for more information about a command.
+"""
+
+SIMULATE_EPILOG = """\
+examples:
+  # Simulate a manifest for one minute
+  kcm-lite simulate web.yaml
+
+  # Simulate all manifests in a directory
+  kcm-lite simulate k8s/ --until 5m --nodes 10
+
+  # Read manifests from standard input
+  helm template . | kcm-lite simulate -
+
+  # Roll out a new image where one pod in five never becomes ready
+  kcm-lite simulate web.yaml --set-image app:2 --fail-ready 20%
+
+  # Roll out a new image, and roll it back ten seconds later
+  kcm-lite simulate web.yaml --set-image app:2 --do "undo, at: 40"
+
+  # Simulate a node failure after 30 seconds
+  kcm-lite simulate web.yaml --do "nodeDeath, node: 1" --until 10m
+
+  # Run a Job in which 30% of the pods fail
+  kcm-lite simulate job.yaml --fail 30% --duration 20s..40s
+
+  # Explain the controllers' decisions about a Deployment
+  kcm-lite simulate web.yaml --explain deploy/web
+
+  # Run a scenario and write an HTML report
+  kcm-lite simulate scenario.yaml --html run.html
+
+A scenario is a YAML document that defines objects, timed actions, pod behavior
+and assertions. See the scenario reference in the book for the format.
+
+exit codes:
+  0  the simulation finished and all assertions passed
+  1  an assertion failed
+  2  the input is invalid
+"""
+
+
+_PATHS = "FILE|DIR|-"
+
+
+class _Parser(argparse.ArgumentParser):
+    """An argument parser that escapes its errors, and explains what to pass as input."""
+
+    def error(self, message: str) -> NoReturn:
+        if message.endswith(f"required: {_PATHS}"):
+            message = (
+                "no input was specified; pass a manifest or scenario file, a directory, or - for "
+                'standard input. To try a built-in example, run "kcm-lite simulate example:web"'
+            )
+        super().error(escape(message))
+
+
+class _CommandParser(_Parser):
+    """A subcommand's parser, which reports unknown arguments with its own usage."""
+
+    def parse_known_args(self, args: Any = None, namespace: Any = None) -> tuple[Any, list[str]]:
+        # argparse would leave them to the top-level parser, whose usage lists only the commands.
+        namespace, unknown = super().parse_known_args(args, namespace)
+        if unknown:
+            self.error(f"unrecognized arguments: {' '.join(unknown)}")
+        return namespace, unknown
+
+
+def run_command(name: str, args: argparse.Namespace | list[str]) -> int:
+    """Import a command's module, run the command and return its exit code."""
+    code: int = import_module(f"kcm_lite.cli._{name}").main(args)
+    return code
+
+
+def parser() -> argparse.ArgumentParser:
+    """Return the command-line parser."""
+    top = _Parser(
+        prog="kcm-lite",
+        description="The Kubernetes controller manager, rebuilt in Python to run in virtual time.",
+        epilog=TOP_LEVEL_EPILOG,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    top.add_argument("--version", action="version", version=f"kcm-lite {__version__}")
+    commands = top.add_subparsers(
+        title="commands", metavar="COMMAND", required=True, parser_class=_CommandParser
+    )
+    commands.add_parser(
+        "controller-manager",
+        help="run the controllers with kube-controller-manager's flags",
+        add_help=False,
+    )
+    serve = commands.add_parser(
+        "serve",
+        help="serve a simulated cluster to kubectl, helm and operators",
+        description="Serve the Kubernetes API of a simulated cluster, with its controllers "
+        "running. The server listens only on localhost.",
+    )
+    serve.set_defaults(run=partial(run_command, "serve"))
+    add_serve_options(serve)
+    sim = commands.add_parser(
+        "simulate",
+        help="run manifests or a scenario in a simulated cluster",
+        description="Apply manifests to a simulated cluster, or run a scenario, and print the\n"
+        "outcome of each workload, a timeline and the final state.",
+        epilog=SIMULATE_EPILOG,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    sim.set_defaults(run=partial(run_command, "simulate"))
+    _add_simulate_options(sim)
+    examples = commands.add_parser(
+        "examples",
+        help="list the built-in examples, or copy them to a directory",
+        description="List the built-in examples. To run one, pass its name, e.g. kcm-lite simulate "
+        "example:web",
+    )
+    examples.set_defaults(run=partial(run_command, "examples"))
+    _add(
+        examples, "--write", "DIR", "copy the examples to this directory so that you can edit them"
+    )
+    return top
+
+
+def _add(
+    group: argparse._ActionsContainer,
+    flag: str,
+    metavar: str,
+    text: str,
+    convert: Callable[[str], Any] = str,
+    **more: Any,
+) -> None:
+    """Add an option whose converter's error message is shown for invalid values."""
+
+    def check(text: str) -> Any:
+        try:
+            return convert(text)
+        except ValueError as error:
+            raise argparse.ArgumentTypeError(str(error)) from None
+
+    group.add_argument(flag, metavar=metavar, type=check, help=text, **more)
+
+
+# ---- option values
+
+
+def duration(text: str) -> float:
+    """Parse a duration such as ``90``, ``5m`` or ``1h30m`` into seconds."""
+    from kcm_lite.sim.input.durations import parse_duration
+
+    return parse_duration(text)
+
+
+def quantity(text: str) -> str:
+    """Return the canonical form of a resource quantity such as ``8Gi``."""
+    from kcm_lite.sim.nodes.shape import parse_amount
+
+    return parse_amount(text)
+
+
+def label(text: str) -> tuple[str, tuple[str, ...]]:
+    """Return the key and the values of ``KEY=VALUE[,VALUE...]``."""
+    from kcm_lite.sim.nodes.shape import parse_label
+
+    return parse_label(text)
+
+
+def duration_or_range(text: str) -> Any:
+    """Parse a duration, or a range of durations such as ``5s..20s``."""
+    from kcm_lite.sim.input.chance import parse_span
+
+    return parse_span(text)
+
+
+def percentage(text: str) -> Any:
+    """Parse a percentage such as ``20%`` into a fraction."""
+    from kcm_lite.sim.input.chance import parse_share
+
+    return parse_share(text)
+
+
+def object_reference(text: str) -> tuple[str, str]:
+    """Return ``kind/name`` and the namespace, which may be empty."""
+    from kcm_lite.sim.input.kinds import resource_named
+
+    parts = text.split("/")
+    if len(parts) not in (2, 3) or not all(parts):
+        raise ValueError(f'got "{text}", want kind/name or kind/namespace/name, e.g. rs/web')
+    resource_named(parts[0])
+    return f"{parts[0]}/{parts[-1]}", parts[1] if len(parts) == 3 else ""
+
+
+def whole_number(
+    text: str, most: float = math.inf, want: str = "a whole number >= 0", least: int = 0
+) -> int:
+    """Parse an integer from ``least`` to ``most``; ``want`` describes the range in errors."""
+    if not text.isascii() or not text.isdigit() or not least <= int(text) <= most:
+        raise ValueError(f'got "{text}", want {want}')
+    return int(text)
+
+
+def node_count(text: str) -> int:
+    """Parse a node count and check that it is within the supported range."""
+    from kcm_lite.sim.scenario.parse import MOST_NODES
+
+    return whole_number(text, MOST_NODES, f"a whole number from 0 to {MOST_NODES}")
+
+
+def release(text: str) -> str:
+    """Check that a Kubernetes version can be emulated, and return it."""
+    from kcm_lite.sim.scenario.parse import RELEASES
+
+    if text not in RELEASES:
+        raise ValueError(f'got "{text}", want {RELEASES[0]} to {RELEASES[-1]}')
+    return text
+
+
+def burst(text: str) -> int:
+    """Parse the burst size of the client rate limiter."""
+    return whole_number(text, want="a whole number >= 1", least=1)
+
+
+def exit_code(text: str) -> int:
+    """Parse an exit code from 0 to 255."""
+    return whole_number(text, 255, "a whole number from 0 to 255")
+
+
+def rate(text: str) -> float:
+    """Parse a rate in requests per second."""
+    try:
+        rate = float(text)
+    except ValueError:
+        rate = -1.0
+    if not 0 <= rate < 1e9:
+        raise ValueError(f'got "{text}", want a number >= 0')
+    return rate
+
+
+# ---- simulate
+
+
+def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
+    sim.add_argument(
+        "paths",
+        nargs="+",
+        metavar=_PATHS,
+        help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
+        "scenario; use - for standard input and example:NAME for a built-in example",
+    )
+    _add(sim, "--scenario", "FILE", "scenario file to run against the manifests")
+    _add(
+        sim,
+        "--until",
+        "TIME",
+        "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
+        "(default: the scenario's duration, or 60s). With a what-if option or a Job, the "
+        "default is to run until the cluster is idle, for up to one simulated hour. That "
+        "limit is extended if a setting such as --duration needs more time",
+        duration,
+    )
+    _add(
+        sim,
+        "--seed",
+        "N",
+        "random seed; the same seed reproduces the same run (default: 0)",
+        whole_number,
+    )
+    _add(sim, "--nodes", "N", "number of nodes (default: 3)", node_count)
+    rules = "Kubernetes version to emulate, 1.20 or later (default: the latest supported)"
+    _add(sim, "--release", "X.Y", rules, release)
+    qps = (
+        "maximum API requests per second for each controller; 0 disables rate limiting "
+        "(default: 20, as in Kubernetes). With a scenario, the default is 1000 unless the "
+        "scenario sets its own limit"
+    )
+    _add(sim, "--qps", "N", qps, rate)
+    _add(
+        sim,
+        "--burst",
+        "N",
+        "maximum burst of API requests for each controller (default: 30). With a scenario, the "
+        "default is 1000 unless the scenario sets its own limit",
+        burst,
+    )
+    _add(
+        sim,
+        "--explain",
+        "KIND/NAME",
+        "explain the controllers' decisions about this object, e.g. deployment/web",
+        object_reference,
+    )
+    sim.add_argument("--all", action="store_true", help="print the full output without truncation")
+    _add(
+        sim,
+        "--json",
+        "FILE",
+        "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
+        "to standard output and the text report to standard error. An existing file is "
+        "overwritten only if it is a kcm-lite report",
+    )
+    _add(
+        sim,
+        "--html",
+        "FILE",
+        "also write an HTML report with plots to FILE; use - for standard output",
+    )
+    group = sim.add_argument_group("node options (for full control, provide Node manifests)")
+    _add(group, "--node-cpu", "N", "allocatable CPUs per node (default: 64)", quantity)
+    _add(
+        group,
+        "--node-memory",
+        "SIZE",
+        "allocatable memory per node, e.g. 8Gi (default: 256Gi)",
+        quantity,
+    )
+    _add(
+        group,
+        "--node-pods",
+        "N",
+        "maximum number of pods per node (default: unlimited)",
+        quantity,
+    )
+    several = (
+        "add a label to every node; multiple values are assigned round-robin, e.g. zone=a,b,c; "
+        "can be repeated"
+    )
+    labels = "KEY=VALUE[,VALUE...]"
+    _add(group, "--node-label", labels, several, label, action="append", default=[])
+    group = sim.add_argument_group(
+        "what-if options (apply to one workload; cannot be used with a scenario)"
+    )
+    _add(
+        group,
+        "--target",
+        "KIND/NAME",
+        "workload to act on if the manifests contain several, e.g. deployment/web",
+    )
+    group.add_argument(
+        "--set-image",
+        action="append",
+        default=[],
+        metavar="[NAME=]IMAGE",
+        help="update a container's image, e.g. web=app:2; can be repeated for other containers",
+    )
+    group.add_argument(
+        "--do",
+        action="append",
+        default=[],
+        metavar="ACTION",
+        help="run a scenario action or inject a fault, e.g. "
+        '"undo", "pause, at: 40" or '
+        '"nodeDeath, node: 1"; the time defaults to the value of --at; can be repeated',
+    )
+    for flag, metavar, convert, text in WHAT_IF_OPTIONS:
+        _add(group, flag, metavar, text, convert)
+
+
+WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
+    ("--scale", "N", whole_number, "scale the workload to N replicas"),
+    (
+        "--at",
+        "TIME",
+        duration,
+        "simulated time at which to apply --set-image, --scale and --do (default: 30s)",
+    ),
+    (
+        "--fail-ready",
+        "PERCENT",
+        percentage,
+        "percentage of pods that never become ready, e.g. 20%%; with --set-image, only pods "
+        "with the new image are affected",
+    ),
+    (
+        "--start",
+        "TIME|RANGE",
+        duration_or_range,
+        "time a scheduled pod takes to start running, e.g. 5s, or 5s..20s for a random time "
+        "per pod (default: 1s)",
+    ),
+    (
+        "--ready",
+        "TIME|RANGE",
+        duration_or_range,
+        "time a running pod takes to become ready (default: 1s)",
+    ),
+    (
+        "--duration",
+        "TIME|RANGE",
+        duration_or_range,
+        "how long each Job or CronJob pod runs before it exits (default: 10s)",
+    ),
+    (
+        "--exit-code",
+        "N",
+        exit_code,
+        "exit code of Job or CronJob pods; with --fail, applies only to the failing pods "
+        "(default: 0, or 1 with --fail)",
+    ),
+    (
+        "--fail",
+        "PERCENT",
+        percentage,
+        "percentage of Job or CronJob pods that fail, e.g. 30%%",
+    ),
+)
+"""The what-if options, as (flag, metavar, converter, help) tuples."""
+
+
+# ---- serve
+
+
+MAX_SPEED = 1000.0
+
+
+def add_serve_options(command: argparse.ArgumentParser) -> None:
+    """Add the ``serve`` options to an argument parser."""
+    command.add_argument(
+        "paths",
+        nargs="*",
+        metavar="FILE|DIR|-",
+        help="manifests to apply at startup, or one scenario; use example:NAME for a built-in "
+        "example (default: an empty cluster)",
+    )
+    add = command.add_argument
+    add(
+        "--scenario",
+        metavar="FILE",
+        help="scenario file with actions and faults to run; faults also affect connected "
+        "clients, and the kubelet section controls pod behavior (default: Job pods succeed "
+        "after 10s)",
+    )
+    add(
+        "--port",
+        metavar="N",
+        type=_number_between(int, 0, 65535),
+        default=0,
+        help="port to listen on; the server binds to 127.0.0.1 (default: any free port)",
+    )
+    add(
+        "--speed",
+        metavar="N|max",
+        type=_speed,
+        default=1.0,
+        help="simulated seconds per real second; max skips idle time and runs as fast as clients "
+        "can keep up (default: 1)",
+    )
+    add(
+        "--kubeconfig",
+        metavar="FILE",
+        type=Path,
+        help="where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
+        "wrote it (default: a temporary file)",
+    )
+    add(
+        "--controllers",
+        metavar="LIST",
+        default="*",
+        help="controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
+        "one, and '-*' disables all so that you can run your own (default: all)",
+    )
+    add("--nodes", metavar="N", type=_serve_node_count, help="number of nodes (default: 3)")
+    add("--seed", metavar="N", type=_number_between(int, 0, 2**63), help="random seed (default: 0)")
+
+
+def _number_between(read: Callable[[str], Any], least: float, most: float) -> Callable[[str], Any]:
+    def number(text: str) -> Any:
+        try:
+            if least <= (found := read(text)) <= most:
+                return found
+        except ValueError:
+            pass
+        raise argparse.ArgumentTypeError(f'got "{text}", want a number from {least} to {most}')
+
+    return number
+
+
+def _serve_node_count(text: str) -> int:
+    nodes: int = _number_between(int, 0, MOST_NODES)(text)
+    return nodes
+
+
+def _speed(text: str) -> float:
+    if text == "max":
+        return 0.0
+    speed: float = _number_between(float, 0.01, MAX_SPEED)(text)
+    return speed

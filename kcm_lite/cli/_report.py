@@ -1,0 +1,228 @@
+"""The text report of a run, laid out for a terminal or a pipe."""
+
+from __future__ import annotations
+
+import shutil
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from textwrap import wrap
+from typing import TextIO
+
+from kcm_lite.cli._terminal import Styled, escape
+from kcm_lite.sim._analysis.results import (
+    MAX_LINES,
+    assertion_lines,
+    describe_settings,
+    diagnostics,
+    final_state,
+    notes,
+    truncate,
+    verdicts,
+)
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.chart import chart, encodable
+from kcm_lite.sim.report.digest import digest
+from kcm_lite.sim.report.tables import Table
+from kcm_lite.sim.report.timeline import timeline
+from kcm_lite.sim.scenario.run import Run
+
+MAX_COLUMNS = 80
+RED, GREEN, YELLOW, BOLD = 31, 32, 33, 1
+
+
+@dataclass(frozen=True)
+class OutputStyle:
+    """The capabilities of an output stream.
+
+    Attributes:
+        columns: The terminal width, or 0 for a pipe or file. Piped output is not wrapped, so that
+            scripts can match whole lines.
+        blocks: Whether Unicode block characters are supported.
+        colours: Whether color is enabled.
+    """
+
+    columns: int = 0
+    blocks: bool = True
+    colours: bool = False
+
+    @property
+    def terminal(self) -> bool:
+        """Whether the output is a terminal."""
+        return self.columns > 0
+
+    def paint(self, text: str, code: int) -> str:
+        """Apply an ANSI style to a string if color is enabled."""
+        return Styled(f"\x1b[{code}m{escape(text)}\x1b[0m") if self.colours else text
+
+    def bold(self, text: str) -> str:
+        """Format a string in bold."""
+        return self.paint(text, BOLD)
+
+    def wrapped(self, line: str, indent: int = 4) -> list[str]:
+        """Wrap a line to the terminal width, indenting continuation lines."""
+        line = escape(line)
+        if not self.terminal or len(line) <= self.columns:
+            return [line]
+        return wrap(
+            line,
+            self.columns,
+            subsequent_indent=" " * indent,
+            break_long_words=False,
+            break_on_hyphens=False,
+        )
+
+
+PLAIN = OutputStyle()
+"""The settings for output to a file or pipe."""
+
+
+def detect_style(out: TextIO | None, environ: Mapping[str, str]) -> OutputStyle:
+    """Detect the capabilities of an output stream."""
+    if out is None:
+        return PLAIN
+    if not out.isatty():
+        return PLAIN
+    columns = min(shutil.get_terminal_size().columns, MAX_COLUMNS)
+    colours = not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
+    return OutputStyle(columns, encodable(out.encoding or "ascii"), colours)
+
+
+# ---- the report
+
+
+MAX_TABLES = 12
+"""Maximum number of final-state tables to print. There is one table per kind and namespace."""
+
+TIMESTAMP_WIDTH = 9
+"""Width of the timeline's timestamp column."""
+
+
+def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> list[str]:
+    """Return the lines of a run's report, including outcomes, assertions and the timeline.
+
+    The outcomes come first on a terminal, and last in a pipe or file, where scripts read them.
+    """
+    scenario, cluster = run.scenario, run.cluster
+    title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
+    lines = timeline(cluster.trace)
+    found = verdicts(run)
+    ending = outcome_lines(found, scenario.until, every_line=every_line, look=look)
+    ending += [part for line in diagnostics(cluster, found) for part in look.wrapped(line)]
+    expected = assertion_lines(run.outcomes, lines) if run.outcomes else []
+    said = [
+        part for paragraph in notes(run) for line in ("", *paragraph) for part in look.wrapped(line)
+    ]
+    happened = [
+        part
+        for line in digest(lines, len(lines) if every_line else MAX_LINES)
+        for part in look.wrapped(line, TIMESTAMP_WIDTH)
+    ]
+    state = ["", look.bold(f"after {stamp(scenario.until)}")]
+    tables = final_state(cluster)
+    for name, table in tables if every_line else tables[:MAX_TABLES]:
+        # Escaping changes the width of a cell, so it must precede the layout.
+        escaped = Table(table.columns, tuple(tuple(map(escape, row)) for row in table.rows))
+        state += ["", name, *truncate(str(fit_table(escaped, look)).splitlines(), every_line)]
+    if len(tables) > MAX_TABLES and not every_line:
+        state += ["", f"... {len(tables) - MAX_TABLES} tables omitted; use --all to show them"]
+    answer = [line for part in (ending, expected) if part for line in ("", *part)]
+    parts = [answer, said, ["", *happened], state]
+    if not look.terminal:
+        parts = [["", *happened], said, state, answer]
+    out = [look.bold(f"{title}  ({describe_settings(scenario)})")]
+    out += [line for part in parts for line in part]
+    if scenario.lesson:
+        out += ["", *wrap(scenario.lesson, 80)]
+    if scenario.reference:
+        out += ["", f"reported: {scenario.reference}"]
+    return [escape(line) for line in out]
+
+
+def fit_table(table: Table, look: OutputStyle) -> Table:
+    """Drop a table's IP column if the terminal is too narrow."""
+    width = max(map(len, str(table).splitlines()))
+    if not look.terminal or width <= look.columns or "IP" not in table.columns:
+        return table
+    i = table.columns.index("IP")
+    columns, *rows = (row[:i] + row[i + 1 :] for row in (table.columns, *table.rows))
+    return Table(columns, tuple(rows))
+
+
+# ---- workload outcomes
+
+
+SUMMARIZE_ABOVE = 10
+"""Above this many workloads, print counts and list only the workloads that need attention."""
+
+MAX_LISTED = 20
+MAX_PLOTS = 3
+
+COMMON_STATES = {
+    "finished": "finished",
+    "complete": "finished",
+    "Complete": "finished",
+    "stuck": "stuck",
+    "failing": "stuck",
+    "Failed": "failed",
+    "unfinished": "unfinished",
+    "progressing": "unfinished",
+    "Suspended": "suspended",
+}
+"""Maps kind-specific states to the terms used in the summary. Other states are unchanged."""
+
+STATE_COLORS = {"finished": GREEN, "stuck": RED, "failed": RED}
+FAILED_STATES = ("stuck", "failed")
+
+
+def common_state(answer: WorkloadOutcome) -> str:
+    """Return a workload's state in terms that apply to every kind."""
+    return COMMON_STATES.get(answer.state, answer.state)
+
+
+def outcome_lines(
+    found: Sequence[WorkloadOutcome], end: float, *, every_line: bool, look: OutputStyle
+) -> list[str]:
+    """Return the lines for all workloads.
+
+    On a terminal, the output includes plots, or just a summary if there are many workloads. Piped
+    output lists every workload, followed by the summary.
+    """
+    crowd = summary_lines(found, look) if len(found) > SUMMARIZE_ABOVE else []
+    if not look.terminal:
+        return [line for answer in found for line in answer.lines()] + crowd
+    if crowd and not every_line:
+        return crowd
+    out, plots = crowd, 0
+    for answer in found:
+        first, *facts = answer.lines()
+        colour = STATE_COLORS.get(common_state(answer), YELLOW)
+        out += [look.paint(part, colour) for part in look.wrapped(first)]
+        out += [part for fact in facts for part in look.wrapped(fact)]
+        if answer.course is not None and plots < MAX_PLOTS:
+            plot = chart(answer.course, end, columns=look.columns, blocks=look.blocks)
+            plots += bool(plot)
+            out += plot
+    return out
+
+
+def summary_lines(found: Sequence[WorkloadOutcome], look: OutputStyle) -> list[str]:
+    """Count the workloads by outcome, and explain those that are stuck or failed."""
+    counts = Counter(map(common_state, found))
+    first = [w for w in ("finished", *FAILED_STATES, "unfinished") if counts[w]]
+    order = first + [w for w in counts if w not in first]
+    out = [f"{len(found)} workloads: {', '.join(f'{counts[w]} {w}' for w in order)}"]
+    bad = [a for a in found if common_state(a) in FAILED_STATES]
+    for answer in bad[:MAX_LISTED]:
+        text = (
+            f"  {answer.subject} is {common_state(answer)}: {answer.reason or 'no reason reported'}"
+        )
+        out += [look.paint(part, RED) for part in look.wrapped(text)]
+    if len(bad) > MAX_LISTED:
+        out.append(f"  ... {len(bad) - MAX_LISTED} more; use --all to show them")
+    if late := next((a for a in found if common_state(a) == "unfinished"), None):
+        out += look.wrapped(
+            f"  increase --until to give unfinished workloads more time: {late.line}"
+        )
+    return out

@@ -1,0 +1,104 @@
+"""The ``kcm-lite serve`` command."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+
+import msgspec
+
+from kcm_lite._extras import install_hint
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.yaml import ManifestError
+from kcm_lite.cli._terminal import (
+    escape,
+    print_error,
+    print_line,
+)
+from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.manager.registry import is_controller_enabled, known_names
+from kcm_lite.serve._kubeconfigfile import check_path
+from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.sim.input.check import BadInput, Problem, nearest
+from kcm_lite.sim.nodes.profile import Profile, parse_profile
+from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
+
+EXTRA = "kcm-lite serve needs the serve extra"
+
+
+def scenario_of(args: argparse.Namespace) -> Scenario:
+    """Return the scenario that the command line describes.
+
+    Job pods succeed after ten seconds, unless a scenario configures pod behavior.
+
+    Raises:
+        BadInput: A file is invalid.
+        OSError: A file cannot be read.
+    """
+    nodes = 3 if args.nodes is None else args.nodes
+    found = Scenario("default", nodes=nodes, seed=args.seed or 0, qps=DEFAULT[0], burst=DEFAULT[1])
+    if args.paths or args.scenario:
+        options = Options(tuple(args.paths), args.scenario, seed=args.seed, nodes=args.nodes)
+        found = read_input(options)
+    written = args.scenario or found.id != "default"
+    if written and found.profile != Profile():
+        return found
+    ending = parse_profile({"overrides": [{"match": {"owner": "Job"}, "exit": {"after": 10}}]})
+    overrides = (*ending.overrides, *found.profile.overrides)
+    return replace(found, profile=msgspec.structs.replace(found.profile, overrides=overrides))
+
+
+def controllers_of(text: str) -> list[str]:
+    """Return the controllers that a ``--controllers`` value enables.
+
+    Raises:
+        BadInput: The value contains an unknown controller name.
+    """
+    names = known_names()
+    entries = [names.canonical(entry.strip()) for entry in text.split(",")]
+    unknown = [name for e in entries if (name := e.removeprefix("-")) not in {"*", *names.known}]
+    if unknown:
+        every = [*names.known, *names.aliases]
+        problem = 'unknown controller "{}"{}'
+        texts = [problem.format(name, nearest(name, every)) for name in unknown]
+        raise BadInput([Problem("--controllers", text) for text in texts])
+    return [name for name in CONTROLLERS if is_controller_enabled(name, (), entries)]
+
+
+def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
+    """Serve a cluster until SIGINT or SIGTERM.
+
+    Raises:
+        BadInput: An option or input file is invalid.
+    """
+    try:
+        import cryptography.x509  # noqa: F401 - otherwise not imported until the server starts
+
+        from kcm_lite.serve.command import Settings, run
+    except ImportError as error:
+        raise BadInput([Problem("", f"{EXTRA} ({error.name}): {install_hint('serve')}")]) from None
+    try:
+        if args.kubeconfig is not None:
+            check_path(args.kubeconfig)
+        scenario, controllers = scenario_of(args), controllers_of(args.controllers)
+        for note in scenario.notes:
+            sys.stderr.write(f"kcm-lite: {escape(note)}\n")
+        settings = Settings(args.port, args.speed, args.kubeconfig, controllers)
+        asyncio.run(run(scenario, settings, say))
+    except OSError as error:
+        where = f"--port {args.port}" if args.port and error.filename is None else error.filename
+        raise BadInput([Problem(str(where or "serve"), error.strerror or str(error))]) from None
+
+
+def main(args: argparse.Namespace) -> int:
+    """Serve a cluster, and return the exit code."""
+    try:
+        serve(args, print_line)
+    except BadInput as error:
+        return print_error(*error.lines())
+    except (ManifestError, StatusError) as error:
+        return print_error(str(error))
+    return 0

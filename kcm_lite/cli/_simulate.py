@@ -1,0 +1,190 @@
+"""The ``kcm-lite simulate`` command."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+import warnings
+from collections.abc import Callable, Mapping
+from dataclasses import fields
+from io import TextIOWrapper
+from pathlib import Path
+from typing import Any, TextIO
+
+from kcm_lite._extras import install_hint
+from kcm_lite._files import check_overwrite, check_writable, is_stdout, same_target, write_file
+from kcm_lite.api._patterns import PatternSkippedWarning
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.yaml import ManifestError
+from kcm_lite.cli._report import detect_style, report
+from kcm_lite.cli._terminal import (
+    escape_json,
+    escape_page,
+    print_error,
+)
+from kcm_lite.sim._analysis.results import MAX_LINES, as_json
+from kcm_lite.sim._loader.inputs import Options, is_report, read_input
+from kcm_lite.sim._loader.whatif import WhatIf
+from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.report.explain import in_short
+from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.sim.scenario.run import Run, run_scenario
+
+
+def options_of(args: argparse.Namespace) -> Options:
+    """Convert the parsed arguments of ``kcm-lite simulate`` to options."""
+    given = {k: tuple(v) if isinstance(v, list) else v for k, v in vars(args).items()}
+
+    def part(kind: Any) -> dict[str, Any]:
+        return {f.name: given[f.name] for f in fields(kind) if f.name in given}
+
+    return Options(**part(Options), questions=WhatIf(**part(WhatIf)))
+
+
+def main(args: argparse.Namespace) -> int:
+    """Run the simulation, write the reports, and return the exit code."""
+    options = options_of(args)
+    try:
+        targets = check_outputs(args.json, args.html)
+        page = _html_renderer() if args.html is not None else None
+        # The report has a note about skipped patterns.
+        with warnings.catch_warnings(action="ignore", category=PatternSkippedWarning):
+            run = simulate(read_input(options))
+    except BadInput as error:
+        return print_error(*error.lines())
+    except ManifestError as error:
+        return print_error(str(error))
+    except OSError as error:
+        return print_error(f"{error.filename}: {error.strerror}")
+    out = sys.stderr if "-" in targets.values() else sys.stdout
+    look = detect_style(out, os.environ)
+    print("\n".join(report(run, every_line=args.all, look=look)), file=out)
+    if args.explain is not None:
+        ref, namespace = args.explain
+        told = run.cluster.explain(ref, namespace=namespace)
+        if told.home and not namespace:
+            told = run.cluster.explain(ref, namespace=told.home)
+        lines = str(told).splitlines() if args.all else in_short(told, MAX_LINES)
+        print("", *(part for line in lines for part in look.wrapped(line, 12)), sep="\n", file=out)
+    try:
+        write_outputs(run, targets, page)
+    except OSError as error:
+        if error.filename is None:  # standard output, which main handles
+            raise
+        return print_error(f"{error.filename}: {error.strerror}")
+    return 0 if run.ok else 1
+
+
+def _html_renderer() -> Callable[..., str]:
+    """Return the function that renders the HTML report (requires the viz extra).
+
+    Raises:
+        BadInput: The extra is not installed.
+    """
+    try:
+        from kcm_lite.viz.report import page
+    except ImportError as error:
+        text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
+        raise BadInput([Problem("", text)]) from None
+    return page
+
+
+def simulate(scenario: Scenario) -> Run:
+    """Run a scenario, with a progress line if standard error is a terminal.
+
+    Raises:
+        BadInput: The API server rejected an object.
+    """
+    err = sys.stderr
+    meter = Meter(scenario.until, err) if err is not None and err.isatty() else None
+    try:
+        return run_scenario(scenario, progress=meter)
+    except (CommandError, StatusError) as error:
+        named = [where for name, where in scenario.places if f'"{name}"' in str(error)]
+        place = named[-1] if named else scenario.source  # with duplicates, the last one fails
+        raise BadInput([Problem(place, str(error))]) from error
+    finally:
+        if meter is not None:
+            meter.clear()
+
+
+class Meter:
+    """A progress line that updates in place."""
+
+    def __init__(self, until: float, err: TextIO) -> None:
+        self.until, self.err = until, err
+        self._shown = ""
+
+    def __call__(self, t: float) -> None:
+        """Show that the run has reached second ``t``."""
+        text = f"\r{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f}%)"
+        if text != self._shown:
+            self._shown = text
+            self.err.write(text)
+            self.err.flush()
+
+    def clear(self) -> None:
+        """Clear the progress line."""
+        if self._shown:
+            self.err.write("\r\x1b[K")
+            self.err.flush()
+
+
+# ---- output files
+
+
+def check_outputs(json_path: str | None, html_path: str | None) -> dict[str, str]:
+    """Return the target of each flag that was given; ``-`` is standard output.
+
+    Raises:
+        BadInput: Both flags name the same target.
+        OSError: A target cannot be written, or holds something other than a report.
+    """
+    targets = {
+        flag: "-" if is_stdout(Path(path)) else path
+        for flag, path in (("--json", json_path), ("--html", html_path))
+        if path is not None
+    }
+    if len(targets) == 2 and same_target(*targets.values()):
+        raise BadInput(
+            [
+                Problem(
+                    "--json and --html",
+                    f"the two options cannot both write to {json_path}; use different paths",
+                )
+            ]
+        )
+    for flag, target in targets.items():
+        if target != "-":
+            _check_output(flag, target)
+    return targets
+
+
+def write_outputs(run: Run, targets: Mapping[str, str], page: Callable[[Run], str] | None) -> None:
+    """Write a run to the targets from `check_outputs`; ``page`` renders it for ``--html``.
+
+    Raises:
+        OSError: A target cannot be written.
+    """
+    texts = {}
+    if "--json" in targets:
+        texts["--json"] = escape_json(json.dumps(as_json(run), indent=1, ensure_ascii=False)) + "\n"
+    if page is not None:
+        texts["--html"] = escape_page(page(run))
+    for flag, text in texts.items():
+        if targets[flag] != "-":
+            _check_output(flag, targets[flag])  # the file may have appeared during a long run
+            write_file(targets[flag], text)
+        elif sys.stdout is not None:
+            if isinstance(sys.stdout, TextIOWrapper):
+                sys.stdout.reconfigure(encoding="utf-8", errors="backslashreplace")  # as in a file
+            sys.stdout.write(text)
+
+
+def _check_output(flag: str, target: str) -> None:
+    check_writable(target)
+    check_overwrite(Path(target), flag, "a kcm-lite report", is_report)

@@ -1,0 +1,1 @@
+"""Analyze a finished run: workload outcomes, blockers and warnings. Start with `results`."""

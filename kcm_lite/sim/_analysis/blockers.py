@@ -1,0 +1,438 @@
+"""Diagnose what blocks a workload, a node drain or the scheduling of a pod at the end of a run.
+
+A status condition can be out of date, so the diagnosis uses the final objects and the trace.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Event, Node, Pod, PodSpec, Taint
+from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes, requirement
+from kcm_lite.api.scheduling.resources import pod_requests
+from kcm_lite.api.scheduling.taints import untolerated
+from kcm_lite.api.scheduling.topologyspread import spreads
+from kcm_lite.api.selectors import Selector, SelectorError
+from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
+from kcm_lite.controllers.deployment.templates import find_new_replica_set
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.nodes.probes import impatience
+from kcm_lite.sim.report.verdicts import is_ready
+from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
+from kcm_lite.trace import ApiWrite
+
+COMBINED_EVENT_PREFIX = "(combined from similar events): "
+MAX_NAMES = 3  # maximum number of names to list
+
+
+def plural(pods: int) -> str:
+    """Return "pod" or "pods" to match a count."""
+    return "pod" if pods == 1 else "pods"
+
+
+@dataclass(frozen=True)
+class FinalState:
+    """The final state of a cluster, with ownership indexes shared by all workloads."""
+
+    cluster: Cluster
+
+    @cached_property
+    def pods(self) -> dict[str, list[Pod]]:
+        """All pods by the uid of their controller, the oldest first."""
+        out: dict[str, list[Pod]] = {}
+        rank = {uid: i for i, uid in enumerate(self.cluster.kubelets.pods)}
+        every = self.cluster.objects(Pod, namespace="")
+        for pod in sorted(every, key=lambda p: rank.get(p.metadata.uid, 0)):
+            if (ref := controller_of(pod)) is not None:
+                out.setdefault(ref.uid, []).append(pod)
+        return out
+
+    @cached_property
+    def sets(self) -> dict[str, list[ReplicaSet]]:
+        """All ReplicaSets, indexed by the UID of their Deployment."""
+        out: dict[str, list[ReplicaSet]] = {}
+        for rs in self.cluster.objects(ReplicaSet, namespace=""):
+            if (ref := controller_of(rs)) is not None:
+                out.setdefault(ref.uid, []).append(rs)
+        return out
+
+    @cached_property
+    def refused(self) -> dict[str, str]:
+        """The error from the last attempt to create a pod, indexed by the owner's UID."""
+        out: dict[str, tuple[float, str]] = {}
+        for w in self.cluster.trace.of(ApiWrite):
+            if isinstance(w.new, Event) and w.new.reason == "FailedCreate":
+                out[w.new.involved_object.uid] = (
+                    w.t,
+                    w.new.message.removeprefix(COMBINED_EVENT_PREFIX),
+                )
+            elif isinstance(w.new, Pod) and w.old is None:
+                ref = controller_of(w.new)
+                if ref is not None and w.t > out.get(ref.uid, (w.t, ""))[0]:
+                    del out[ref.uid]
+        return {uid: message for uid, (_, message) in out.items()}
+
+
+def unavailable_pods(scene: FinalState, d: Deployment) -> list[Pod]:
+    """Return the unavailable pods of a Deployment's new ReplicaSet, oldest first."""
+    new = find_new_replica_set(d, by_creation(scene.sets.get(d.metadata.uid, [])))
+    if new is None:
+        return []
+    return _unavailable(scene, new.metadata.uid, new.spec.min_ready_seconds)
+
+
+def _unavailable(scene: FinalState, uid: str, min_ready: int) -> list[Pod]:
+    now = scene.cluster.clock.now()
+    return [
+        pod
+        for pod in scene.pods.get(uid, [])
+        if pod.metadata.deletion_timestamp is None
+        if not is_pod_available(pod, min_ready, now) or _lost_node(scene, pod)
+    ]
+
+
+def blockers_of(scene: FinalState, obj: Object) -> list[str]:
+    """Return the reasons that a workload is blocked, most important first."""
+    if not scene.cluster.manager.alive:
+        return ["the controller manager is no longer running"]
+    if isinstance(obj, Deployment):
+        return _deployment_blockers(scene, obj)
+    if isinstance(obj, Job):
+        pods = [p for p in scene.pods.get(obj.metadata.uid, []) if not is_pod_terminal(p)]
+        short = (obj.spec.parallelism or 0) > len(pods)
+        return [*_create_error(scene, obj, short=short), *describe_pods(scene, pods)]
+    if isinstance(obj, DaemonSet):
+        return _replica_blockers(scene, obj, obj.status.desired_number_scheduled)
+    replicas = getattr(obj.spec, "replicas", None)  # type: ignore[attr-defined]
+    return _replica_blockers(scene, obj, 1 if replicas is None else replicas)
+
+
+def _deployment_blockers(scene: FinalState, d: Deployment) -> list[str]:
+    """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
+    sets = by_creation(scene.sets.get(d.metadata.uid, []))
+    new = find_new_replica_set(d, sets)
+    old = [p for rs in sets if rs is not new for p in scene.pods.get(rs.metadata.uid, [])]
+    out = []
+    if not is_rolling_update(d) and (left := [p for p in old if not is_pod_terminal(p)]):
+        out = describe_pods(scene, left, "old ")
+    if new is None:
+        return out or ["no pods have been created from the new template yet"]
+    return out + _replica_blockers(scene, new, wanted(d)) or [
+        "the Deployment's status is not up to date yet"
+    ]
+
+
+def _replica_blockers(scene: FinalState, rs: Object, replicas: int) -> list[str]:
+    pods = scene.pods.get(rs.metadata.uid, [])
+    short = replicas - sum(map(is_pod_active, pods))
+    min_ready = getattr(rs.spec, "min_ready_seconds", 0)  # type: ignore[attr-defined]
+    out = _create_error(scene, rs, short=short > 0)
+    out += describe_pods(scene, _unavailable(scene, rs.metadata.uid, min_ready))
+    if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # these block new pods
+        out += describe_pods(scene, [p for p in pods if p.metadata.deletion_timestamp is not None])
+    if short > 0 and not out:
+        out.append(f"{short} {plural(short)} not created yet")
+    return out
+
+
+def _create_error(scene: FinalState, obj: Object, *, short: bool) -> list[str]:
+    """Return the API server's error if a rejected create left the workload short of pods."""
+    message = scene.refused.get(obj.metadata.uid) if short else None
+    if message is None:
+        return []
+    _, told, why = message.partition(" failed error: ")  # a StatefulSet names the pod before it
+    return [why if told else message.removeprefix("Error creating: ")]
+
+
+# ---- pods
+
+
+def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -> list[str]:
+    """Return one line per pod state, with a count and the first few pod names."""
+    by_state: dict[str, list[str]] = {}
+    for pod in pods:
+        by_state.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
+    return [
+        f"{len(names)} {adjective}{plural(len(names))} {state} ({_first_names(names)})"
+        for state, names in by_state.items()
+    ]
+
+
+def _first_names(names: Sequence[str]) -> str:
+    return ", ".join(names[:MAX_NAMES]) + (", ..." if len(names) > MAX_NAMES else "")
+
+
+def _lost_node(scene: FinalState, pod: Pod) -> str:
+    """Describe a pod's node if it is unreachable or has been deleted."""
+    name = pod.spec.node_name
+    machine = scene.cluster.machines.by_name.get(name)
+    if not name or (machine is not None and not machine.frozen):
+        return ""
+    return f"on {name}, which {'no longer exists' if machine is None else 'is unreachable'}"
+
+
+def _pod_state(scene: FinalState, pod: Pod) -> str:
+    """Describe what a pod is waiting for."""
+    where = _lost_node(scene, pod)
+    if pod.metadata.deletion_timestamp is not None:
+        held = (
+            f"held by the finalizer {pod.metadata.finalizers[0]}" if _held_by_finalizer(pod) else ""
+        )
+        return " ".join(filter(None, ("being deleted", where or held)))
+    if where:
+        return where
+    if not pod.spec.node_name:
+        why = _scheduler_message(pod)
+        return f"not scheduled: {why}" if why else "not scheduled"
+    if pod.status.phase == "Pending":
+        return _pending_state(pod)
+    if pod.status.phase != "Running":
+        return pod.status.phase.lower()
+    again = any(s.restart_count for s in pod.status.container_statuses)
+    more = ", after restarts" if again else ""
+    if (ref := controller_of(pod)) is not None and ref.kind == "Job":
+        return f"running{more}"
+    if is_ready(pod):
+        return "ready but waiting for minReadySeconds"
+    seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
+    if seen is not None and (why := impatience(pod.spec, seen.behaviour.ready_after)):
+        return f"restarting repeatedly: {why}"
+    return f"running but not ready{more}"
+
+
+def _held_by_finalizer(pod: Pod) -> bool:
+    return is_pod_terminal(pod) and bool(pod.metadata.finalizers)
+
+
+def _scheduler_message(pod: Pod) -> str:
+    """Return the scheduler's message without the preemption details."""
+    for c in pod.status.conditions:
+        if c.type == "PodScheduled" and c.status == "False":
+            return c.message.partition(" preemption:")[0]
+    return ""
+
+
+def _pending_state(pod: Pod) -> str:
+    """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
+    for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
+        if waiting := status.state.waiting:
+            said = filter(None, (waiting.get("reason"), waiting.get("message")))
+            return f"not started on {pod.spec.node_name}: {': '.join(said)}"
+    images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
+    return f"not started on {pod.spec.node_name}, image {images}"
+
+
+# ---- node drains
+
+
+def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
+    """Return the outcome of each drain as JSON-compatible data."""
+    return [
+        {
+            "node": drain.node,
+            "drained": drain.ended is not None and not drain.failed,
+            "seconds": round(
+                (cluster.now if drain.ended is None else drain.ended) - drain.began, 3
+            ),
+            "heldUpBy": _drain_blockers(cluster, drain),
+        }
+        for drain in drains(cluster.trace)
+    ]
+
+
+def drain_lines(cluster: Cluster) -> list[str]:
+    """Return the outcome of each drain as lines of text."""
+    out = []
+    for drain, report in zip(drains(cluster.trace), drain_reports(cluster), strict=True):
+        span = f"{report['seconds']:.1f} s"
+        if report["drained"]:
+            out.append(f"{drain.node} was drained in {span}, at {stamp(drain.ended or 0.0)}")
+            continue
+        why = report["heldUpBy"]
+        out.append(f"{drain.node} is not drained after {span}" + (f": {why[0]}" if why else ""))
+        out += [f"  held up by: {text}" for text in why[1:]]
+    return out
+
+
+def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
+    """Explain why pods remain on a node, listing rejected evictions first."""
+    if drain.ended is not None and not drain.failed:
+        return []
+    every = [s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node)]
+    refused: dict[str, list[str]] = {}
+    others = []
+    for pod in every:
+        why = drain.refused.get(pod.metadata.name)
+        if why is None or pod.metadata.deletion_timestamp is not None:
+            others.append(pod)
+        else:
+            refused.setdefault(why, []).append(pod.metadata.name)
+    out = []
+    for why, names in refused.items():
+        which = _first_names(names)
+        out.append(f"{len(names)} {plural(len(names))} not evicted ({which}): {why}")
+    return out + describe_pods(FinalState(cluster), others)
+
+
+# ---- unschedulable pods
+
+
+MAX_HINTS = 4
+NODE_FLAGS = {"cpu": "--node-cpu", "memory": "--node-memory", "pods": "--node-pods"}
+DEFAULT_MAX_PODS = 110
+"""The kubelet's default limit on pods per node."""
+
+
+class UnschedulablePods(NamedTuple):
+    """Pods that are unschedulable for the same reason.
+
+    Attributes:
+        pods: The pod names.
+        why: The scheduler's message.
+        hints: Suggested fixes, one per line.
+    """
+
+    pods: tuple[str, ...]
+    why: str
+    hints: tuple[str, ...]
+
+    def lines(self) -> list[str]:
+        """Format the reason and hints as lines of text."""
+        names = _first_names(self.pods)
+        count = f"{len(self.pods)} {plural(len(self.pods))}"
+        return [f"cannot schedule {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
+
+
+def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
+    """Return the unschedulable pods, grouped by reason."""
+    nodes = cluster.objects(Node)
+    there = {node.metadata.name for node in nodes}
+    groups: dict[tuple[str, tuple[str, ...]], list[str]] = {}
+    for pod in cluster.objects(Pod, namespace=""):
+        name = pod.spec.node_name
+        if name and name not in there and pod.status.phase == "Pending":
+            why = f"spec.nodeName refers to node {name}, which does not exist"
+            groups.setdefault((why, ()), []).append(pod.metadata.name)
+        elif not name and (why := _unschedulable_reason(pod)):
+            hints = tuple(dict.fromkeys(_scheduling_hints(pod, why, nodes)))[:MAX_HINTS]
+            groups.setdefault((why, hints), []).append(pod.metadata.name)
+    return [UnschedulablePods(tuple(names), why, hints) for (why, hints), names in groups.items()]
+
+
+def _unschedulable_reason(pod: Pod) -> str:
+    for condition in pod.status.conditions:
+        if condition.type == "PodScheduled" and condition.status == "False":
+            if condition.reason == "SchedulingGated":
+                gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
+                return f"blocked by scheduling gates: {gates}"
+            return condition.message.partition(" preemption:")[0]
+    return ""
+
+
+def _scheduling_hints(pod: Pod, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
+    spec = pod.spec
+    if not nodes:
+        return
+    yield from _node_name_hints(spec, nodes)
+    yield from _label_hints(spec, nodes)
+    if "taint" in why:
+        yield from _taint_hints(spec, nodes)
+    if "anti-affinity" in why or "topology spread" in why:
+        yield from _topology_hints(pod, nodes)
+    yield from _resource_hints(spec, why, nodes)
+
+
+def _node_name_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
+    there = {node.metadata.name for node in nodes}
+    for name in named_nodes(spec) or ():
+        if name not in there:
+            yield f"node {name} does not exist"
+
+
+def _label_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
+    """Yield a hint for each required label that no node has."""
+    for key, operator, values in label_demands(spec):
+        try:
+            test = Selector((requirement({"key": key, "operator": operator, "values": values}),))
+        except SelectorError:
+            continue
+        if operator not in ("In", "Exists") or any(test.matches(n.metadata.labels) for n in nodes):
+            continue
+        label = f"{key}={values[0]}" if values and values[0] else key
+        flag = f"--node-label {key}={values[0] if values else ''}"
+        yield f"no node has the label {label}; add it to all nodes with {flag}"
+
+
+def _taint_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
+    """Yield a hint for each taint that the pod does not tolerate."""
+    found: dict[str, list[str]] = {}
+    for node in nodes:
+        taint = untolerated(node.spec.taints, spec.tolerations)
+        if taint is not None:
+            found.setdefault(_format_taint(taint), []).append(node.metadata.name)
+    for taint_text, names in found.items():
+        yield f"no toleration for the taint {taint_text} on {_first_names(names)}"
+
+
+def _topology_hints(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:
+    """Yield a hint for each topology key that has too few domains to spread pods across."""
+    keys = [term.topology_key for term in pod_terms(pod).apart]
+    keys += [spread.topology_key for spread in spreads(pod)]
+    for key in dict.fromkeys(keys):
+        values = {node.metadata.labels.get(key) for node in nodes}
+        if values == {None}:
+            yield f"no node has the label {key}; add it with --node-label {key}=a,b,c"
+        elif len(values) == 1 and len(nodes) > 1:
+            yield f"all nodes have the same {key}; vary it with --node-label {key}=a,b,c"
+
+
+def _format_taint(taint: Taint) -> str:
+    return f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+
+
+def _resource_hints(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
+    """Compare the pod's requests with node capacity for each insufficient resource."""
+    requests = {name: str(amount) for name, amount in pod_requests(spec).items()}
+    short = [name for name in requests if f"Insufficient {name}" in why]
+    if "Too many pods" in why:
+        short.append("pods")
+    if not short:
+        return
+    asked = ", ".join(f"{name} {requests[name]}" for name in short if name in requests)
+    sizes = dict.fromkeys(_format_allocatable(node.status.allocatable, short) for node in nodes)
+    has = "; ".join([*sizes][:MAX_NAMES]) + ("; ..." if len(sizes) > MAX_NAMES else "")
+    who = "each node has" if len(sizes) == 1 else "the nodes have"
+    flags = ", ".join(NODE_FLAGS[name] for name in short if name in NODE_FLAGS)
+    change = f"{flags} or " if flags else ""
+    yield (
+        f"{f'each pod requests {asked}, ' if asked else ''}{who} {has} "
+        f"(change this with {change}Node manifests)"
+    )
+
+
+def _format_allocatable(allocatable: Mapping[str, Any], names: list[str]) -> str:
+    amounts = {name: allocatable.get(name) for name in names}
+    return ", ".join(f"{n} {a}" if a is not None else f"no {n}" for n, a in amounts.items())
+
+
+def max_pods_warning(cluster: Cluster) -> list[str]:
+    """Return a warning if the fullest node exceeds the kubelet's default pod limit."""
+    places = cluster.kubelets.scheduler.occupancy.places
+    name = max(places, key=lambda n: len(places[n].pods), default="")
+    count = len(places[name].pods) if name else 0
+    machine = cluster.machines.by_name.get(name)
+    if machine is None or count <= DEFAULT_MAX_PODS or machine.allocatable.get("pods", 0) < 10**6:
+        return []
+    return [
+        f"{name} runs {count} pods; the kubelet's default limit is {DEFAULT_MAX_PODS} "
+        f"(--node-pods {DEFAULT_MAX_PODS} sets that limit)"
+    ]

@@ -1,0 +1,452 @@
+"""Describe each workload's outcome, including its timing, availability and any blockers.
+
+ReplicaSets and ReplicationControllers get one line each (see `kcm_lite.sim.report.verdicts`).
+ReplicaSets that belong to a Deployment are covered by the Deployment's outcome.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import msgspec
+
+from kcm_lite.api.apps import REPLICA_FAILURE, DaemonSet, Deployment, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import Pod
+from kcm_lite.api.cron import Every, parse_schedule
+from kcm_lite.api.meta import Condition, Object, controller_of
+from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.controllers.cronjob.jobs import finished_condition
+from kcm_lite.controllers.cronjob.schedule import format_schedule
+from kcm_lite.controllers.deployment.limits import is_rolling_update, wanted
+from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
+from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
+from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
+from kcm_lite.sim._analysis.blockers import FinalState, blockers_of, plural, unavailable_pods
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.deployments import Course, Point, courses
+from kcm_lite.sim.report.jobs import JobCourse, job_courses
+from kcm_lite.sim.report.timeline import bare
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.trace import ApiWrite
+
+
+class WorkloadOutcome(msgspec.Struct, frozen=True):
+    """The outcome of a workload.
+
+    Attributes:
+        subject: ``Kind/name``.
+        state: For a Deployment, finished, stuck, paused or unfinished. For a Job, Complete, Failed,
+            Suspended or unfinished. For other kinds, see `verdict_of`.
+        line: A one-line summary.
+        facts: Additional details, one per line.
+        data: The outcome as JSON-compatible data.
+        reason: Why the workload has not finished. Empty if it finished or the cause is unknown.
+        course: A Deployment's pod counts over time.
+    """
+
+    subject: str
+    state: str
+    line: str
+    facts: tuple[str, ...] = ()
+    data: dict[str, Any] = {}
+    reason: str = ""
+    course: Course | None = None
+
+    def lines(self) -> list[str]:
+        """Return the summary followed by the indented details."""
+        return [self.line, *(f"  {fact}" for fact in self.facts)]
+
+
+def workload_outcomes(
+    cluster: Cluster, end: float, *, settled: bool = False
+) -> list[WorkloadOutcome]:
+    """Return the outcome of every workload in the run.
+
+    Args:
+        cluster: The cluster in its final state.
+        end: The end time of the run, in seconds.
+        settled: Whether the cluster was idle at that time.
+    """
+    out, scene = [], FinalState(cluster)
+    for resource in RESOURCES:
+        for obj in cluster.objects(resource.type, namespace=""):
+            verdict = verdict_of(obj)
+            if (
+                verdict
+                and not isinstance(obj, Pod | Deployment | Job)
+                and not _owned_by_deployment(obj)
+            ):
+                out.append(_replicated_outcome(scene, obj, verdict))
+    out += [_deployment_outcome(scene, c, end, settled) for c in courses(cluster.trace, end)]
+    out += [_job_outcome(scene, c, end) for c in job_courses(cluster.trace, end)]
+    return [*out, *cron_job_outcomes(cluster, end), *autoscaler_outcomes(cluster)]
+
+
+def _replicated_outcome(scene: FinalState, obj: Object, verdict: str) -> WorkloadOutcome:
+    """Return the outcome of a replicated workload that no Deployment owns."""
+    subject = f"{obj.KIND}/{obj.metadata.name}"
+    why = [] if verdict == "complete" else blockers_of(scene, obj)
+    data = {"heldUpBy": why} if why else {}
+    line = f"{subject} is {verdict}" + (f": {why[0]}" if why else "")
+    facts = [f"held up by: {text}" for text in why[1:]]
+    if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
+        facts += _outdated_pods(obj)
+    return WorkloadOutcome(subject, verdict, line, tuple(facts), data, why[0] if why else "")
+
+
+def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
+    """Report the pods that the update strategy deliberately leaves on the old template."""
+    if isinstance(obj, StatefulSet):
+        pods, new = obj.status.replicas, obj.status.updated_replicas
+    else:
+        pods = obj.status.desired_number_scheduled
+        new = obj.status.updated_number_scheduled
+    if new >= pods:
+        return
+    if isinstance(obj, StatefulSet) and (rolling := obj.spec.update_strategy.rolling_update):
+        why = f": updateStrategy.rollingUpdate.partition is {rolling.partition}"
+    else:
+        why = " until deleted manually: updateStrategy.type is OnDelete"
+    yield f"{pods - new} of {pods} {plural(pods)} with the old template{why}"
+
+
+def _owned_by_deployment(obj: Object) -> bool:
+    ref = controller_of(obj)
+    return ref is not None and ref.kind == "Deployment"
+
+
+# ---- Deployment
+
+
+def _deployment_outcome(
+    scene: FinalState, course: Course, end: float, settled: bool
+) -> WorkloadOutcome:
+    d = course.last
+    subject = f"Deployment/{d.metadata.name}"
+    state, condition = _rollout_state(course, settled)
+    stop = end if course.finished is None else course.finished
+    seconds = stop - course.changed
+    open_end = course.finished is None and course.gone is None
+    pods = unavailable_pods(scene, d) if open_end else []
+    why = blockers_of(scene, d) if open_end and state != "paused" else []
+    if condition is not None:
+        first = _condition_text(condition)
+    else:
+        first = why[0] if why and state == "unfinished" else ""
+    head = {
+        "finished": f"{subject} finished in {_format_seconds(seconds)}, from {stamp(course.changed)} "
+        f"to {stamp(stop)}",
+        "stuck": f"{subject} is stuck: {first or 'no further progress is possible'}",
+        "paused": f"{subject} is paused with {d.status.updated_replicas} of {wanted(d)} "
+        "pods updated",
+        "unfinished": f"{subject} has not finished after {_format_seconds(seconds)}"
+        + (f": {first}" if first else ""),
+        "deleted": f"{subject} was deleted",
+    }[state]
+    facts = [f"held up by: {text}" for text in why if bare(text) not in bare(head)]
+    if course.gone is not None:
+        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
+    points = course.window(end)
+    numbers = _rollout_stats(course, points, stop)
+    facts += _describe_stats(d, points, numbers)
+    if (lack := _availability_drop(course, end)) is not None:
+        numbers["shortage"] = lack
+        again = "the end" if lack["to"] is None else stamp(lack["to"])
+        facts.append(
+            f"availability later fell to {lack['available']} of {lack['wanted']} "
+            f"(degraded for {_format_seconds(lack['seconds'])} "
+            f"between {stamp(lack['from'])} and {again})"
+        )
+    data = _common_json(d, state, condition, course.changed, course.finished, seconds)
+    data |= {"notAvailable": [pod.metadata.name for pod in pods], "heldUpBy": why, **numbers}
+    return WorkloadOutcome(
+        subject, state, head, tuple(facts), data, why[0] if why else first, course
+    )
+
+
+def _common_json(
+    obj: Object,
+    state: str,
+    why: Condition | None,
+    started: float,
+    finished: float | None,
+    seconds: float,
+) -> dict[str, Any]:
+    """Return the JSON fields that Deployment and Job outcomes share."""
+    return {
+        "subject": f"{obj.KIND}/{obj.metadata.name}",
+        "namespace": obj.metadata.namespace,
+        "state": state,
+        "reason": why.reason if why else "",
+        "message": why.message if why else "",
+        "started": started,
+        "finished": finished,
+        "seconds": round(seconds, 3),
+    }
+
+
+def _rollout_state(course: Course, settled: bool) -> tuple[str, Condition | None]:
+    """Return a rollout's final state and its failure condition, if any."""
+    d = course.last
+    if course.finished is not None:
+        return "finished", None
+    if course.gone is not None:
+        return "deleted", None
+    progress = find_condition(d.status, PROGRESSING)
+    failure = find_condition(d.status, REPLICA_FAILURE)
+    if failure is not None and failure.status == "True":
+        return "stuck", failure
+    if progress is not None and progress.status == "False":
+        return "stuck", progress
+    if d.spec.paused:
+        return "paused", None
+    return ("stuck" if settled else "unfinished"), None
+
+
+def _condition_text(condition: Condition) -> str:
+    return f"{condition.reason}: {condition.message}"
+
+
+def _rollout_stats(course: Course, points: list[Point], stop: float) -> dict[str, Any]:
+    """Return the peak pod count and, except for the initial rollout, the lowest availability."""
+    peak = max(points, key=lambda p: p.pods)
+    every = max(p.pods + p.terminating for p in points)
+    out: dict[str, Any] = {
+        "peak": peak.pods,
+        "peakAllowed": peak.ceiling,
+        "peakWithTerminating": every,
+    }
+    if course.is_first:
+        return out
+    before = [p for p in course.points if p.t < course.changed][-1]
+    ends = [*(p.t for p in points[1:]), stop]
+    starts = [max(p.t, course.changed) for p in points]
+    spans = zip(points, starts, ends, strict=True)
+    below = sum(t - start for p, start, t in spans if p.available < p.floor)
+    lowest = min(points, key=lambda p: (p.available - p.floor, p.available))
+    least = min(points, key=lambda p: p.available)
+    return out | {
+        "availableBefore": before.available,
+        "wantedBefore": before.wanted,
+        "lowestAvailable": least.available,
+        "lowestAt": max(least.t, course.changed),
+        "promised": lowest.floor,
+        "secondsBelow": round(below, 3),
+    }
+
+
+def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
+    """Return the size and duration of any drop in availability after the rollout finished."""
+    end = end if course.gone is None else course.gone[0]  # stop measuring at deletion
+    after = [
+        p for p in course.points if course.finished is not None and course.finished < p.t < end
+    ]
+    short = [i for i, p in enumerate(after) if p.available < p.wanted]
+    if not short:
+        return None
+    least = min((after[i] for i in short), key=lambda p: p.available - p.wanted)
+    times = [*(p.t for p in after), end]
+    again = times[short[-1] + 1] if short[-1] + 1 < len(after) else None
+    return {
+        "available": least.available,
+        "wanted": least.wanted,
+        "from": after[short[0]].t,
+        "to": again,
+        "seconds": round(sum(times[i + 1] - times[i] for i in short), 3),
+    }
+
+
+def _describe_stats(d: Deployment, points: list[Point], n: dict[str, Any]) -> list[str]:
+    """Describe a rollout's peak pod count and lowest availability."""
+    top = max(points, key=lambda p: p.pods)
+    peak = f"peak of {top.pods} {plural(top.pods)} ({top.wanted} desired"
+    if top.wanted < top.pods <= top.ceiling:
+        peak += f", maxSurge {top.ceiling - top.wanted}"
+    peak += ")"
+    if n["peakWithTerminating"] > n["peak"]:
+        peak += f", {n['peakWithTerminating']} including terminating pods"
+    out = [peak]
+    if "promised" in n:
+        least = f"at least {n['lowestAvailable']} available"
+        promised = f"{n['promised']} required" if is_rolling_update(d) else "no minimum required"
+        if n["secondsBelow"]:
+            promised += f"; below the minimum for {_format_seconds(n['secondsBelow'])}"
+        out.append(f"{least} (at {stamp(n['lowestAt'])}), {promised}")
+        if n["availableBefore"] < n["wantedBefore"]:
+            of = f"{n['availableBefore']} of {n['wantedBefore']}"
+            out.append(f"the rollout started with only {of} pods available")
+    return out
+
+
+def _format_seconds(seconds: float) -> str:
+    return f"{seconds:.1f} s" if seconds >= 1 else f"{seconds:.2f} s"
+
+
+# ---- Job
+
+
+def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOutcome:
+    job, status = course.last, course.last.status
+    subject = f"Job/{job.metadata.name}"
+    verdict = course.verdict
+    stop = end if course.ended is None else course.ended
+    seconds = stop - course.started
+    why: list[str] = []
+    if verdict is not None:
+        state, ending = verdict.type, _reason_suffix(verdict)
+        line = f"{subject} is {state} after {_format_seconds(seconds)}, at {stamp(stop)}{ending}"
+    elif course.gone is not None:
+        state, line = "deleted", f"{subject} was deleted before it finished"
+    elif job.spec.suspend:
+        state, line = "Suspended", f"{subject} is suspended"
+    else:
+        why = [f"in backoff after {course.waits}"] if course.waits else []
+        why += blockers_of(scene, job)
+        state, line = "unfinished", f"{subject} has not finished after {_format_seconds(seconds)}"
+        line += f": {why[0]}" if why else ""
+    counts = f"{status.succeeded} succeeded, {status.failed} failed"
+    other = course.pods - status.succeeded - status.failed - status.active
+    counts += f", {status.active} active" if status.active else ""
+    counts += f", {other} not counted" if other > 0 else ""
+    facts = [f"held up by: {text}" for text in why[1:]]
+    facts.append(f"{course.pods} {plural(course.pods)} created: {counts}")
+    if course.stopped:
+        facts.append(f"{course.stopped} of them terminated early by the controller")
+    if course.backoff:
+        facts.append(f"{_format_seconds(course.backoff)} spent in backoff")
+    if course.gone is not None:
+        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
+    data = _common_json(job, state, verdict, course.started, course.ended, seconds) | {
+        "pods": course.pods,
+        "succeeded": status.succeeded,
+        "failed": status.failed,
+        "stopped": course.stopped,
+        "secondsInBackoff": round(course.backoff, 3),
+        "heldUpBy": why,
+    }
+    return WorkloadOutcome(subject, state, line, tuple(facts), data, why[0] if why else "")
+
+
+def _reason_suffix(condition: Condition) -> str:
+    said: Iterable[str] = filter(None, (condition.reason, condition.message))
+    text = ": ".join(said)
+    return f": {text}" if text else ""
+
+
+# ---- CronJob
+
+
+def next_runs(cron_job: CronJob, after: datetime, count: int) -> list[datetime]:
+    """Return the next runs of a CronJob; none if it is suspended or its schedule has none."""
+    out: list[datetime] = []
+    if not cron_job.spec.suspend:
+        schedule = parse_schedule(format_schedule(cron_job))
+        following = schedule.next(after)
+        while following is not None and len(out) < count:
+            out.append(following)
+            following = schedule.next(following)
+    return out
+
+
+def cron_job_outcomes(cluster: Cluster, end: float) -> list[WorkloadOutcome]:
+    """Return the outcome of each CronJob in the cluster."""
+    cron_jobs = cluster.objects(CronJob, namespace="")
+    made: dict[str, dict[str, Job]] = {}
+    for w in cluster.trace.of(ApiWrite, resource="jobs") if cron_jobs else ():
+        job = w.new if w.new is not None else w.old
+        ref = controller_of(job) if job is not None else None
+        if isinstance(job, Job) and ref is not None and w.code < 300:
+            made.setdefault(ref.uid, {})[job.metadata.uid] = job
+    start = cluster.clock.now() - timedelta(seconds=cluster.now)
+    return [
+        _cron_job_outcome(c, [*made.get(c.metadata.uid, {}).values()], start, end)
+        for c in cron_jobs
+    ]
+
+
+def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
+    """Return the base time for finding the next run; ``@every`` counts from the previous run."""
+    schedule = parse_schedule(format_schedule(cron_job))
+    last = cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp
+    if not isinstance(schedule, Every) or last is None or last >= now:
+        return now
+    return now - timedelta(seconds=(now - last).total_seconds() % schedule.seconds)
+
+
+def _cron_job_outcome(
+    cron_job: CronJob, jobs: list[Job], start: datetime, end: float
+) -> WorkloadOutcome:
+    subject = f"CronJob/{cron_job.metadata.name}"
+    ends = [finished_condition(job) for job in jobs]
+    counts = Counter(end or "active" for end in ends)
+    state, last = "scheduled", next((e for e in reversed(ends) if e), "")
+    if cron_job.spec.suspend:
+        state = "Suspended"
+    elif last == "Failed":
+        state = "Failed"
+    following = next_runs(cron_job, _counted_from(cron_job, start + timedelta(seconds=end)), 1)
+    then = "no more runs scheduled"
+    data = {"subject": subject, "namespace": cron_job.metadata.namespace, "state": state}
+    if following:
+        seconds = round((following[0] - start).total_seconds())
+        then = f"next run at {stamp(seconds)} ({following[0].astimezone(UTC):%Y-%m-%d %H:%M} UTC)"
+    names = {"Complete": "complete", "Failed": "failed", "active": "active"}
+    parts = ", ".join(f"{counts[key]} {name}" for key, name in names.items() if counts[key])
+    told = (
+        f"created {len(jobs)} {'Job' if len(jobs) == 1 else 'Jobs'}" if jobs else "created no Jobs"
+    )
+    line = f"{subject} {told}{f' ({parts})' if parts else ''}; {then}"
+    reason = "its most recently finished Job failed" if state == "Failed" else ""
+    more = {name: counts[key] for key, name in names.items()}
+    data_of_runs = {"jobs": len(jobs), **more, "reason": reason}
+    return WorkloadOutcome(subject, state, line, data=data | data_of_runs, reason=reason)
+
+
+# ---- HorizontalPodAutoscaler
+
+
+def autoscaler_outcomes(cluster: Cluster) -> list[WorkloadOutcome]:
+    """Return the outcome of each HPA in the cluster."""
+    autoscalers = cluster.objects(HorizontalPodAutoscaler, namespace="")
+    steps: dict[tuple[str, str, str], list[int]] = {}
+    for w in cluster.trace.of(ApiWrite, agent=AGENT) if autoscalers else ():
+        old: Any = w.old
+        new: Any = w.new
+        if w.subresource == "scale" and w.code < 300 and old is not None and new is not None:
+            key = (new.KIND, w.namespace, w.name)
+            steps.setdefault(key, [old.spec.replicas or 0]).append(new.spec.replicas or 0)
+    return [_autoscaler_outcome(hpa, steps) for hpa in autoscalers]
+
+
+def _autoscaler_outcome(
+    hpa: HorizontalPodAutoscaler, steps: Mapping[tuple[str, str, str], list[int]]
+) -> WorkloadOutcome:
+    meta, ref, status = hpa.metadata, hpa.spec.scale_target_ref, hpa.status
+    subject, target = f"{hpa.KIND}/{meta.name}", f"{ref.kind}/{ref.name}"
+    sizes = steps.get((ref.kind, meta.namespace, ref.name), [])
+    data = {"subject": subject, "namespace": meta.namespace, "target": target, "sizes": sizes}
+    bad = next(
+        (c for c in status.conditions if c.status == "False" and c.type != SCALING_LIMITED), None
+    )
+    if bad is not None:
+        reason = f"{bad.reason}: {bad.message}"
+        line = f"{subject} cannot scale {target}: {reason}"
+        return WorkloadOutcome(
+            subject, "stuck", line, data={**data, "state": "stuck"}, reason=reason
+        )
+    if not status.conditions:
+        line = f"{subject} has not evaluated {target} yet; it syncs every 15 s"
+    elif sizes:
+        times = "once" if len(sizes) == 2 else f"{len(sizes) - 1} times"
+        span = f"between {min(sizes)} and {max(sizes)} pods, {sizes[-1]} at the end"
+        line = f"{subject} scaled {target} {times}: {span}"
+    else:
+        pods = status.current_replicas
+        line = f"{subject} kept {target} at {pods} {plural(pods)}"
+    return WorkloadOutcome(subject, "scaling", line, data={**data, "state": "scaling"})

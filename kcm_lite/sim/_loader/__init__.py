@@ -1,0 +1,1 @@
+"""Turn manifests, scenario files and what-if options into a scenario. Start with `inputs`."""
