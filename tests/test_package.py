@@ -11,7 +11,7 @@ import pytest
 
 import kcm_lite
 from kcm_lite.cli import main
-from kcm_lite.sim.command import examples
+from kcm_lite.sim._loader import examples
 
 ROOT = Path(__file__).parents[1]
 
@@ -92,16 +92,24 @@ def test_examples_are_listed_with_what_they_are_about(capsys: pytest.CaptureFixt
     assert all(len(line.split()) > 3 for line in lines)
 
 
+def files_in(folder: Path) -> dict[str, bytes]:
+    return {
+        path.relative_to(folder).as_posix(): path.read_bytes()
+        for path in folder.rglob("*")
+        if path.is_file() and "cache" not in str(path.relative_to(folder))
+    }
+
+
 def test_examples_are_written_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     folder = tmp_path / "new" / "folder"
     assert main(["examples", "--write", str(folder)]) == 0
-    written = {path.name: path.read_bytes() for path in folder.iterdir()}
-    assert written == {p.name: p.read_bytes() for p in (ROOT / "examples").glob("*.*")}
-    for path in folder.glob("[a-v]*"):
-        path.unlink()
+    assert files_in(folder) == files_in(ROOT / "examples")
+    assert "fleet/controller.py" in files_in(folder)
+    for name in files_in(folder).keys() - {"web.yaml"}:
+        (folder / name).unlink()
     assert main(["examples", "--write", str(folder)]) == 2
     assert "web.yaml: the file already exists; no files were written" in capsys.readouterr().err
-    assert [path.name for path in folder.iterdir()] == ["web.yaml"]
+    assert list(files_in(folder)) == ["web.yaml"]
 
 
 def test_an_unknown_example_is_refused_with_the_names_there_are(

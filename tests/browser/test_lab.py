@@ -215,7 +215,7 @@ def test_the_exported_package_can_be_downloaded(page, run_all):
         r"kcm_lite-[\d.]+\+edit\.\w+-py3-none-any.whl", download.value.suggested_filename
     )
     with zipfile.ZipFile(download.value.path()) as wheel:
-        assert {"kcm_lite/cli.py", "kcm_lite/scenario.schema.json"} < set(wheel.namelist())
+        assert {"kcm_lite/cli/__init__.py", "kcm_lite/scenario.schema.json"} < set(wheel.namelist())
 
 
 def test_a_plot_follows_its_controls_on_a_busy_machine(page, run_all):

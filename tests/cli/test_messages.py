@@ -87,3 +87,12 @@ def test_the_manager_help_describes_the_flags_that_upstream_lacks(capsys):
     output = capsys.readouterr().out
     for flag in ("cluster FILE", "until TIME", "all", "real-time", "token TOKEN"):
         assert re.search(rf"^ +--{flag} +[A-Z]", output, re.M)
+
+
+@pytest.mark.parametrize("words", [["simulate", "example:web"], ["serve"], ["examples"]])
+def test_an_unknown_flag_prints_the_usage_of_its_command(words, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        main([*words, "--bogus"])
+    err = capsys.readouterr().err
+    assert err.startswith(f"usage: kcm-lite {words[0]} ")
+    assert err.endswith("error: unrecognized arguments: --bogus\n")

@@ -19,7 +19,12 @@ RECORDS: dict[str, dict[str, dict[str, Any]]] = {
 """The public names of released states, by commit and module."""
 
 VARIABLE = ("VAR_POSITIONAL", "VAR_KEYWORD")
-READ_ALIKE = {("tuple", "list"), ("dict", "Strategies")}
+READ_ALIKE = {
+    ("tuple", "list"),
+    ("dict", "Strategies"),
+    ("Look", "OutputStyle"),  # renamed
+    ("Questions", "WhatIf"),  # renamed
+}
 """Types of constants, then and now, that programs read in the same way."""
 
 

@@ -86,7 +86,11 @@ def recorded() -> dict[str, set[str]]:
     for path in [*KCM.glob("controllers/**/*.py"), KCM / "sim/nodes/unscheduled.py"]:
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
-                place = {"decide": slice(2, 4), "Decision": slice(3, 4)}.get(node.func.id)
+                place = {
+                    "decide": slice(2, 4),
+                    "Decision": slice(3, 4),
+                    "record_decision": slice(3, 4),
+                }.get(node.func.id)
                 words = node.args[place] if place else []
                 texts = [w.value for w in words if isinstance(w, ast.Constant)]
                 kinds = [text for text in texts if isinstance(text, str)][

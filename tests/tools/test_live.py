@@ -70,10 +70,15 @@ def test_the_site_gets_the_runtime_and_the_archives(
     assert (folder / "python_stdlib.zip").read_bytes() == b"python_stdlib.zipcompiled"
     archives = {"packages.zip", "sources.zip", "zones.zip"}
     assert {path.name for path in folder.iterdir()} == {*live.RUNTIME, *archives, "prism.mjs"}
-    assert "kcm_lite/cli.py" in zipfile.ZipFile(folder / "sources.zip").namelist()
+    assert "kcm_lite/cli/__init__.py" in zipfile.ZipFile(folder / "sources.zip").namelist()
     assert "tzdata/zoneinfo/Europe/Berlin" in zipfile.ZipFile(folder / "zones.zip").namelist()
     names = zipfile.ZipFile(folder / "packages.zip").namelist()
-    needed = {"kcm_lite/cli.py", "kcm_lite/examples/web.yaml", "msgspec/__init__.py", "in_page.py"}
+    needed = {
+        "kcm_lite/cli/__init__.py",
+        "kcm_lite/examples/web.yaml",
+        "msgspec/__init__.py",
+        "in_page.py",
+    }
     assert {*needed, "yaml/__init__.py"} <= {*names}
     assert not [name for name in names if "__pycache__" in name or name.startswith("yaml/_yaml")]
     assert said == []

@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import ConfigMap, Pod
+from kcm_lite.api.core import ConfigMap, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.serial import to_wire
 from kcm_lite.api.services import ServiceAccount

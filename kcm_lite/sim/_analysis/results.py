@@ -146,7 +146,10 @@ def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
             continue
         for namespace in _namespaces(cluster) if resource.namespaced else [""]:
             if cluster.objects(resource.type, namespace=namespace):
-                table = cluster.get(kind, namespace=namespace, wide=True)
+                table = cluster.get(kind, namespace=namespace, wide=kind == "Pod")
+                if kind == "Pod":  # the columns after NODE would not fit a terminal
+                    end = table.columns.index("NODE") + 1
+                    table = Table(table.columns[:end], tuple(row[:end] for row in table.rows))
                 where = f" in {namespace}" if namespace not in ("", cluster.namespace) else ""
                 out.append((f"{resource.plural}{where}", table))
     return out

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._normalize import normalize
+from kcm_lite.api._fields import kinds, normalize
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
-from kcm_lite.api.fields import kinds
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import find_port

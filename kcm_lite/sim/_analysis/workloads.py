@@ -140,8 +140,8 @@ def _deployment_outcome(
     else:
         first = why[0] if why and state == "unfinished" else ""
     head = {
-        "finished": f"{subject} finished in {_format_seconds(seconds)}, from {stamp(course.changed)} "
-        f"to {stamp(stop)}",
+        "finished": f"{subject} finished in {_format_seconds(seconds)}, "
+        f"from {stamp(course.changed)} to {stamp(stop)}",
         "stuck": f"{subject} is stuck: {first or 'no further progress is possible'}",
         "paused": f"{subject} is paused with {d.status.updated_replicas} of {wanted(d)} "
         "pods updated",

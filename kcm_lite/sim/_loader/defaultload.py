@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from kcm_lite.api.autoscalerdefaults import default_autoscaler
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricSpec, MetricTarget
 from kcm_lite.api.core import LimitRange, Pod
-from kcm_lite.api.defaults import default_limit_range, default_pod
+from kcm_lite.api.defaults import default_autoscaler, default_limit_range, default_pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver.limitranger import with_defaults

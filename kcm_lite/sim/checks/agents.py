@@ -7,9 +7,9 @@ from kcm_lite.controllers.deployment.types import AGENT as DEPLOYMENT
 from kcm_lite.controllers.garbagecollector.attempts import NAME as COLLECTOR
 from kcm_lite.controllers.job.types import AGENT as JOB
 from kcm_lite.controllers.replicaset.types import REPLICA_SET
-from kcm_lite.controllers.replication.sync import REPLICATION_CONTROLLER
+from kcm_lite.controllers.replication import REPLICATION_CONTROLLER
 from kcm_lite.controllers.statefulset.types import AGENT as STATEFUL_SET
-from kcm_lite.controllers.ttlafterfinished.sync import AGENT as TTL
+from kcm_lite.controllers.ttlafterfinished import AGENT as TTL
 
 KIND_OF = {
     REPLICA_SET.agent: "ReplicaSet",

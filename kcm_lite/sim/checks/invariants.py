@@ -31,9 +31,9 @@ from kcm_lite.controllers.job.policies import match_pod_failure_policy
 from kcm_lite.controllers.job.types import AGENT as JOB
 from kcm_lite.controllers.job.types import NOTHING
 from kcm_lite.controllers.replicaset.types import REPLICA_SET
-from kcm_lite.controllers.replication.sync import REPLICATION_CONTROLLER
-from kcm_lite.controllers.ttlafterfinished.sync import AGENT as TTL
-from kcm_lite.controllers.ttlafterfinished.sync import needs_cleanup
+from kcm_lite.controllers.replication import REPLICATION_CONTROLLER
+from kcm_lite.controllers.ttlafterfinished import AGENT as TTL
+from kcm_lite.controllers.ttlafterfinished import needs_cleanup
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim.checks import clockwork, namespaces, nodes, services, sets
 from kcm_lite.sim.checks.agents import CONTROLLERS, KIND_OF

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.meta import Object
-from kcm_lite.controllers.serviceaccount.sync import AGENT as ACCOUNTS
+from kcm_lite.controllers.serviceaccount import AGENT as ACCOUNTS
 from kcm_lite.sim.checks.world import Rule, World
 from kcm_lite.trace import ApiWrite
 

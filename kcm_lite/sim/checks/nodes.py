@@ -10,10 +10,10 @@ from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.controllers.nodelifecycle.types import AGENT as NODE_LIFECYCLE
 from kcm_lite.controllers.nodelifecycle.types import node_condition
-from kcm_lite.controllers.podgc.sync import AGENT as POD_GC
-from kcm_lite.controllers.podgc.sync import OUT_OF_SERVICE
-from kcm_lite.controllers.tainteviction.sync import AGENT as TAINT_EVICTION
-from kcm_lite.controllers.tainteviction.sync import no_execute_taints, stay
+from kcm_lite.controllers.podgc import AGENT as POD_GC
+from kcm_lite.controllers.podgc import OUT_OF_SERVICE
+from kcm_lite.controllers.tainteviction import AGENT as TAINT_EVICTION
+from kcm_lite.controllers.tainteviction import no_execute_taints, stay
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.sim.checks.world import Rule, World
 from kcm_lite.trace import ApiWrite

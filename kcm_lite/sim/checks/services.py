@@ -8,7 +8,7 @@ from kcm_lite.api.core import ResourceQuota
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.services import Endpoints, EndpointSlice, Service
-from kcm_lite.controllers.endpoints.sync import AGENT as ENDPOINTS
+from kcm_lite.controllers.endpoints import AGENT as ENDPOINTS
 from kcm_lite.sim.checks.world import Rule, World
 from kcm_lite.trace import ApiWrite
 
