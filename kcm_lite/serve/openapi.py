@@ -117,7 +117,7 @@ def _field(item: Item, found: dict[str, Schema]) -> Schema:
         out["x-kubernetes-map-type"] = "atomic"
     if item.merge is not None:
         ways = [*(["merge"] if item.kind[:2] == "[]" else []), *(["retainKeys"] * item.retain)]
-        out["x-kubernetes-patch-strategy"] = ",".join(ways)
+        out["x-kubernetes-patch-strategy"] = ",".join(ways) or "replace"
         if item.merge:
             out["x-kubernetes-patch-merge-key"] = item.merge
     return out

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._fields import type_of
 from kcm_lite.api.errors import BadRequest, Invalid, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
@@ -79,7 +80,7 @@ def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
 def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
     """Return the result of a patch, or None if it has none; the server then reports why."""
     try:
-        result = PATCHES[how](wire_form(old), body, "")
+        result = PATCHES[how](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
     except (JSONPatchError, StatusError):
         return None
     return result if isinstance(result, Mapping) else None
