@@ -12,8 +12,6 @@ from __future__ import annotations
 import asyncio
 import hmac
 import json
-import ssl
-import tempfile
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, nullcontext
@@ -23,10 +21,11 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-from kcm_lite.controllers.context import DebugHandler
+from kcm_lite.manager._pki import server_tls_context
 from kcm_lite.manager.config import SecureServingInfo
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration
 from kcm_lite.manager.settings import Group, to_versioned, to_wire
+from kcm_lite.reconcile.loop import DebugHandler
 
 CONFIGZ = "kubecontrollermanager.config.k8s.io"
 TEXT, JSON = "text/plain; charset=utf-8", "application/json"
@@ -242,14 +241,10 @@ class Server:
     """
 
     def __init__(self, endpoints: Endpoints, secure: SecureServingInfo) -> None:
+        context = server_tls_context(secure.certificate, secure.key)
         where = (secure.settings.bind_address, secure.settings.bind_port)
         self._server = ThreadingHTTPServer(where, _handler(endpoints))
         self._server.daemon_threads = True
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        with tempfile.NamedTemporaryFile() as pair:  # ssl can load certificates only from files
-            pair.write(secure.certificate + secure.key)
-            pair.flush()
-            context.load_cert_chain(pair.name)
         self._server.socket = context.wrap_socket(
             self._server.socket, server_side=True, do_handshake_on_connect=False
         )

@@ -18,13 +18,14 @@ from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
 
+from kcm_lite.api._catalog import CURRENT_RELEASE
 from kcm_lite.api.golang import aggregate, parse_bool, quote
 
 # %% book/02b_names_and_gates.ipynb#782f697f
 Release = tuple[int, int]
 """A minor release, such as ``(1, 36)``."""
 
-TODAY: Release = (1, 36)
+TODAY: Release = CURRENT_RELEASE
 PRE_ALPHA = "PRE-ALPHA"
 """The stage of a gate in releases that predate it."""
 

@@ -11,11 +11,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
-from kcm_lite.controllers.context import CONTROLLERS, ControllerContext, Run
+from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import short_name
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.validation import Names
+from kcm_lite.reconcile.loop import ControllerContext, Run
 
 
 # %% book/02b_names_and_gates.ipynb#d2b59a74

@@ -20,8 +20,9 @@ from kcm_lite.client.metrics import ClientMetrics, Registry
 from kcm_lite.client.resourcelock import timeout
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
-from kcm_lite.controllers.context import RELEASE_1_22, TODAY, ControllerContext, Gates, Idle, Run
+from kcm_lite.controllers.context import RELEASE_1_22, TODAY, Gates
 from kcm_lite.manager._context import create_controller_context
+from kcm_lite.manager._pki import load_root_ca, load_token_signer
 from kcm_lite.manager.config import CompletedConfig, Config
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.flags import flags_of
@@ -32,8 +33,7 @@ from kcm_lite.manager.registry import (
     is_controller_enabled,
     new_controller_descriptors,
 )
-from kcm_lite.manager.rootca import read_root_ca
-from kcm_lite.manager.signing import token_signer
+from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 from kcm_lite.trace import Note, Trace
 
 
@@ -230,6 +230,7 @@ def new_context(
     """Connect a config to a cluster, without starting tasks or sending requests."""
     config, crew = completed.config, Crew(clock)
     requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
+    accounts = config.component.sa_controller
     controllers = create_controller_context(
         transport,
         crew,
@@ -240,8 +241,8 @@ def new_context(
         rng,
         {name: flag.value for name, flag in flags_of(config.component).items()},
         metrics,
-        root_ca=lambda: read_root_ca(config),
-        token_signer=lambda: token_signer(config),
+        root_ca=lambda: load_root_ca(accounts.root_ca_file, config.client.authority),
+        token_signer=lambda: load_token_signer(accounts.service_account_key_file),
     )
     return ManagerContext(config, controllers, crew)
 

@@ -9,34 +9,30 @@ from __future__ import annotations
 
 import asyncio
 import random
-import secrets
 import socket
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from math import inf
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.leaderelection import new_identity
-from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import RealClock
 from kcm_lite.controllers.registry import CONTROLLERS, agent_of
+from kcm_lite.manager._process import ManagerRunner
 from kcm_lite.manager.config import CompletedConfig
-from kcm_lite.manager.endpoints import Endpoints, Server
 from kcm_lite.manager.flags import flags_of
-from kcm_lite.manager.leading import Manager, start, terminate
+from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import build_controllers, new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
 from kcm_lite.remote.kubeconfig import Access, BadKubeconfig, read_access
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim.manager._signals import shutdown_event
-from kcm_lite.sim.manager.realtime import listen, running
 
 
 @dataclass
@@ -66,7 +62,7 @@ class Pause:
         self._one.release()
 
 
-def access_of(completed: CompletedConfig) -> Access:
+def _connection_settings(completed: CompletedConfig) -> Access:
     """Return the connection settings from the flags. ``--master`` overrides the kubeconfig.
 
     Raises:
@@ -93,13 +89,13 @@ def accounts_of(completed: CompletedConfig) -> dict[str, str]:
     return {agent: agent for agent in agents}
 
 
-def with_authority(completed: CompletedConfig, authority: bytes) -> CompletedConfig:
+def _with_ca_bundle(completed: CompletedConfig, authority: bytes) -> CompletedConfig:
     """Return a copy of the config with the given CA bundle for its clients."""
     client = replace(completed.config.client, authority=authority)
     return replace(completed, config=replace(completed.config, client=client))
 
 
-async def other_leader(client: Client, namespace: str, name: str) -> str:
+async def _describe_lease_holder(client: Client, namespace: str, name: str) -> str:
     """Describe a Lease's holder and last renewal. Return an empty string if it is not held."""
     try:
         lease = await client.get(Lease, namespace, name)
@@ -137,64 +133,50 @@ def run_manager(
             file that a controller needs is unusable. No controller was started.
         SystemExit: A controller raised an unexpected exception, which was logged.
     """
-    return asyncio.run(_run(completed, say, token or secrets.token_urlsafe(), seconds))
+    return asyncio.run(_run(completed, say, token, seconds))
 
 
 async def _run(
     completed: CompletedConfig, say: Callable[[str], None], token: str, seconds: float | None
 ) -> tuple[int, str]:
-    access, clock = access_of(completed), RealClock()
-    completed = with_authority(completed, access.authority)
-    config, transport = completed.config, HttpTransport(access, accounts_of(completed))
-    try:
+    access, clock = _connection_settings(completed), RealClock()
+    completed = _with_ca_bundle(completed, access.authority)
+    config, loop, rng = completed.config, asyncio.get_running_loop(), random.Random()
+    identity = new_identity(socket.gethostname(), rng)
+    elected = config.component.generic.leader_election.leader_elect
+    built: list[str] = []
+
+    def on_built(name: str) -> None:
+        if not built:  # all controllers are built before the loop runs this callback
+            role = f"leading as {identity}" if elected else "running"
+            loop.call_soon(lambda: say(f"{role}, with {', '.join(built)}"))
+        built.append(name)
+        runner.on_built(name)
+
+    async with HttpTransport(access, accounts_of(completed)) as transport:
         # Detect setup errors, such as an unreadable file, before acquiring the Lease.
-        build_controllers(new_context(completed, transport, clock, rng=random.Random()))
-        version = await _greet(transport, completed)
-        metrics, loop = Registry(), asyncio.get_running_loop()
-        ended: asyncio.Future[tuple[int, str]] = loop.create_future()
-        built: list[str] = []
-        elected = config.component.generic.leader_election.leader_elect
-
-        def on_exit(code: int, why: str) -> None:
-            if not ended.done():
-                ended.set_result((code, why))
-
-        def on_built(name: str) -> None:
-            if not built:
-                how = f"leading as {identity}" if elected else "running"
-                loop.call_soon(lambda: say(f"{how}, with {', '.join(built)}"))
-            built.append(name)
-            endpoints.checks[name] = running
-
-        rng = random.Random()
-        identity = new_identity(socket.gethostname(), rng)
-        manager = Manager(
-            completed,
-            transport,
-            clock,
-            identity,
-            rng,
-            on_exit=on_exit,
-            on_built=on_built,
-            metrics=metrics,
-        )
-        endpoints = _endpoints(completed, manager, metrics, token)
-        server = listen(endpoints, config.secure_serving)
-        address = transport.access.server
-        try:
-            with shutdown_event() as stop:
-                say(f"kcm-lite's controllers run on {address} ({version}): for test clusters only.")
-                if server is not None:
-                    say(f"https://127.0.0.1:{server.port}, token {token}")
-                start(manager)
-                return await _until_the_end(manager, ended, stop, seconds)
-        finally:
-            await _close(server)
-    finally:
-        await transport.close()
+        build_controllers(new_context(completed, transport, clock, rng=rng))
+        server = f"{access.server} ({await _preflight(transport, completed)})"
+        with ManagerRunner(config, token, Pause(loop)) as runner:
+            manager = Manager(
+                completed,
+                transport,
+                clock,
+                identity,
+                rng,
+                on_exit=runner.on_exit,
+                on_built=on_built,
+                metrics=runner.metrics,
+            )
+            runner.expose(lambda: manager, lambda: asyncio.all_tasks(loop))
+            say(f"kcm-lite's controllers run on {server}: for test clusters only.")
+            runner.print_address(say)
+            start(manager)
+            await runner.wait(seconds)
+            return await runner.shut_down(manager, clock, config.controller_shutdown_timeout or inf)
 
 
-async def _greet(transport: HttpTransport, completed: CompletedConfig) -> str:
+async def _preflight(transport: HttpTransport, completed: CompletedConfig) -> str:
     """Check that the server is reachable and no other leader exists; return its version."""
     config = completed.config
     path = config.component.generic.client_connection.kubeconfig
@@ -203,7 +185,9 @@ async def _greet(transport: HttpTransport, completed: CompletedConfig) -> str:
     client = Client(transport, RealClock(), agent="leader-election", qps=0)
     try:
         version = await transport.ask(Call("GET", "/version", {}))
-        leader = await other_leader(client, election.resource_namespace, election.resource_name)
+        leader = await _describe_lease_holder(
+            client, election.resource_namespace, election.resource_name
+        )
     except (StatusError, OSError, ValueError) as error:
         text = f"{transport.access.server}: {error}"
         raise InvalidOptions([Problem(text, flag, value=value)]) from None
@@ -211,50 +195,3 @@ async def _greet(transport: HttpTransport, completed: CompletedConfig) -> str:
         remedy = "stop that manager first; if it has crashed, its lease will expire"
         raise InvalidOptions([Problem(f"{leader}: {remedy}", flag, value=value)])
     return str(version.get("gitVersion", "unknown version"))
-
-
-def _endpoints(
-    completed: CompletedConfig, manager: Manager, metrics: Registry, token: str
-) -> Endpoints:
-    config, loop = completed.config, asyncio.get_running_loop()
-    endpoints = Endpoints(
-        config.component,
-        metrics.expose,
-        token,
-        debug_handlers=lambda: {
-            name: handler
-            for context in manager.contexts
-            for name, handler in context.controllers.debug_handlers.items()
-        },
-        tasks=lambda: asyncio.all_tasks(loop),
-        reading=Pause(loop),
-    )
-    if config.authorization is not None:
-        endpoints.open_paths = tuple(config.authorization.always_allow_paths)
-    if config.component.generic.leader_election.leader_elect:
-        endpoints.checks[manager.health.name] = lambda: manager.health.check()
-    return endpoints
-
-
-async def _until_the_end(
-    manager: Manager,
-    ended: asyncio.Future[tuple[int, str]],
-    stop: asyncio.Event,
-    seconds: float | None,
-) -> tuple[int, str]:
-    """Wait for an exit, a signal or the timeout, then shut down gracefully."""
-    stopped = asyncio.ensure_future(stop.wait())
-    either: list[asyncio.Future[Any]] = [stopped, ended]
-    await asyncio.wait(either, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
-    stopped.cancel()
-    if ended.done():
-        return ended.result()
-    terminate(manager)
-    patience = manager.completed.config.controller_shutdown_timeout or None
-    await asyncio.wait({ended}, timeout=patience)
-    return ended.result() if ended.done() else (0, "")
-
-
-async def _close(server: Server | None) -> None:
-    if server is not None:
-        await asyncio.to_thread(server.close)  # a pending response may still need this loop

@@ -4,10 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-import ssl
-import sys
-import tempfile
-from asyncio import sslproto
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
@@ -20,27 +16,24 @@ from aiohttp import web
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
-from kcm_lite.manager.files import self_signed
+from kcm_lite.manager._pki import self_signed, server_tls_context
+from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._safeguards import GuardedLive
 from kcm_lite.serve.app import Face
 from kcm_lite.serve.garbage import collect
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
-from kcm_lite.serve.live import Live
 from kcm_lite.serve.nodeaddresses import NodeAddresses
 from kcm_lite.serve.podevents import PodEvents
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.manager._signals import interruptible, shutdown_event
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
 
 HOST = "127.0.0.1"
 
-MOST_RECORDS = 100_000
+_MAX_TRACE_RECORDS = 100_000
 """The number of trace records to keep. Without a limit, the trace would grow indefinitely."""
-
-MOST_FILES = 1 << 16
 
 _MAX_HEADER_BYTES = 1 << 20  # as in kube-apiserver; long selectors exceed aiohttp's 8 kB
 
@@ -76,9 +69,9 @@ def begin(
     )
     populate(cluster, scenario)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
-        cluster.put(own_service())
+        cluster.put(_kubernetes_service())
     if controllers is None or controllers:
-        cluster.put(held_lease(now))
+        cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
     PodEvents(cluster.server, cluster.clock, cluster.machines).begin()
     for step in scenario.actions:
@@ -86,7 +79,7 @@ def begin(
     return cluster
 
 
-def own_service() -> Service:
+def _kubernetes_service() -> Service:
     """Return the ``kubernetes`` Service that every API server creates for itself."""
     port = ServicePort(name="https", port=443, protocol="TCP", target_port=6443)
     labels = {"component": "apiserver", "provider": "kubernetes"}
@@ -96,7 +89,7 @@ def own_service() -> Service:
     )
 
 
-def held_lease(now: datetime) -> Lease:
+def _manager_lease(now: datetime) -> Lease:
     """Return the built-in controller manager's Lease, which keeps other managers from starting.
 
     There is no election, so the Lease lasts for years instead of being renewed every two seconds.
@@ -111,32 +104,19 @@ def held_lease(now: datetime) -> Lease:
     return Lease(metadata=ObjectMeta(namespace="kube-system", name=MANAGER), spec=spec)
 
 
-def make_room() -> None:
-    """Use 16 kB read buffers and raise the open file limit, to support 10,000 idle connections."""
-    sslproto.SSLProtocol.max_size = 1 << 14  # one TLS record; asyncio's default is 16 times this
-    if sys.platform != "win32":
-        import resource
-
-        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-        if soft != resource.RLIM_INFINITY:
-            most = MOST_FILES if hard == resource.RLIM_INFINITY else min(hard, MOST_FILES)
-            resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, most), hard))
-
-
 async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]) -> None:
     """Serve a cluster until SIGINT or SIGTERM.
 
     Raises:
         OSError: The port is taken, or the kubeconfig cannot be written without losing data.
     """
-    make_room()
+    raise_connection_limits()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
     with interruptible():  # a large scenario is slow to load
         cluster = begin(scenario, settings.controllers, root_ca=root_ca)
     async with AsyncExitStack() as cleanup:
-        # A parent process may send a signal as soon as it reads our first line of output.
-        stop = cleanup.enter_context(shutdown_event())
+        process = cleanup.enter_context(ProcessRunner())
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed)
@@ -152,7 +132,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         )
         await runner.setup()
         cleanup.push_async_callback(runner.cleanup)
-        site = web.TCPSite(runner, HOST, settings.port, ssl_context=_context(chain, key))
+        site = web.TCPSite(runner, HOST, settings.port, ssl_context=server_tls_context(chain, key))
         await site.start()
         port = runner.addresses[0][1]
         face.address = f"{HOST}:{port}"
@@ -163,33 +143,18 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
             write_private(path, text)
         say(f"Serving a simulated cluster on https://{face.address}; stop it with Ctrl-C.")
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
-        await _until_signal(live, cluster, stop)
+        cleanup.callback(asyncio.create_task(_trim_trace(cluster)).cancel)
+        simulation = asyncio.create_task(live.run())
+        simulation.add_done_callback(lambda _: process.stop())
+        cleanup.callback(simulation.cancel)
+        await process.wait()
+        if live.crashed is not None:
+            raise live.crashed
 
 
-async def _until_signal(live: Live, cluster: Cluster, stop: asyncio.Event) -> None:
-    moving = asyncio.create_task(live.run())
-    forgetting = asyncio.create_task(_forget(cluster))
-    stopped = asyncio.create_task(stop.wait())
-    await asyncio.wait({moving, stopped}, return_when=asyncio.FIRST_COMPLETED)
-    for task in (moving, stopped, forgetting):
-        task.cancel()
-    if live.crashed is not None:
-        raise live.crashed
-
-
-async def _forget(cluster: Cluster) -> None:
+async def _trim_trace(cluster: Cluster) -> None:
     """Periodically discard old trace records."""
     records = cluster.trace.records
     while True:
         await asyncio.sleep(60)
-        del records[:-MOST_RECORDS]
-
-
-def _context(chain: bytes, key: bytes) -> ssl.SSLContext:
-    """Return the server's TLS context. The key is on disk only while it is being loaded."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    with tempfile.TemporaryDirectory() as folder:
-        pair = Path(folder, "pair.pem")
-        pair.write_bytes(chain + key)
-        context.load_cert_chain(pair)
-    return context
+        del records[:-_MAX_TRACE_RECORDS]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import socket
 import subprocess
 import sys
 import time
@@ -19,11 +20,11 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.batch import Job, is_condition_true
 from kcm_lite.api.core import ConfigMap, Namespace, Pod
 from kcm_lite.api.errors import NotFound
-from kcm_lite.api.kinds import Kinds
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
@@ -147,7 +148,7 @@ def test_a_rollout_and_a_job_through_a_broken_connection(
                 assert "for test clusters only" in hello[0]
                 assert "deployment-controller" in hello[1]
                 await rollout(client, proxy)
-                second = ["controller-manager", "--kubeconfig", str(kubeconfig)]
+                second = ["controller-manager", "--secure-port=0", "--kubeconfig", str(kubeconfig)]
                 assert await asyncio.to_thread(main, second) == 1
                 process.terminate()
                 rest, _ = await process.communicate()
@@ -266,14 +267,20 @@ def test_no_manager_starts_beside_that_of_a_served_cluster(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     with served(controllers="*,-deployment") as cluster:
-        assert main(["controller-manager", "--kubeconfig", str(cluster.kubeconfig)]) == 1
+        assert (
+            main(["controller-manager", "--secure-port=0", "--kubeconfig", str(cluster.kubeconfig)])
+            == 1
+        )
     refusal = capsys.readouterr().err
     assert "kcm-lite-serve holds the lease kube-system/kube-controller-manager" in refusal
 
 
 def test_a_server_that_does_not_answer_is_named(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["controller-manager", "--master=127.0.0.1:1"]) == 1
-    assert "http://127.0.0.1:1: Connection refused" in capsys.readouterr().err
+    with socket.socket() as closed:  # bound, but not listening
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        assert main(["controller-manager", "--secure-port=0", f"--master={address}"]) == 1
+    assert f"http://{address}: Connection refused" in capsys.readouterr().err
 
 
 def test_a_loop_stands_still_while_another_thread_reads() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import socket
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -267,14 +268,16 @@ def test_connections_stay_open_and_what_breaks_is_an_os_error() -> None:
 
 def test_a_server_that_is_not_there() -> None:
     async def main() -> None:
-        transport = HttpTransport(Access("http://127.0.0.1:1"))
+        transport = HttpTransport(Access(f"http://127.0.0.1:{closed.getsockname()[1]}"))
         with pytest.raises(ConnectionRefusedError, match="Connection refused"):
             await transport.call(_get())
         with pytest.raises(ConnectionRefusedError):
             await transport.watch(Pod).next()
         await transport.close()
 
-    asyncio.run(main())
+    with socket.socket() as closed:  # bound, but not listening
+        closed.bind(("127.0.0.1", 0))
+        asyncio.run(main())
 
 
 def events(*types: str) -> bytes:

@@ -10,6 +10,7 @@ from typing import Any
 
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.client.metrics import Registry
+from kcm_lite.manager._process import debug_handlers
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start
@@ -96,8 +97,7 @@ class ManagedCluster(Cluster):
 
     def debug_handlers(self) -> dict[str, DebugHandler]:
         """Return the debug handlers of the running controllers, by name."""
-        contexts = (context.controllers for context in self.candidate.contexts)
-        return {name: h for c in contexts for name, h in c.debug_handlers.items()}
+        return debug_handlers(self.candidate)
 
     def tasks(self) -> list[asyncio.Task[Any]]:
         """Return the tasks of the managers, the oldest first."""

@@ -5,24 +5,15 @@ The cluster still uses a virtual clock, which is advanced to match the wall cloc
 
 from __future__ import annotations
 
-import copy
-import errno
 import logging
-import secrets
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from dataclasses import replace
+from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.client.metrics import Registry
-from kcm_lite.manager.config import CompletedConfig, SecureServingInfo
-from kcm_lite.manager.endpoints import Endpoints, Server
-from kcm_lite.manager.leading import terminate
-from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.sim.manager._signals import on_shutdown
+from kcm_lite.manager._process import ManagerRunner, Pacer
+from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.sim.manager.cluster import ManagedCluster
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import play
@@ -46,7 +37,7 @@ class LiveCluster(ManagedCluster):
     def __init__(self, lock: threading.Lock, stop: threading.Event, *args: Any, **more: Any):
         super().__init__(*args, **more)
         self.lock, self.stop = lock, stop
-        self._zero = time.monotonic()
+        self._pacer = Pacer()
 
     def run_until(self, when: float) -> None:
         """Run until simulated time ``when``, in seconds.
@@ -58,20 +49,14 @@ class LiveCluster(ManagedCluster):
             if self.stop.is_set():
                 raise Stopped
             with self.lock:
-                super().run_until(min(when, max(self.now, time.monotonic() - self._zero)))
-            self.stop.wait(min(TICK, max(0.0, when - self.now)))
+                super().run_until(min(when, self._pacer.target(self.now)))
+            # Not stop.wait(), which takes a lock that the signal handler needs to set the event.
+            time.sleep(min(TICK, max(0.0, when - self.now)))
 
     def settle(self, *, until: float) -> float:
         """Run until the given time without skipping idle periods."""
         self.run_until(until)
         return self.now
-
-
-@contextmanager
-def signals(stop: threading.Event) -> Iterator[None]:
-    """Set the ``stop`` event when the process receives SIGINT or SIGTERM."""
-    with on_shutdown(stop.set):
-        yield
 
 
 def live(
@@ -100,76 +85,31 @@ def live(
         SystemExit: A controller crashed. The error is logged and the exit code is 2, as for a panic
             in Go.
     """
-    config, metrics = completed.config, Registry()
-    lock, stop = threading.Lock(), threading.Event()
-    endings: list[tuple[int, str]] = []
-
-    def ended(code: int, why: str) -> None:
-        endings.append((code, why))
-        stop.set()
-
-    token = token or secrets.token_urlsafe()
-    endpoints = Endpoints(config.component, metrics.expose, token, reading=lock)
-    if config.authorization is not None:
-        endpoints.open_paths = tuple(config.authorization.always_allow_paths)
-    server = listen(endpoints, config.secure_serving)
-    try:
-        with signals(stop):
-            with lock:
-                cluster = LiveCluster(
-                    lock,
-                    stop,
-                    completed,
-                    scenario,
-                    on_exit=ended,
-                    on_built=lambda name: endpoints.checks.update({name: running}),
-                    metrics=metrics,
-                )
-            if config.component.generic.leader_election.leader_elect:
-                first = {cluster.candidate.health.name: lambda: cluster.candidate.health.check()}
-                endpoints.checks = {**first, **endpoints.checks}
-            endpoints.debug_handlers = cluster.debug_handlers
-            endpoints.tasks = cluster.tasks
-            if server is not None:
-                say(f"https://127.0.0.1:{server.port}, token {token}")
-            try:
-                play(cluster, scenario)
-                if endless:
-                    cluster.run_until(float("inf"))
-            except Stopped:
-                pass
-            except StatusError:
-                raise
-            except Exception as error:  # a panic: nothing is shut down, the lease is not released
-                logging.getLogger(__name__).critical("a controller crashed", exc_info=error)
-                raise SystemExit(2) from error
-            with lock:
-                if not endings:
-                    terminate(cluster.candidate)
-                    cluster.clock.run_for(config.controller_shutdown_timeout)
-    finally:
-        if server is not None:
-            server.close()
-    return max(endings, default=(0, ""))
-
-
-def listen(endpoints: Endpoints, secure: SecureServingInfo | None) -> Server | None:
-    """Start the HTTPS server, binding to localhost where upstream binds to all interfaces."""
-    if secure is None:
-        return None
-    if secure.settings.bind_address in ("0.0.0.0", "::"):
-        settings = copy.copy(secure.settings)
-        settings.bind_address = "127.0.0.1"
-        secure = replace(secure, settings=settings)
-    host, port = secure.settings.bind_address, secure.settings.bind_port
-    try:
-        return Server(endpoints, secure)
-    except OSError as error:
-        text = f"failed to create listener: failed to listen on {host}:{port}: {error.strerror}"
-        wrong = {"bind-address": host, "secure-port": str(port)}
-        flag = "bind-address" if error.errno == errno.EADDRNOTAVAIL else "secure-port"
-        raise InvalidOptions([Problem(text, flag, value=wrong[flag])]) from None
-
-
-def running() -> None:
-    """Always report healthy, because a controller crash terminates the whole process."""
+    lock = threading.Lock()
+    with ManagerRunner(completed.config, token, lock) as runner:
+        with lock:
+            cluster = LiveCluster(
+                lock,
+                runner.stopping,
+                completed,
+                scenario,
+                on_exit=runner.on_exit,
+                on_built=runner.on_built,
+                metrics=runner.metrics,
+            )
+            runner.expose(lambda: cluster.candidate, cluster.tasks)
+        runner.print_address(say)
+        try:
+            play(cluster, scenario)
+            if endless:
+                cluster.run_until(float("inf"))
+        except Stopped:
+            pass
+        except StatusError:
+            raise
+        except Exception as error:  # a panic: nothing is shut down, the lease is not released
+            logging.getLogger(__name__).critical("a controller crashed", exc_info=error)
+            raise SystemExit(2) from error
+        with lock:
+            clock, seconds = cluster.clock, completed.config.controller_shutdown_timeout
+            return clock.run(runner.shut_down(cluster.candidate, clock, seconds))
