@@ -17,6 +17,7 @@ import msgspec
 
 from kcm_lite.api.golang import quote
 from kcm_lite.api.yaml import ManifestError, load_documents
+from kcm_lite.client._kubeconfig import BadKubeconfig, Kubeconfig
 from kcm_lite.manager.checks import os_error
 from kcm_lite.manager.groups import (
     DelegatingAuthenticationOptions,
@@ -55,7 +56,7 @@ def read_document(path: str, flag: str, problem: str) -> Mapping[str, Any]:
 
 def server_address(master: str, kubeconfig: str) -> str:
     """Return the API server URL from the flags, or an empty string for the in-process server."""
-    host = _server_of(kubeconfig, "kubeconfig") if kubeconfig else ""
+    host = _server_of(kubeconfig, "kubeconfig", master=master) if kubeconfig else ""
     if master:
         host = master if "://" in master else f"http://{master}"
         name = re.split("[/?#]", host.partition("://")[2])[0].rpartition("@")[2]
@@ -65,18 +66,17 @@ def server_address(master: str, kubeconfig: str) -> str:
     return host
 
 
-def _server_of(path: str, flag: str, prefix: str = "") -> str:
+def _server_of(path: str, flag: str, prefix: str = "", master: str = "") -> str:
     """Return the server of a kubeconfig's current context."""
     if not Path(path).exists():
         refuse(f"{prefix}stat {path}: no such file or directory", flag)
-    problem = f"{prefix}error loading config file {quote(path)}"
-    raw = read_document(path, flag, problem)
     try:
-        context = next(c for c in raw["contexts"] if c["name"] == raw["current-context"])
-        cluster = next(c for c in raw["clusters"] if c["name"] == context["context"]["cluster"])
-        return str(cluster["cluster"]["server"])
-    except (KeyError, StopIteration, TypeError):
-        refuse(f"{problem}: it has no current context with a cluster and a server", flag)
+        return Kubeconfig(Path(path), server=master).server
+    except BadKubeconfig as error:
+        reason = str(error).removeprefix(f"{Path(path)}: ")
+        if isinstance(error.__cause__, OSError):
+            reason = os_error(error.__cause__)
+        refuse(f"{prefix}error loading config file {quote(path)}: {reason}", flag)
 
 
 def check_delegation(

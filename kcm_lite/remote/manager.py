@@ -15,10 +15,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from math import inf
+from pathlib import Path
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import object_key
+from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.clock import RealClock
@@ -30,7 +32,6 @@ from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import build_controllers, new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote.kubeconfig import Access, BadKubeconfig, read_access
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 
@@ -69,11 +70,11 @@ def _connection_settings(completed: CompletedConfig) -> Access:
         InvalidOptions: The kubeconfig cannot be used.
     """
     path = completed.config.component.generic.client_connection.kubeconfig
+    host = completed.config.client.host
     try:
-        access = read_access(path) if path else Access("")
+        return Kubeconfig(Path(path), server=host).access() if path else Access(host.rstrip("/"))
     except BadKubeconfig as error:
         raise InvalidOptions([Problem(str(error), "kubeconfig", value=path)]) from None
-    return replace(access, server=completed.config.client.host.rstrip("/"))
 
 
 def accounts_of(completed: CompletedConfig) -> dict[str, str]:

@@ -473,8 +473,8 @@ KUBECONFIG = """
 apiVersion: v1
 kind: Config
 current-context: here
-contexts: [{name: there, context: {cluster: y}}, {name: here, context: {cluster: x}}]
-clusters: [{name: y, cluster: {server: "https://y"}}, {name: x, cluster: {server: "https://x:1"}}]
+contexts: [{name: there, context: {cluster: w}}, {name: here, context: {cluster: x}}]
+clusters: [{name: w, cluster: {server: "https://y"}}, {name: x, cluster: {server: "https://x:1"}}]
 """
 
 
@@ -778,7 +778,7 @@ def test_a_manager_that_crashed_waits_for_the_lease_of_the_one_before(
 INTERRUPTED = """
 import sys
 from kcm_lite.cli import main
-from kcm_lite.sim.command import controllermanager as managed
+from kcm_lite.cli import _controllermanager as managed
 from kcm_lite.sim.scenario import run as scenario
 async def interrupted():
     raise KeyboardInterrupt

@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.yaml import dump
+from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.remote import credentials
 from kcm_lite.remote.credentials import Credentials, NoCredentials
-from kcm_lite.remote.kubeconfig import BadKubeconfig, read_access
 
 V1 = "client.authentication.k8s.io/v1"
 
@@ -83,8 +83,8 @@ def test_everything_else_a_kubeconfig_may_say(tmp_path: Path) -> None:
     [
         ({}, {}, {"current-context": ""}, "current-context: this key is missing"),
         ({}, {}, {"current-context": "x"}, 'no entry named "x"; available: here, there'),
-        ({}, {}, {"users": []}, 'users: no entry named "me"; available: none'),
-        ({}, {"server": "one"}, {}, "server: got 'one', want an address"),
+        ({}, {}, {"clusters": []}, 'clusters: no entry named "one"; available: none'),
+        ({}, {"server": ""}, {}, "server: this key is missing"),
         ({}, {"certificate-authority": "none.pem"}, {}, "none.pem: No such file"),
         ({}, {"certificate-authority-data": "?"}, {}, "is not base64"),
         ({"auth-provider": {}}, {}, {}, "use exec"),
