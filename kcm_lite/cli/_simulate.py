@@ -15,6 +15,7 @@ from typing import Any, TextIO
 
 from kcm_lite._extras import install_hint
 from kcm_lite._files import check_overwrite, check_writable, is_stdout, same_target, write_file
+from kcm_lite._progress import ProgressLine
 from kcm_lite.api._patterns import PatternSkippedWarning
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.yaml import ManifestError
@@ -113,25 +114,19 @@ def simulate(scenario: Scenario) -> Run:
 
 
 class Meter:
-    """A progress line that updates in place."""
+    """Shows how much of the simulated time has passed."""
 
     def __init__(self, until: float, err: TextIO) -> None:
         self.until, self.err = until, err
-        self._shown = ""
+        self._line = ProgressLine(err)
 
     def __call__(self, t: float) -> None:
         """Show that the run has reached second ``t``."""
-        text = f"\r{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f}%)"
-        if text != self._shown:
-            self._shown = text
-            self.err.write(text)
-            self.err.flush()
+        self._line.show(f"{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f}%)")
 
     def clear(self) -> None:
         """Clear the progress line."""
-        if self._shown:
-            self.err.write("\r\x1b[K")
-            self.err.flush()
+        self._line.clear()
 
 
 # ---- output files

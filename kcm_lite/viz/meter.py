@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from kcm_lite._progress import ProgressLine
 from kcm_lite.viz.show import is_static
 
 
@@ -44,19 +45,14 @@ class _Line:
     """A progress line that is updated in place, and only if stderr is a terminal."""
 
     def __init__(self, total: int) -> None:
-        self.total, self.text = total, ""
+        self.total, self.line = total, ProgressLine(sys.stderr)
 
     def show(self, done: int) -> None:
-        text = f"\r{100 * done // self.total:3}% of {self.total}"
-        if text != self.text and sys.stderr.isatty():
-            self.text = text
-            sys.stderr.write(text)
-            sys.stderr.flush()
+        if sys.stderr.isatty():
+            self.line.show(f"{100 * done // self.total:3}% of {self.total}")
 
     def close(self) -> None:
-        if self.text:
-            sys.stderr.write("\r\x1b[K")
-            sys.stderr.flush()
+        self.line.clear()
 
 
 class _Widget:
