@@ -23,9 +23,8 @@ from kcm_lite.sim._analysis.results import (
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.chart import chart, encodable
-from kcm_lite.sim.report.digest import digest
 from kcm_lite.sim.report.tables import Table
-from kcm_lite.sim.report.timeline import timeline
+from kcm_lite.sim.report.timeline import digest, timeline
 from kcm_lite.sim.scenario.run import Run
 
 MAX_COLUMNS = 80

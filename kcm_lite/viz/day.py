@@ -10,11 +10,11 @@ from typing import Any
 
 import plotly.graph_objects as go
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import controller_of
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Note, Trace
 from kcm_lite.viz.plots import AGENTS
 

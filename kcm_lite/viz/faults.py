@@ -114,7 +114,7 @@ def pod_counts(run: Run, subject: str) -> pd.DataFrame:
         elif hasattr(obj, "spec") and hasattr(obj, "status"):
             seen.add(name)
             if name == subject:
-                now["wanted"], now["said"] = _wanted(obj), _said(obj)
+                now["wanted"], now["said"] = _desired(obj), _reported(obj)
                 now["done"] = verdict_of(obj) == "complete"
         if now != {key: rows[-1][key] for key in now}:
             rows.append({"t": w.t, **now})
@@ -125,12 +125,12 @@ def pod_counts(run: Run, subject: str) -> pd.DataFrame:
     return pd.DataFrame(rows)
 
 
-def _wanted(obj: Any) -> int:
+def _desired(obj: Any) -> int:
     number = obj.spec.completions if isinstance(obj, Job) else obj.spec.replicas
     return 1 if number is None else number
 
 
-def _said(obj: Any) -> int:
+def _reported(obj: Any) -> int:
     return int(obj.status.succeeded if isinstance(obj, Job) else obj.status.available_replicas)
 
 
@@ -318,7 +318,7 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
         BadInput: The workload never existed.
     """
     hurt, still = pod_counts(run, subject), pod_counts(calm, subject)
-    behind = _behind(hurt, still)
+    behind = _shortfall(hurt, still)
     missing = max(int(behind.max()), 0)
     texts: dict[str, list[float]] = {}
     for note in run.cluster.trace.of(Note, source="fault"):
@@ -329,9 +329,9 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
         broke=tuple((ts[0], text, len(ts)) for text, ts in texts.items()),
         missing=missing,
         missing_at=float(behind.index[behind == missing][0]) if missing else 0.0,
-        lost=round(_lost(behind, run.scenario.until), 1),
-        whole=_whole(hurt, subject),
-        whole_without=_whole(still, subject),
+        lost=round(_lost_pod_seconds(behind, run.scenario.until), 1),
+        whole=_recovered_at(hurt, subject),
+        whole_without=_recovered_at(still, subject),
         writes=writes,
         refused=sum(w.code >= 300 for w in run.cluster.trace.of(ApiWrite)),
         more=writes - calm.cluster.transport.writes,
@@ -340,21 +340,21 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
     )
 
 
-def _behind(hurt: pd.DataFrame, calm: pd.DataFrame) -> pd.Series[Any]:
+def _shortfall(hurt: pd.DataFrame, calm: pd.DataFrame) -> pd.Series[Any]:
     """Return the shortfall of ready or succeeded pods relative to the baseline, over time."""
     ends = {i: table.groupby("t")["good"].last() for i, table in enumerate((hurt, calm))}
     both = pd.DataFrame(ends).sort_index().ffill()
     return (both[1] - both[0]).astype(int)
 
 
-def _lost(behind: pd.Series[Any], end: float) -> float:
+def _lost_pod_seconds(behind: pd.Series[Any], end: float) -> float:
     """Return the total shortfall in pod-seconds."""
     moments = [*behind.index, end]
     spans = zip(behind, moments, moments[1:], strict=False)
     return float(sum(max(n, 0) * (stop - begin) for n, begin, stop in spans))
 
 
-def _whole(table: pd.DataFrame, subject: str) -> float | None:
+def _recovered_at(table: pd.DataFrame, subject: str) -> float | None:
     """Return the time from which the workload stayed in its desired state, or None."""
     whole = table["done"]
     if not subject.startswith("Job/"):

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.sim.report.deployments import Point, courses
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, QueueOp, Trace
 
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")

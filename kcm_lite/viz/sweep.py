@@ -103,9 +103,9 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
         )
     with meter(len(points), after=LOOK) as tell:
         if executor is None:
-            values = _by_measure(fn, points, tell)
+            values = _run_adaptively(fn, points, tell)
         else:
-            values = _on(executor, fn, points, tell)
+            values = _run_on_executor(executor, fn, points, tell)
     return _frame(points, values)
 
 
@@ -214,23 +214,25 @@ def _takes_any(signature: inspect.Signature) -> bool:
 # ---- running
 
 
-def _by_measure(fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]) -> list[Any]:
+def _run_adaptively(
+    fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]
+) -> list[Any]:
     """Evaluate points in this process, and switch to a process pool if that would be faster."""
     values: list[Any] = []
     start, looking = time.perf_counter(), True
     for i, point in enumerate(points):
-        values.append(_here(fn, point))
+        values.append(_run_in_process(fn, point))
         tell()
         rest = points[i + 1 :] if looking else []
         if rest and is_worth(time.perf_counter() - start, i + 1, len(rest)):
             try:
                 pool = _started(fn, rest[0])
-            except _StayError as why:
+            except _PoolUnavailable as why:
                 warnings.warn(f"the sweep continues in this process: {why}", stacklevel=3)
                 looking = False
                 continue
             try:
-                return [*values, *_on(pool, fn, rest, tell)]
+                return [*values, *_run_on_executor(pool, fn, rest, tell)]
             finally:
                 pool.shutdown(cancel_futures=True)
     return values
@@ -254,7 +256,7 @@ def cores() -> int:
     return len(allowed(0)) if allowed is not None else os.cpu_count() or 1
 
 
-def _here(fn: Callable[..., Any], point: Point) -> Any:
+def _run_in_process(fn: Callable[..., Any], point: Point) -> Any:
     try:
         value = fn(**point)
     except Exception as error:
@@ -262,7 +264,7 @@ def _here(fn: Callable[..., Any], point: Point) -> Any:
     return _checked(point, value)
 
 
-def _on(
+def _run_on_executor(
     executor: Executor, fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]
 ) -> list[Any]:
     """Evaluate points on an executor, and cancel the pending ones if a point fails."""
@@ -296,7 +298,7 @@ def _failure(point: Point, error: BaseException) -> PointFailed:
 # ---- worker processes
 
 
-class _StayError(Exception):
+class _PoolUnavailable(Exception):
     """A process pool cannot be used. The message gives the reason."""
 
 
@@ -307,11 +309,11 @@ def _started(fn: Callable[..., Any], point: Point) -> Executor:
         _StayError: Workers cannot be started or cannot load the function.
     """
     if sys.platform in ("emscripten", "wasi"):
-        raise _StayError("a browser cannot start processes")
+        raise _PoolUnavailable("a browser cannot start processes")
     try:
         pickled = pickle.dumps((fn, point))
     except Exception as error:  # pickle raises whatever an object's own methods raise
-        raise _StayError(
+        raise _PoolUnavailable(
             f"the function or its arguments cannot be sent to a worker ({error})"
         ) from None
     method = _start_method(needs_main=b"__main__" in pickled)
@@ -324,9 +326,9 @@ def _started(fn: Callable[..., Any], point: Point) -> Executor:
         pool.submit(os.getpid).result()
     except BrokenExecutor:
         hint = 'workers import the script, so it needs if __name__ == "__main__":'
-        raise _StayError(f"the workers exited immediately ({method}: {hint})") from None
+        raise _PoolUnavailable(f"the workers exited immediately ({method}: {hint})") from None
     except (AssertionError, ImportError, NotImplementedError, OSError) as error:
-        raise _StayError(f"no worker process can be started ({error})") from None
+        raise _PoolUnavailable(f"no worker process can be started ({error})") from None
     return pool
 
 
@@ -341,8 +343,10 @@ def _start_method(*, needs_main: bool) -> str:
     if sys.platform == "linux" and "fork" in every:
         return "fork"
     if _edits.EDITED_MODULES:
-        raise _StayError(f"a new process ({method}) would not have your edits to exported cells")
-    raise _StayError(
+        raise _PoolUnavailable(
+            f"a new process ({method}) would not have your edits to exported cells"
+        )
+    raise _PoolUnavailable(
         f"a new process ({method}) cannot import code defined in a notebook or REPL; "
         "put the function into a module, or use an executor that serializes functions, like Dask's"
     )

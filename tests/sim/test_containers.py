@@ -8,10 +8,11 @@ import pytest
 
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.cli import main
+from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.workloads import answers as answers_of
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.nodes.containers import helpers, ready_delay
+from kcm_lite.sim.nodes._containers import helpers
+from kcm_lite.sim.nodes._probes import ready_delay
 from kcm_lite.sim.nodes.profile import parse_profile
 
 POD = """
@@ -152,7 +153,7 @@ def test_an_impatient_probe_never_lets_a_program_get_ready(
     cluster = Cluster(profile={"readyAfter": answers})
     cluster.apply(SLOW.replace("PROBES", probes))
     cluster.run_until(300)
-    (answer,) = answers_of(cluster, 300.0)
+    (answer,) = workload_outcomes(cluster, 300.0)
     assert why in answer.line and answer.state == ("unfinished" if why else "finished")
 
 

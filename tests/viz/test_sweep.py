@@ -268,7 +268,7 @@ def test_what_a_notebook_defines_needs_a_copy_of_its_process(
     monkeypatch.setattr(multiprocessing, "get_all_start_methods", lambda: ["spawn", "fork"])
     assert module._start_method(needs_main=True) == "fork"
     monkeypatch.setattr(sys, "platform", "darwin")
-    with pytest.raises(module._StayError, match="put the function into a module"):
+    with pytest.raises(module._PoolUnavailable, match="put the function into a module"):
         module._start_method(needs_main=True)
 
 

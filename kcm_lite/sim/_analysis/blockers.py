@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from kcm_lite.api._conditions import find_condition, is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Node, Pod, PodSpec, Taint
@@ -25,8 +26,7 @@ from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.nodes.probes import impatience
-from kcm_lite.sim.report.verdicts import is_ready
+from kcm_lite.sim.nodes._probes import fatal_probe
 from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
 from kcm_lite.trace import ApiWrite
 
@@ -204,7 +204,7 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
     if is_ready(pod):
         return "ready but waiting for minReadySeconds"
     seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
-    if seen is not None and (why := impatience(pod.spec, seen.behaviour.ready_after)):
+    if seen is not None and (why := fatal_probe(pod.spec, seen.behaviour.ready_after)):
         return f"restarting repeatedly: {why}"
     return f"running but not ready{more}"
 
@@ -215,10 +215,10 @@ def _held_by_finalizer(pod: Pod) -> bool:
 
 def _scheduler_message(pod: Pod) -> str:
     """Return the scheduler's message without the preemption details."""
-    for c in pod.status.conditions:
-        if c.type == "PodScheduled" and c.status == "False":
-            return c.message.partition(" preemption:")[0]
-    return ""
+    condition = find_condition(pod.status.conditions, "PodScheduled")
+    if condition is None or condition.status != "False":
+        return ""
+    return condition.message.partition(" preemption:")[0]
 
 
 def _pending_state(pod: Pod) -> str:
@@ -329,13 +329,11 @@ def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
 
 
 def _unschedulable_reason(pod: Pod) -> str:
-    for condition in pod.status.conditions:
-        if condition.type == "PodScheduled" and condition.status == "False":
-            if condition.reason == "SchedulingGated":
-                gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
-                return f"blocked by scheduling gates: {gates}"
-            return condition.message.partition(" preemption:")[0]
-    return ""
+    condition = find_condition(pod.status.conditions, "PodScheduled")
+    if condition and (condition.status, condition.reason) == ("False", "SchedulingGated"):
+        gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
+        return f"blocked by scheduling gates: {gates}"
+    return _scheduler_message(pod)
 
 
 def _scheduling_hints(pod: Pod, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:

@@ -26,7 +26,7 @@ from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.input.durations import LONGEST_SPAN, START
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import Inert
-from kcm_lite.sim.nodes.containers import helpers
+from kcm_lite.sim.nodes._containers import helpers
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
 from kcm_lite.sim.scenario.actions import ACTIONS
 from kcm_lite.sim.scenario.parse import Scenario

@@ -9,14 +9,33 @@ state.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
-from kcm_lite.api.batch import TRACKING_FINALIZER, Job, is_condition_true, is_indexed
-from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.batch import (
+    FORBID,
+    SCHEDULED_AT,
+    TRACKING_FINALIZER,
+    CronJob,
+    Job,
+    is_condition_true,
+    is_indexed,
+    is_job_finished,
+)
+from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
+from kcm_lite.api.meta import Object, controller_of, object_key
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
+from kcm_lite.api.services import Endpoints, EndpointSlice, Service
+from kcm_lite.controllers.cronjob.types import AGENT as CRON_JOB
+from kcm_lite.controllers.daemonset.manage import surge_count
+from kcm_lite.controllers.daemonset.placement import target_node
+from kcm_lite.controllers.daemonset.types import AGENT as DAEMON_SET
 from kcm_lite.controllers.deployment.limits import (
     is_rolling_update,
     max_surge,
@@ -24,21 +43,42 @@ from kcm_lite.controllers.deployment.limits import (
     wanted,
 )
 from kcm_lite.controllers.deployment.types import AGENT as DEPLOYMENT
+from kcm_lite.controllers.endpoints import AGENT as ENDPOINTS
 from kcm_lite.controllers.garbagecollector.attempts import NAME as COLLECTOR
+from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as AUTOSCALER
 from kcm_lite.controllers.job.indexes import completion_index, has_index, parse_indexes
 from kcm_lite.controllers.job.pods import has_valid_index
 from kcm_lite.controllers.job.policies import match_pod_failure_policy
 from kcm_lite.controllers.job.types import AGENT as JOB
 from kcm_lite.controllers.job.types import NOTHING
+from kcm_lite.controllers.nodelifecycle.types import AGENT as NODE_LIFECYCLE
+from kcm_lite.controllers.podgc import AGENT as POD_GC
+from kcm_lite.controllers.podgc import OUT_OF_SERVICE
 from kcm_lite.controllers.replicaset.types import REPLICA_SET
 from kcm_lite.controllers.replication import REPLICATION_CONTROLLER
+from kcm_lite.controllers.serviceaccount import AGENT as ACCOUNTS
+from kcm_lite.controllers.statefulset.identity import first_ordinal, ordinal, ordinals
+from kcm_lite.controllers.statefulset.types import AGENT as STATEFUL_SET
+from kcm_lite.controllers.tainteviction import AGENT as TAINT_EVICTION
+from kcm_lite.controllers.tainteviction import no_execute_taints, stay
 from kcm_lite.controllers.ttlafterfinished import AGENT as TTL
 from kcm_lite.controllers.ttlafterfinished import needs_cleanup
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
-from kcm_lite.sim.checks import clockwork, namespaces, nodes, services, sets
-from kcm_lite.sim.checks.agents import CONTROLLERS, KIND_OF
-from kcm_lite.sim.checks.world import LAG, Rule, World, apply
+from kcm_lite.sim.checks._state import LAG, ClusterState, Rule, apply_write, is_ready
 from kcm_lite.trace import ApiWrite, Trace
+
+KIND_OF = {
+    REPLICA_SET.agent: "ReplicaSet",
+    REPLICATION_CONTROLLER.agent: "ReplicationController",
+    DEPLOYMENT: "Deployment",
+    JOB: "Job",
+    STATEFUL_SET: "StatefulSet",
+    DAEMON_SET: "DaemonSet",
+}
+"""Maps each controller's user agent to the kind whose dependents it may delete."""
+
+CONTROLLERS = frozenset({*KIND_OF, COLLECTOR, TTL})
+
 
 REVISION = "deployment.kubernetes.io/revision"
 DESIRED = "deployment.kubernetes.io/desired-replicas"
@@ -59,7 +99,7 @@ class Violation(NamedTuple):
 
 def violations(trace: Trace) -> list[Violation]:
     """Return all invariant violations in chronological order."""
-    world, out = World(), []
+    world, out = ClusterState(), []
     for w in trace.of(ApiWrite):
         if w.code >= 300 or w.old is w.new:
             continue
@@ -67,14 +107,14 @@ def violations(trace: Trace) -> list[Violation]:
             for obj, text in rule(world, w):
                 subject = f"{obj.KIND}/{obj.metadata.name}"
                 out.append(Violation(w.t, name, subject, text))
-        apply(world, w)
+        apply_write(world, w)
     return out
 
 
 # ---- ownership
 
 
-def _owned(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_deletion_ownership(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb == "delete" and w.agent in KIND_OF and w.old is not None:
         ref, kind = controller_of(w.old), KIND_OF[w.agent]
         if w.old.metadata.deletion_timestamp is None and (ref is None or ref.kind != kind):
@@ -82,7 +122,7 @@ def _owned(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield w.old, f"belongs to {whose}, was deleted by {w.agent}"
 
 
-def _orphaned(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_garbage_collection(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb != "delete" or w.agent != COLLECTOR or w.old is None:
         return
     for ref in w.old.metadata.owner_references:
@@ -94,7 +134,7 @@ def _orphaned(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield w.old, f"was garbage collected although {ref.kind}/{ref.name} still exists"
 
 
-def _adopted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_adoption(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.old is None or w.new is None or w.agent not in CONTROLLERS:
         return
     ref = controller_of(w.new)
@@ -109,7 +149,7 @@ def _adopted(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
 # ---- pod counts
 
 
-def _size(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_max_pods(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.resource != "pods" or w.old is not None or w.agent not in KIND_OF:
         return
     owner = world.owner(w.new)
@@ -120,7 +160,7 @@ def _size(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield owner, f"has {now} active pods, maximum {most}"
 
 
-def _enough(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_min_pods(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     sets = (REPLICA_SET.agent, REPLICATION_CONTROLLER.agent)
     if w.resource != "pods" or w.verb != "delete" or w.agent not in sets:
         return
@@ -132,7 +172,7 @@ def _enough(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield owner, f"has {left} active pods left, minimum {least}"
 
 
-def _sets_of(world: World, d: Deployment) -> list[ReplicaSet]:
+def _sets_of(world: ClusterState, d: Deployment) -> list[ReplicaSet]:
     uid = d.metadata.uid
     return [
         obj
@@ -143,7 +183,9 @@ def _sets_of(world: World, d: Deployment) -> list[ReplicaSet]:
     ]
 
 
-def _sizes(world: World, w: ApiWrite) -> tuple[Deployment, ReplicaSet, int, int] | None:
+def _scaling_write(
+    world: ClusterState, w: ApiWrite
+) -> tuple[Deployment, ReplicaSet, int, int] | None:
     """Return the Deployment, ReplicaSet, and old and new replicas for a scaling write."""
     d = world.owner(w.new)
     if w.agent != DEPLOYMENT or not isinstance(w.new, ReplicaSet) or not isinstance(d, Deployment):
@@ -151,8 +193,8 @@ def _sizes(world: World, w: ApiWrite) -> tuple[Deployment, ReplicaSet, int, int]
     return d, w.new, wanted(w.old) if isinstance(w.old, ReplicaSet) else 0, wanted(w.new)
 
 
-def _surge(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _sizes(world, w)
+def _check_max_surge(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _scaling_write(world, w)
     if found is None or found[3] <= found[2]:
         return
     d, _, before, after = found
@@ -161,8 +203,8 @@ def _surge(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         yield d, f"has {total} replicas across its ReplicaSets, maximum {most}"
 
 
-def _floor(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _sizes(world, w)
+def _check_min_available(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _scaling_write(world, w)
     if found is None or found[3] >= found[2] or not is_rolling_update(found[0]):
         return
     d, rs, _, after = found
@@ -182,7 +224,7 @@ def _floor(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
 # ---- monotonic fields
 
 
-def _forward(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_monotonic(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent not in CONTROLLERS or w.old is None or w.new is None:
         return
     old: Any = w.old
@@ -196,7 +238,7 @@ def _forward(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
             yield new, f"has observed generation {before}, then {after}"
 
 
-def _ends(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_finished_job(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Job) and isinstance(w.new, Job):
         for type in ("Complete", "Failed"):
             if is_condition_true(w.old, type) and not is_condition_true(w.new, type):
@@ -212,7 +254,7 @@ def _ends(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
         yield w.old, "was deleted although it is unfinished or has no TTL"
 
 
-def _counts(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_job_counts(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Job) or not isinstance(new, Job):
         return
@@ -246,7 +288,7 @@ def _indexes(job: Job) -> Iterator[int]:
         yield from range(first, last + 1)
 
 
-def _freed(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_job_finalizer(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Pod) or not is_pod_terminal(old):
         return
@@ -257,7 +299,7 @@ def _freed(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.t - world.ended.get(old.metadata.uid, w.t) <= LAG:
         return  # it was active when the sync began
     job = world.owner(old)
-    if not isinstance(job, Job) or job.metadata.deletion_timestamp is not None or _over(job):
+    if not isinstance(job, Job) or job.metadata.deletion_timestamp is not None or _is_finished(job):
         return
     noted = job.status.uncounted_terminated_pods or NOTHING
     if old.metadata.uid in (*noted.succeeded, *noted.failed) or not has_valid_index(old, job):
@@ -271,29 +313,279 @@ def _freed(world: World, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     yield job, f"released pod {old.metadata.name} ({old.status.phase}) before it was counted"
 
 
-def _over(job: Job) -> bool:
+def _is_finished(job: Job) -> bool:
     return is_condition_true(job, "Complete") or is_condition_true(job, "Failed")
 
 
+# ---- CronJobs and HorizontalPodAutoscalers
+
+
+def _check_cron_job_runs(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    owner = world.owner(w.new)
+    if w.agent != CRON_JOB or w.old is not None or not isinstance(owner, CronJob):
+        return
+    assert w.new is not None
+    run = w.new.metadata.annotations.get(SCHEDULED_AT)
+    uid = owner.metadata.uid
+    others = [
+        job
+        for job in world.objects.values()
+        if isinstance(job, Job) and (ref := controller_of(job)) is not None and ref.uid == uid
+    ]
+    if run and any(job.metadata.annotations.get(SCHEDULED_AT) == run for job in others):
+        yield owner, f"has two Jobs scheduled for {run}"
+    # Forbid does not cover Jobs that a user has created from the CronJob.
+    scheduled = [job for job in others if SCHEDULED_AT in job.metadata.annotations]
+    running = [job.metadata.name for job in scheduled if not is_job_finished(job)]
+    if owner.spec.concurrency_policy == FORBID and running:
+        yield owner, f"starts a Job while {running[0]} is active, despite concurrencyPolicy Forbid"
+
+
+def _check_hpa_bounds(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    if w.agent != AUTOSCALER or w.subresource != "scale" or w.new is None:
+        return
+    replicas = getattr(w.new.spec, "replicas", 0)  # type: ignore[attr-defined]
+    bounds = [
+        (hpa.spec.min_replicas or 0, hpa.spec.max_replicas)
+        for hpa in world.objects.values()
+        if isinstance(hpa, HorizontalPodAutoscaler) and hpa.metadata.namespace == w.namespace
+        if (hpa.spec.scale_target_ref.kind, hpa.spec.scale_target_ref.name) == (w.new.KIND, w.name)
+    ]
+    if bounds and not any(least <= replicas <= most for least, most in bounds):
+        least, most = bounds[0]
+        yield w.new, f"is scaled to {replicas} pods, but its HPA allows {least} to {most}"
+
+
+# ---- namespaces and ServiceAccounts
+
+
+def _check_namespace_empty(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    if isinstance(w.old, Namespace) and w.new is None:
+        name = w.old.metadata.name
+        left = [o for o in world.objects.values() if o.metadata.namespace == name]
+        if left:
+            yield w.old, f"was removed while it still contained {len(left)} objects"
+
+
+def _check_default_account(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    account = w.old or w.new
+    if w.agent == ACCOUNTS and account and (w.old or account.metadata.name != "default"):
+        yield account, "was written by a controller that only adds missing default accounts"
+
+
+# ---- StatefulSets and DaemonSets
+
+
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def _created(world: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
+    """Return a newly created pod and its owner, unless the owner's spec has just changed."""
+    if w.agent != agent or w.old is not None or not isinstance(w.new, Pod):
+        return None
+    owner = world.owner(w.new)
+    if not isinstance(owner, kind):
+        return None
+    if w.t - world.changed.get(owner.metadata.uid, -math.inf) <= LAG:
+        return None  # the sync may have used the previous spec
+    return w.new, owner
+
+
+def _check_ordinal_range(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(world, w, STATEFUL_SET, StatefulSet)
+    if found is None:
+        return
+    pod, sts = found
+    if ordinal(pod) not in ordinals(sts):
+        last = first_ordinal(sts) + (sts.spec.replicas or 0) - 1
+        yield sts, f"creates {pod.metadata.name}, although its highest ordinal is {last}"
+
+
+def _check_ordinal_order(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(world, w, STATEFUL_SET, StatefulSet)
+    if found is None:
+        return
+    pod, sts = found
+    if sts.spec.pod_management_policy == "Parallel":
+        return
+    names = {
+        world.objects[uid].metadata.name
+        for uid in world.pods.get(sts.metadata.uid, ())
+        if uid in world.objects
+    }
+    for number in range(first_ordinal(sts), ordinal(pod)):
+        name = f"{sts.metadata.name}-{number}"
+        if name not in names and w.t - world.left.get(sts.metadata.uid, -math.inf) > LAG:
+            yield sts, f"creates {pod.metadata.name} while there is no {name}"
+            return
+
+
+def _check_pods_per_node(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(world, w, DAEMON_SET, DaemonSet)
+    if found is None:
+        return
+    pod, ds = found
+    node, most = target_node(pod), 1 + (surge_count(ds, 1) > 0)
+    others = [world.objects.get(uid) for uid in world.pods.get(ds.metadata.uid, ())]
+    there = sum(isinstance(other, Pod) and target_node(other) == node for other in others)
+    if there + 1 > most:
+        yield ds, f"has {there + 1} active pods on {node}, maximum {most}"
+
+
+# ---- node health and eviction
+
+
+def _node(world: ClusterState, name: str) -> Node | None:
+    found = (o for o in world.objects.values() if isinstance(o, Node))
+    return next((node for node in found if node.metadata.name == name), None)
+
+
+def _check_node_readiness(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    if w.agent != NODE_LIFECYCLE or not isinstance(w.new, Node):
+        return
+    if is_ready(w.new) and not is_ready(w.old):
+        yield w.new, "was declared ready without a heartbeat from its kubelet"
+
+
+def _check_taint_eviction(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    if w.agent != TAINT_EVICTION or w.verb != "delete" or not isinstance(w.old, Pod):
+        return
+    node = _node(world, w.old.spec.node_name)
+    taints = no_execute_taints(node)
+    if taints and stay(taints, w.old.spec.tolerations) is None:
+        yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates forever"
+
+
+def _check_force_deletion(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    old = w.old
+    if w.agent != POD_GC or not isinstance(old, Pod) or is_pod_terminal(old):
+        return
+    node = _node(world, old.spec.node_name)
+    if old.metadata.deletion_timestamp is not None and not old.spec.node_name:
+        return
+    if node is not None and not any(t.key == OUT_OF_SERVICE for t in node.spec.taints):
+        yield old, f"was force-deleted although its node {old.spec.node_name} exists"
+
+
+def _check_disruption_budget(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    old = w.old
+    if w.subresource != "eviction" or not isinstance(old, Pod) or not is_ready(old):
+        return
+    if old.metadata.deletion_timestamp is not None or old.status.phase != "Running":
+        return
+    for pdb in world.objects.values():
+        if not isinstance(pdb, PodDisruptionBudget):
+            continue
+        if pdb.metadata.namespace != w.namespace or not _selects(pdb, old):
+            continue
+        if old.metadata.name not in pdb.status.disrupted_pods:
+            yield old, f"was evicted without being recorded in {pdb.metadata.name}"
+
+
+def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
+    try:
+        return label_selector_as_selector(pdb.spec.selector).matches(pod.metadata.labels)
+    except SelectorError:
+        return False
+
+
+# ---- endpoints and quotas
+
+
+def _check_endpoints(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    new = w.new
+    if isinstance(new, EndpointSlice):
+        pods = [e.target_ref for e in new.endpoints if e.conditions.ready]
+    elif isinstance(new, Endpoints) and w.agent == ENDPOINTS:
+        pods = [a.target_ref for subset in new.subsets for a in subset.addresses]
+    else:
+        return
+    for pod in pods:
+        if pod is not None and pod.uid not in world.served:
+            service = _service(world, new)  # manually managed endpoints may point anywhere
+            if not isinstance(service, Service) or service.spec.publish_not_ready_addresses:
+                return
+            yield service, f"sends traffic to {pod.name}, which has never been ready"
+
+
+def _service(world: ClusterState, found: EndpointSlice | Endpoints) -> Object | None:
+    if isinstance(found, EndpointSlice):
+        return world.owner(found)
+    services = (o for o in world.objects.values() if isinstance(o, Service))
+    return next((s for s in services if object_key(s) == object_key(found)), None)
+
+
+def _check_quota(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    old, new = w.old, w.new
+    if w.agent != "kube-apiserver" or not isinstance(old, ResourceQuota):
+        return  # the controller reports actual usage, even above the limit
+    assert isinstance(new, ResourceQuota)
+    for name, amount in new.status.used.items():
+        used, hard = parse_quantity(amount), parse_quantity(new.status.hard[name])
+        if used > hard and used > parse_quantity(old.status.used[name]):
+            yield new, f"admits {amount} {name}, maximum {new.status.hard[name]}"
+
+
 RULES: Mapping[str, tuple[str, Rule]] = {
-    "owned": ("a controller deletes only objects owned by the kind it manages", _owned),
-    "orphaned": ("an object is never garbage collected while it has a live owner", _orphaned),
-    "adopted": ("a terminating object never adopts and is never adopted", _adopted),
-    "size": ("no pod is created in excess of replicas or parallelism", _size),
-    "enough": ("a ReplicaSet deletes only surplus pods", _enough),
-    "surge": ("a Deployment's ReplicaSets never scale up beyond replicas + maxSurge", _surge),
+    "owned": (
+        "a controller deletes only objects owned by the kind it manages",
+        _check_deletion_ownership,
+    ),
+    "orphaned": (
+        "an object is never garbage collected while it has a live owner",
+        _check_garbage_collection,
+    ),
+    "adopted": ("a terminating object never adopts and is never adopted", _check_adoption),
+    "size": ("no pod is created in excess of replicas or parallelism", _check_max_pods),
+    "enough": ("a ReplicaSet deletes only surplus pods", _check_min_pods),
+    "surge": (
+        "a Deployment's ReplicaSets never scale up beyond replicas + maxSurge",
+        _check_max_surge,
+    ),
     "floor": (
         "a rolling update never reduces availability below replicas - maxUnavailable",
-        _floor,
+        _check_min_available,
     ),
-    "forward": ("revisions and observed generations never decrease", _forward),
-    "ends": ("a finished Job keeps its result, and only finished Jobs are cleaned up", _ends),
-    "counts": ("a Job counts each pod in uncountedTerminatedPods exactly once", _counts),
-    "freed": ("a finished pod keeps its finalizer until the Job status records it", _freed),
-    **clockwork.RULES,
-    **namespaces.RULES,
-    **sets.RULES,
-    **nodes.RULES,
-    **services.RULES,
+    "forward": ("revisions and observed generations never decrease", _check_monotonic),
+    "ends": (
+        "a finished Job keeps its result, and only finished Jobs are cleaned up",
+        _check_finished_job,
+    ),
+    "counts": ("a Job counts each pod in uncountedTerminatedPods exactly once", _check_job_counts),
+    "freed": (
+        "a finished pod keeps its finalizer until the Job status records it",
+        _check_job_finalizer,
+    ),
+    "once": (
+        "a CronJob creates one Job per scheduled time and respects concurrencyPolicy Forbid",
+        _check_cron_job_runs,
+    ),
+    "bounds": (
+        "an autoscaler keeps its target between minReplicas and maxReplicas",
+        _check_hpa_bounds,
+    ),
+    "emptied": ("a namespace is removed only when it is empty", _check_namespace_empty),
+    "account": (
+        "the ServiceAccount controller only creates missing default accounts",
+        _check_default_account,
+    ),
+    "numbered": ("a StatefulSet creates pods only within its ordinal range", _check_ordinal_range),
+    "in order": ("an OrderedReady StatefulSet never skips an ordinal", _check_ordinal_order),
+    "one a node": (
+        "a DaemonSet has one active pod per node, or two with surge",
+        _check_pods_per_node,
+    ),
+    "vouched": ("the node controller never declares a node ready", _check_node_readiness),
+    "evicted": ("no pod is evicted for taints that it tolerates forever", _check_taint_eviction),
+    "forced": (
+        "a pod is never force-deleted while its node exists and is in service",
+        _check_force_deletion,
+    ),
+    "noted": (
+        "a ready pod is evicted only if its PodDisruptionBudget allows it",
+        _check_disruption_budget,
+    ),
+    "reachable": ("a pod receives no traffic before it first becomes ready", _check_endpoints),
+    "within": ("no request that exceeds the remaining quota is admitted", _check_quota),
 }
 """The description and check function of each invariant, by name."""

@@ -1,5 +1,5 @@
-"""Fault injection: ``types`` defines the faults, and ``injection`` applies them.
+"""Fault injection: ``types`` defines the faults, and ``_injection`` applies them.
 
-``nodedeath`` simulates node failures, and ``process`` simulates controller manager crashes. To
-inject faults, use ``Cluster(faults=...)`` or a scenario file.
+``process`` simulates controller manager crashes. To inject faults, use ``Cluster(faults=...)``
+or a scenario file.
 """

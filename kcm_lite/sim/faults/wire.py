@@ -1,6 +1,6 @@
 """An in-memory transport with hooks for fault injection.
 
-`kcm_lite.sim.faults.injection` adds a rule when a fault starts and removes it when the fault ends.
+`kcm_lite.sim.faults._injection` adds a rule when a fault starts and removes it when the fault ends.
 Without rules, the transport behaves normally.
 """
 

@@ -31,23 +31,75 @@ from kcm_lite.clock import Clock
 from kcm_lite.eventloop import SECOND
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim.input.chance import Chance
-from kcm_lite.sim.nodes.agenda import Agenda
-from kcm_lite.sim.nodes.binder import RETRY as RETRY  # re-exported for compatibility
-from kcm_lite.sim.nodes.binder import Binder
-from kcm_lite.sim.nodes.containers import Ending, endings, ready_delay
-from kcm_lite.sim.nodes.demands import demands_of
-from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
-from kcm_lite.sim.nodes.machines import Machines
-from kcm_lite.sim.nodes.podstatus import (
+from kcm_lite.sim.nodes._binder import Binder
+from kcm_lite.sim.nodes._containers import ScheduledExit, scheduled_exits
+from kcm_lite.sim.nodes._podstatus import (
     HOST_IPS,
-    Seen,
+    PodState,
     ended_state,
     finished_status,
     running_status,
     started_status,
 )
+from kcm_lite.sim.nodes._probes import ready_delay
+from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
+from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Profile, behaviour_of
-from kcm_lite.sim.nodes.registration import register_new_nodes, report_node
+
+Due = tuple[int, int, int, int, str, PodState]
+"""A scheduled pod transition. Among simultaneous transitions, the oldest pod's runs first.
+
+The fields are the pod's creation index, the transition's sequence number, its second and rank for
+``gap`` ordering, its kind (such as *bind* or *start*) and the pod.
+"""
+
+
+class Agenda:
+    """Pod transitions, grouped by due time.
+
+    Thousands of transitions can be due at the same time, and they are usually added in order.
+    Sorting each group when it is due is therefore cheaper than keeping them all in a heap.
+    """
+
+    __slots__ = ("_at", "_open", "_times")
+
+    def __init__(self) -> None:
+        self._times: list[float] = []  # a heap
+        self._at: dict[float, list[Due]] = {}
+        self._open: list[Due] = []  # the group being processed, in reverse order
+
+    @property
+    def first(self) -> float:
+        """The time of the next transition, or infinity if there is none."""
+        return self._times[0] if self._times else math.inf
+
+    def put(self, time: float, due: Due) -> None:
+        """Schedule a transition."""
+        planned = self._at.get(time)
+        if planned is None:
+            self._at[time] = [due]
+            heapq.heappush(self._times, time)
+        elif planned is not self._open:
+            planned.append(due)
+        else:
+            place = len(planned)
+            while place and planned[place - 1] < due:
+                place -= 1
+            planned.insert(place, due)
+
+    def take(self) -> Due:
+        """Remove and return the next transition."""
+        time = self._times[0]
+        planned = self._at[time]
+        if planned is not self._open:
+            planned.sort(reverse=True)
+            self._open = planned
+        due = planned.pop()
+        if not planned:
+            del self._at[heapq.heappop(self._times)]
+        return due
+
 
 KILLED = 137  # the exit code after SIGKILL
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
@@ -85,18 +137,20 @@ class Kubelets:
         self.scheduler = self.binder.scheduler
         register_new_nodes(server, clock)
         self.hearts = Heartbeats(server, clock, heartbeat)
-        self.pods: dict[str, Seen] = {}  # by uid, in the order of their creation
+        self.pods: dict[str, PodState] = {}  # by uid, in the order of their creation
         self.count = 0
         self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses
         self._chance, self._watch, self._call = chance, watch, call
         self._agenda = Agenda()
-        self._queue: list[tuple[int, int, int, float, str, Seen]] = []  # due, but delayed by gap
+        self._queue: list[
+            tuple[int, int, int, float, str, PodState]
+        ] = []  # due, but delayed by gap
         self._sequence = itertools.count()
         self._timer: TimerHandle | None = None
         self._armed = math.inf
         self._last = -math.inf  # when the last gridded transition was due
-        self._missed: dict[str, list[tuple[str, Seen]]] = {}  # deferred transitions, by node
-        self._reporting: Seen | None = None  # the pod whose status is being written
+        self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
+        self._reporting: PodState | None = None  # the pod whose status is being written
 
     def on_pod(self, event: WatchEvent) -> None:
         """Handle a pod watch event and schedule the resulting transitions."""
@@ -118,7 +172,7 @@ class Kubelets:
         if seen is None:
             self.count += 1
             behaviour = behaviour_of(self.profile, pod, self.count, self._chance)
-            seen = self.pods[uid] = Seen(pod, self.count, behaviour, demands=demands_of(spec))
+            seen = self.pods[uid] = PodState(pod, self.count, behaviour, demands=demands_of(spec))
             if not spec.node_name:
                 self.binder.begin(seen, now)
         before, seen.pod = seen.pod, pod
@@ -137,10 +191,10 @@ class Kubelets:
                 grace = 0.0 if is_pod_terminal(pod) else seen.behaviour.termination_grace
                 self._plan(now + grace, "term", seen)
 
-    def _plan_binding(self, due: float, seen: Seen) -> None:
+    def _plan_binding(self, due: float, seen: PodState) -> None:
         self._plan(due, "bind", seen)
 
-    def _plan(self, due: float, kind: str, seen: Seen) -> None:
+    def _plan(self, due: float, kind: str, seen: PodState) -> None:
         """Schedule a transition."""
         due, second, rank = _to_nanoseconds(due), 0, 0
         if self.profile.gap and kind in GRIDDED:
@@ -150,7 +204,7 @@ class Kubelets:
         self._agenda.put(due, (seen.index, number, second, rank, kind, seen))
         self._arm(due)
 
-    def _rank(self, seen: Seen) -> int:
+    def _rank(self, seen: PodState) -> int:
         """Completion index in an Indexed job, node number in a DaemonSet, else the pod's index."""
         meta = seen.pod.metadata
         index = meta.annotations.get(COMPLETION_INDEX)
@@ -196,7 +250,7 @@ class Kubelets:
                 self._last = slot
                 self._do(kind, seen, slot)
 
-    def _do(self, kind: str, seen: Seen, due: float) -> None:
+    def _do(self, kind: str, seen: PodState, due: float) -> None:
         """Run a transition if the pod still exists, or defer it if the kubelet is stopped."""
         if not is_able(seen, kind):
             return
@@ -237,10 +291,10 @@ class Kubelets:
 
     # ---- transitions
 
-    def _bind(self, seen: Seen, due: float) -> None:
+    def _bind(self, seen: PodState, due: float) -> None:
         self.binder.bind(seen, due)
 
-    def _start(self, seen: Seen, due: float) -> None:
+    def _start(self, seen: PodState, due: float) -> None:
         behaviour, now = seen.behaviour, self.clock.timestamp()
         seen.started = seen.running_since = seen.ready_since = now
         wait = ready_delay(seen.pod.spec, behaviour.ready_after)
@@ -250,26 +304,26 @@ class Kubelets:
         if not seen.ready and not behaviour.never_ready:
             self._plan(due + wait, "ready", seen)
         if behaviour.exit or behaviour.exits:
-            seen.endings = endings(seen.pod.spec, behaviour, due)
+            seen.endings = scheduled_exits(seen.pod.spec, behaviour, due)
             for ending in seen.endings:
                 self._plan(ending.due, "exit", seen)
 
-    def _ready(self, seen: Seen, due: float) -> None:
+    def _ready(self, seen: PodState, due: float) -> None:
         if seen.done or seen.started is None:
             return
         self._set_ready(seen, True)
 
-    def _correct(self, seen: Seen, due: float) -> None:
+    def _correct(self, seen: PodState, due: float) -> None:
         """Restore a pod's status after another client changed it, as a real kubelet does."""
         if not seen.done and is_pod_ready(seen.pod) != seen.ready:
             self._report(seen, running_status(seen))
 
-    def _set_ready(self, seen: Seen, ready: bool) -> None:
+    def _set_ready(self, seen: PodState, ready: bool) -> None:
         if seen.ready != ready:
             seen.ready, seen.ready_since = ready, self.clock.timestamp()
         self._report(seen, running_status(seen))
 
-    def _exit(self, seen: Seen, due: float) -> None:
+    def _exit(self, seen: PodState, due: float) -> None:
         """Exit the containers that are due. The pod finishes when its last container exits."""
         if seen.done:
             return
@@ -295,11 +349,11 @@ class Kubelets:
         self._end(seen, ending.names, code, now)
         self._report(seen, running_status(seen))
 
-    def _end(self, seen: Seen, names: Iterable[str], code: int, now: datetime) -> None:
+    def _end(self, seen: PodState, names: Iterable[str], code: int, now: datetime) -> None:
         state = ended_state(seen, code, now)
         seen.ended = {**seen.ended, **dict.fromkeys(names, state)}
 
-    def _restart(self, seen: Seen, ending: Ending, due: float, *, alone: bool) -> None:
+    def _restart(self, seen: PodState, ending: ScheduledExit, due: float, *, alone: bool) -> None:
         """Restart failed containers. ``alone`` means that they are only some of the pod's."""
         again = ending._replace(due=due + ending.exit.after)
         seen.endings = sorted([*seen.endings, again])
@@ -316,13 +370,13 @@ class Kubelets:
                 self._plan(due + wait, "ready", seen)
         self._plan(again.due, "exit", seen)
 
-    def _deadline(self, seen: Seen, due: float) -> None:
+    def _deadline(self, seen: PodState, due: float) -> None:
         """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
         if not seen.done:
             code = seen.behaviour.termination_exit_code or KILLED
             self.finish(seen, code, reason="DeadlineExceeded", message=TOO_LONG)
 
-    def _term(self, seen: Seen, due: float) -> None:
+    def _term(self, seen: PodState, due: float) -> None:
         """Terminate a deleted pod's containers. The next request removes the pod."""
         if is_pod_terminal(seen.pod) or seen.done:
             self._remove(seen, due)
@@ -330,14 +384,14 @@ class Kubelets:
             self.finish(seen, seen.behaviour.termination_exit_code)
             self._plan(due + 2 * self._call, "remove", seen)
 
-    def _remove(self, seen: Seen, due: float) -> None:
+    def _remove(self, seen: PodState, due: float) -> None:
         meta = seen.pod.metadata
         options = DeleteOptions(grace_period_seconds=0, preconditions=Preconditions(uid=meta.uid))
         self.server.delete(Pod, meta.namespace, meta.name, options, agent="kubelet")
 
     def finish(
         self,
-        seen: Seen,
+        seen: PodState,
         code: int,
         *,
         conditions: Iterable[Condition] = (),
@@ -355,19 +409,19 @@ class Kubelets:
         status = finished_status(seen, code, now, conditions)
         self._report(seen, replace(status, reason=reason, message=message) if reason else status)
 
-    def set_phase(self, seen: Seen, phase: str, *, reason: str = "") -> None:
+    def set_phase(self, seen: PodState, phase: str, *, reason: str = "") -> None:
         """Override a pod's phase. A terminal phase also terminates its containers."""
         if phase in TERMINAL:
             self.finish(seen, 0 if phase == "Succeeded" else 1, reason=reason)
         else:
             self._report(seen, replace(seen.pod.status, phase=phase, reason=reason))
 
-    def set_ready(self, seen: Seen, ready: bool) -> None:
+    def set_ready(self, seen: PodState, ready: bool) -> None:
         """Override the readiness of a running pod."""
         if seen.started is not None and not seen.done:
             self._set_ready(seen, ready)
 
-    def _report(self, seen: Seen, status: PodStatus) -> None:
+    def _report(self, seen: PodState, status: PodStatus) -> None:
         meta = seen.pod.metadata
         request = Request(
             verb="update",
@@ -391,7 +445,7 @@ def _to_nanoseconds(seconds: float) -> float:
     return round(seconds * SECOND) / SECOND
 
 
-def is_able(seen: Seen, kind: str) -> bool:
+def is_able(seen: PodState, kind: str) -> bool:
     """Return whether a transition still applies to a pod that may have been deleted."""
     return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
 

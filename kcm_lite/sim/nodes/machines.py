@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime
 from typing import Any
 
 import msgspec
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
+from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, ObjectMeta, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheduling.resources import amounts, read
-from kcm_lite.sim.nodes.shape import CAPACITY as CAPACITY  # re-exported for compatibility
-from kcm_lite.sim.nodes.shape import PLAIN, NodeShape
-from kcm_lite.sim.report.verdicts import is_ready
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.clock import Clock
+from kcm_lite.sim.nodes.shape import CAPACITY, PLAIN, NodeShape
 
 PRESSURES = (
     ("MemoryPressure", "KubeletHasSufficientMemory"),
@@ -218,3 +221,67 @@ class Machines:
 def _amounts(allocatable: Mapping[str, str | int | float]) -> Mapping[str, int]:
     """Parse allocatable resources. Nodes with the default resources share the result."""
     return amounts(read(allocatable))
+
+
+# ---- registration of user-created nodes
+
+
+def register_new_nodes(server: APIServer, clock: Clock) -> None:
+    """Register each new node as soon as it is created."""
+
+    def complete(node: Node) -> None:
+        fresh = registered(node, clock.timestamp())
+        with suppress(NotFound, Conflict):
+            if fresh.metadata != node.metadata:
+                stored = server.update(fresh, agent="kubelet")
+                fresh = replace(fresh, metadata=stored.metadata)
+            if fresh.status != node.status:
+                server.update(fresh, subresource="status", agent="kubelet")
+
+    def on_node(event: WatchEvent) -> None:
+        node = event.object
+        assert isinstance(node, Node)
+        if event.type == "ADDED" and not is_registered(node):
+            clock.call_at(clock.time(), complete, node)
+
+    server.subscribe(Node, on_node)
+
+
+def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> None:
+    """Update a node's conditions as its kubelet would.
+
+    Raises:
+        NotFound: There is no such node.
+    """
+    fresh = with_ready(server.get(Node, "", name), ready, now)
+    server.update(fresh, subresource="status", agent="kubelet")
+
+
+def is_registered(node: Node) -> bool:
+    """Return whether a node already has the labels and status that a kubelet would set."""
+    status, labels = node.status, node.metadata.labels
+    return (
+        bool(status.conditions)
+        and status.allocatable.keys() >= CAPACITY.keys()
+        and "kubernetes.io/hostname" in labels
+        and "kubernetes.io/os" in labels
+    )
+
+
+def registered(node: Node, now: datetime) -> Node:
+    """Return a node with the defaults that its kubelet would fill in.
+
+    The node gets the well-known labels, and is Ready unless it already has conditions. Unspecified
+    resources get the simulator's defaults, except that the pod limit is the kubelet's default of
+    110.
+    """
+    meta, status = node.metadata, node.status
+    labels = {**own_labels(meta.name), **meta.labels}
+    given = status.allocatable or status.capacity
+    allocatable = {**CAPACITY, "pods": "110", **given}
+    if not status.conditions:
+        status = replace(status, conditions=node_conditions(ready=True, now=now))
+    if allocatable != given or not status.capacity:
+        capacity = {**allocatable, **status.capacity}
+        status = replace(status, allocatable=allocatable, capacity=capacity)
+    return replace(node, metadata=replace(meta, labels=labels), status=status)

@@ -13,8 +13,8 @@ from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheduling.interpodaffinity import PodTerm, pod_terms
 from kcm_lite.api.selectors import Labels
+from kcm_lite.sim.nodes._podstatus import NodeUsage, PodState
 from kcm_lite.sim.nodes.machines import Machines
-from kcm_lite.sim.nodes.podstatus import Place, Seen
 
 MOST_TALLIES = 1000
 """The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
@@ -71,7 +71,7 @@ class Occupancy:
 
     def __init__(self, machines: Machines) -> None:
         self.machines = machines
-        self.places: dict[str, Place] = {}
+        self.places: dict[str, NodeUsage] = {}
         self.state = 0
         self.namespaces: dict[str, Labels] = {}
         self._tallies: dict[Hashable, Tally] = {}
@@ -86,14 +86,14 @@ class Occupancy:
         self.namespaces[namespace.metadata.name] = namespace.metadata.labels
         self._version = -1
 
-    def place(self, node: str) -> Place:
+    def place(self, node: str) -> NodeUsage:
         """Return the pods and resource usage of a node, which does not have to exist."""
         found = self.places.get(node)
         if found is None:
-            found = self.places[node] = Place()
+            found = self.places[node] = NodeUsage()
         return found
 
-    def add(self, seen: Seen) -> None:
+    def add(self, seen: PodState) -> None:
         """Count a pod on its node."""
         pod, demands = seen.pod, seen.demands
         node, uid = pod.spec.node_name, pod.metadata.uid
@@ -111,7 +111,7 @@ class Occupancy:
         if self._tallies:
             self._count(pod, 1)
 
-    def remove(self, seen: Seen, pod: Pod) -> None:
+    def remove(self, seen: PodState, pod: Pod) -> None:
         """Remove a pod from the counts. ``pod`` must be the version that was counted."""
         place, demands, uid = seen.place, seen.demands, pod.metadata.uid
         assert place is not None

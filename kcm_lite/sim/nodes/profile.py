@@ -34,7 +34,7 @@ from kcm_lite.sim.input.check import (
     string,
     strings,
 )
-from kcm_lite.sim.nodes.probes import impatience
+from kcm_lite.sim.nodes._probes import fatal_probe
 
 EXIT_AFTER = "exit.after"  # the one range that is inside another key
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"
@@ -110,7 +110,7 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
         if part is None or chance.wins(place, part):
             out = replace(out, **override.changes)
             out = _drawn(out, override.ranges, place, chance)
-    if impatience(pod.spec, out.ready_after):
+    if fatal_probe(pod.spec, out.ready_after):
         out = replace(out, never_ready=True)
     return out
 

@@ -42,7 +42,7 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
         columns: The maximum line width.
         blocks: Whether to use Unicode block characters instead of ASCII.
     """
-    span = _worth_seeing(course, end)
+    span = _changed_interval(course, end)
     if span is None:
         return []
     start, stop = span
@@ -59,7 +59,7 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
         for i in range(width)
     ]
     slices[-1] = _between(course.points, stop, stop)[-1]  # always show the final state
-    return [*_drawn(slices, each, label, blocks), _times(start, stop, label, width)]
+    return [*_plot_rows(slices, each, label, blocks), _time_axis(start, stop, label, width)]
 
 
 def _round_numbers() -> Iterator[int]:
@@ -67,7 +67,7 @@ def _round_numbers() -> Iterator[int]:
     return (n * 10**power for power in count() for n in (1, 2, 5))
 
 
-def _worth_seeing(course: Course, end: float) -> tuple[float, float] | None:
+def _changed_interval(course: Course, end: float) -> tuple[float, float] | None:
     """Return the interval in which availability changed, excluding the initial rollout."""
     since = course.changed
     if course.is_first:  # no minimum applies until the initial rollout finishes
@@ -89,7 +89,7 @@ def _between(points: Sequence[Point], start: float, stop: float) -> list[Point]:
     return before + [p for p in points if start < p.t < stop]
 
 
-def _drawn(slices: Sequence[Point], each: int, label: int, blocks: bool) -> list[str]:
+def _plot_rows(slices: Sequence[Point], each: int, label: int, blocks: bool) -> list[str]:
     """Return the heading and the rows, the highest first; a row stands for ``each`` pods."""
     signs, dash, cross = (BLOCKS, "╌", "×") if blocks else (PLAIN, "-", "x")
     top = math.ceil(max(max(p.wanted, p.available) for p in slices) / each) * each
@@ -120,7 +120,7 @@ def _eighths(share: float) -> int:
     return min(max(round(share * 8), 1), 7)
 
 
-def _times(start: float, stop: float, label: int, width: int) -> str:
+def _time_axis(start: float, stop: float, label: int, width: int) -> str:
     """Return the time axis, labeled with the start and end times."""
     first, last = stamp(start), stamp(stop)
     return f"{INDENT}{'':>{label}} {first}{last:>{width - len(first)}}"

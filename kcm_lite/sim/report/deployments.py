@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of, object_key, replace
@@ -28,7 +29,6 @@ from kcm_lite.controllers.deployment.limits import (
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Trace
 
 FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0

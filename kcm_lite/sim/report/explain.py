@@ -79,8 +79,7 @@ from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report.services import is_furniture
-from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings
+from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings, is_furniture
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
 
 BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+) .* (\S+)")
@@ -210,7 +209,7 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
         if w.code >= 300 or not isinstance(obj, Pod):
             continue
         if w.old is None:
-            yield w.t, f"created by {w.agent}{_batch(trace, obj, w.t)}"
+            yield w.t, f"created by {w.agent}{_slow_start_batch(trace, obj, w.t)}"
         elif w.subresource == "binding" and isinstance(w.new, Pod):
             yield w.t, f"assigned to {w.new.spec.node_name} by the scheduler"
         else:
@@ -219,10 +218,10 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
                 yield w.t, text if "{pods}" in thing.what else f"{thing.subject} {text}"
     for decision in trace.of(Decision):
         if decision.subject in (key, f"Pod/{key}"):
-            yield decision.t, _suffered(decision)
+            yield decision.t, _indirect_decision(decision)
 
 
-def _batch(trace: Trace, pod: Pod, t: float) -> str:
+def _slow_start_batch(trace: Trace, pod: Pod, t: float) -> str:
     """Describe the slow-start batch in which a pod was created."""
     ref = controller_of(pod)
     if ref is None:
@@ -235,7 +234,7 @@ def _batch(trace: Trace, pod: Pod, t: float) -> str:
     return f" for {ref.kind}/{ref.name}"
 
 
-def _suffered(decision: Decision) -> str:
+def _indirect_decision(decision: Decision) -> str:
     """Describe a decision about this object that was made while syncing another one."""
     about = decision.key.partition("/")[2] or decision.key
     if decision.what == "victim":
@@ -264,7 +263,7 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
             whom = "" if decision.subject in (key, me) else f" {_short(decision.subject)}"
             yield decision.t, f"{decision.what}{whom}: {decision.reason}"
         elif decision.subject == me:
-            yield decision.t, _suffered(decision)
+            yield decision.t, _indirect_decision(decision)
     for w in trace.of(ApiWrite, resource=resource.name):
         if _key(w) == key and w.code < 300:
             for thing in happenings(w):

@@ -7,22 +7,22 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
 from typing import Any
 
 import msgspec
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.names import ALPHABET
 from kcm_lite.api.serial import encode
-from kcm_lite.api.services import EndpointSlice
+from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report.services import endpoints_told, is_furniture
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Note, Record, Refusal, Trace
 
 CLOSE = 0.5  # similar events within this many seconds are merged
@@ -106,7 +106,7 @@ def timeline(trace: Trace, *, start: float = 0.0) -> Timeline:
     refused = {(refusal.t, refusal.message) for refusal in trace.of(Refusal)}
     faults: set[int] = set()  # the faults that have started
     for record in trace.records:
-        outside = _from_outside(record, faults)
+        outside = _is_external(record, faults)
         if record.t < start or (
             isinstance(record, ApiWrite) and (record.t, record.message) in refused
         ):  # report a user's rejected request only once, with kubectl's message
@@ -127,7 +127,7 @@ def timeline(trace: Trace, *, start: float = 0.0) -> Timeline:
     return Timeline(sorted(lines, key=lambda line: line.t))
 
 
-def _from_outside(record: Record, faults: set[int]) -> bool:
+def _is_external(record: Record, faults: set[int]) -> bool:
     """Return whether a record is a user action or the start of a fault."""
     if isinstance(record, Refusal):
         return True
@@ -185,10 +185,10 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
         how = f"deleted by {w.agent}" if w.verb == "delete" else f"removed ({w.agent})"
         yield Happening(name_of(obj), how)
     elif old is None:
-        yield Happening(name_of(obj), f"created by {w.agent}{_wanted(new)}")
+        yield Happening(name_of(obj), f"created by {w.agent}{_desired(new)}")
     elif new.metadata.deletion_timestamp and not old.metadata.deletion_timestamp:
         yield Happening(name_of(obj), f"deletion requested by {w.agent}{_waits(new)}")
-    elif isinstance(new, Node) and w.subresource == "status":
+    elif isinstance(old, Node) and isinstance(new, Node) and w.subresource == "status":
         if is_ready(new) != is_ready(old):
             yield Happening(name_of(obj), "ready" if is_ready(new) else "no longer ready")
     elif w.subresource == "status":
@@ -200,7 +200,7 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
                 name_of(obj), f"holder changed from {before or '<none>'} to {after or '<none>'}"
             )
     elif isinstance(new, EndpointSlice) and w.agent != "user":
-        yield Happening(name_of(obj), endpoints_told(new), replaces="endpoints")
+        yield Happening(name_of(obj), _endpoint_counts(new), replaces="endpoints")
     else:
         if isinstance(old, Node) and isinstance(new, Node):
             yield from _taints(w.agent, old, new)
@@ -226,7 +226,7 @@ def is_heartbeat(obj: Object) -> bool:
     return isinstance(obj, Lease) and obj.metadata.namespace == NODE_LEASES
 
 
-def _wanted(obj: Any) -> str:
+def _desired(obj: Any) -> str:
     replicas = getattr(getattr(obj, "spec", None), "replicas", None)
     return "" if replicas is None else f", replicas {replicas}"
 
@@ -353,3 +353,104 @@ def around(lines: Iterable[Line], t: float, *, before: int = 6, after: int = 2) 
     every = list(lines)
     split = sum(line.t <= t for line in every)
     return every[max(0, split - before) : split + after]
+
+
+def is_furniture(obj: Object) -> bool:
+    """Return whether timelines omit an object as noise; Endpoints duplicate EndpointSlices."""
+    return isinstance(obj, Endpoints | ServiceAccount)
+
+
+def _endpoint_counts(found: Any) -> str:
+    """Summarize the endpoint counts of an EndpointSlice."""
+    endpoints: Iterable[Any] = found.endpoints
+    conditions = [e.conditions for e in endpoints]
+    text = f"endpoints: {len(conditions)}, ready {sum(bool(c.ready) for c in conditions)}"
+    going = sum(bool(c.terminating) for c in conditions)
+    return text + (f", terminating {going}" if going else "")
+
+
+# ---- truncation
+
+
+LEFT_OUT = "... {} lines omitted; use --all to show them"
+FEW = 4
+"""Minimum number of objects with the same event that are merged into one line."""
+
+FAR = 200
+"""Number of lines after an action to search for its first effect."""
+
+
+def digest(lines: Sequence[Line], most: int) -> list[str]:
+    """Format a timeline, truncated to about ``most`` lines.
+
+    Lines near the start, near the end and just after an action take priority. Every action and its
+    first effect are kept, even if that exceeds the limit.
+    """
+    if len(lines) <= most:
+        return [str(line) for line in lines]
+    lines = _merge_similar(lines)
+    distance = _distances(lines)
+    order = sorted(range(len(lines)), key=lambda i: (distance[i], i))
+    kept = {i for n, i in enumerate(order) if n < most or distance[i] == 0}
+    out, hidden = list[str](), 0
+    for i, line in enumerate(lines):
+        alone = i not in kept and {i - 1, i + 1} <= kept  # a marker would take up a line too
+        if i not in kept and not alone:
+            hidden += 1
+            continue
+        if hidden:
+            out.append(LEFT_OUT.format(hidden))
+            hidden = 0
+        out.append(str(line))
+    return [*out, LEFT_OUT.format(hidden)] if hidden else out
+
+
+def _merge_similar(lines: Sequence[Line]) -> list[Line]:
+    """Merge adjacent lines that report the same event for objects of the same kind."""
+    out = []
+    for (kind, what, outside), group in groupby(lines, _alike):
+        some = list(group)
+        if len(some) < FEW or not kind:
+            out += some
+            continue
+        first, last = (line.subject.partition("/")[2] for line in (some[0], some[-1]))
+        count = sum(line.count for line in some) if "{pods}" in what else 1
+        subject = f"{len(some)} {kind}s ({first} ... {last})"
+        end = max(line.end for line in some)
+        out.append(Line(some[0].t, end, subject, what, count, outside))
+    return out
+
+
+def _alike(line: Line) -> tuple[str, str, bool]:
+    return line.subject.partition("/")[0], line.what, line.outside
+
+
+def _distances(lines: Sequence[Line]) -> list[int]:
+    """Return each line's distance from the previous action, the start or the end."""
+    last = len(lines) - 1
+    out, since = [], 1
+    for i, line in enumerate(lines):
+        since = 0 if line.outside else since + 1
+        out.append(min(since, last - i + 1))
+    for i, line in enumerate(lines):
+        if line.outside and (effect := _effect(lines, i)) is not None:
+            out[effect] = 0
+    return out
+
+
+def _effect(lines: Sequence[Line], action: int) -> int | None:
+    """Return the index of an action's first effect, preferring lines about the same object."""
+    about = lines[action].subject
+    after = [i for i in range(action + 1, min(action + FAR, len(lines))) if not lines[i].outside]
+    for i in after:
+        subject = lines[i].subject
+        if about and (
+            subject == about or subject.partition("/")[2].startswith(_dependent_prefix(about))
+        ):
+            return i
+    return after[0] if after else None
+
+
+def _dependent_prefix(subject: str) -> str:
+    """Return the name prefix of an object's dependents."""
+    return subject.partition("/")[2] + "-"

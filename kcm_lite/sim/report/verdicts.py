@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job, is_condition_true
 from kcm_lite.api.core import Pod, ReplicationController
@@ -12,11 +13,6 @@ from kcm_lite.controllers.deployment.limits import deployment_complete
 
 VERDICTS = ("complete", "progressing", "failing")
 FAILURES = frozenset({"ReplicaFailure"})
-
-
-def is_ready(obj: Any) -> bool:
-    """Report whether the Ready condition of a pod or node is True."""
-    return any(c.type == "Ready" and c.status == "True" for c in obj.status.conditions)
 
 
 def verdict_of(obj: Object | None) -> str | None:

@@ -11,10 +11,11 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.podchaos import evict, matching
+from kcm_lite.sim.faults._target import evict, matching_pods
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import (
     Check,
@@ -34,11 +35,9 @@ from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.input.manifests import live_owners
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
-from kcm_lite.sim.nodes.machines import node_object
-from kcm_lite.sim.nodes.podstatus import Seen
-from kcm_lite.sim.nodes.registration import report_node
+from kcm_lite.sim.nodes._podstatus import PodState
+from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.sim.scenario.drain import cordon, drain
 
 Args = Mapping[str, Any]
@@ -150,13 +149,13 @@ def _owned(do: Do) -> Do:
 # ---- pods
 
 
-def picked(cluster: Cluster, args: Args) -> list[Seen]:
+def picked(cluster: Cluster, args: Args) -> list[PodState]:
     """Return the pods that ``pick`` selects from those that match ``selector``.
 
     Raises:
         LookupError: No pod matches.
     """
-    pods = list(matching(cluster, args.get("selector", {}), _namespace(args)))
+    pods = list(matching_pods(cluster, args.get("selector", {}), _namespace(args)))
     match args["pick"]:
         case "oldest":
             chosen = pods[:1]

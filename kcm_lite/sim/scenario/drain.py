@@ -14,9 +14,9 @@ from kcm_lite.api.meta import DeleteOptions, controller_of, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.podchaos import evict
+from kcm_lite.sim.faults._target import evict
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.nodes.podstatus import Seen
+from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.trace import Note, Trace
 
 AGAIN = 5.0
@@ -102,7 +102,9 @@ def is_lone(pod: Pod) -> bool:
     return controller_of(pod) is None and not is_pod_terminal(pod)
 
 
-async def _empty(cluster: Cluster, job: Drain, pods: list[Seen], options: DeleteOptions) -> None:
+async def _empty(
+    cluster: Cluster, job: Drain, pods: list[PodState], options: DeleteOptions
+) -> None:
     """Evict the pods, and end the drain when the last one has been deleted."""
     if not pods:
         _end(cluster, job, "drained")
@@ -121,7 +123,7 @@ async def _empty(cluster: Cluster, job: Drain, pods: list[Seen], options: Delete
             await cluster.clock.sleep(AGAIN)
 
 
-def _evicted(cluster: Cluster, job: Drain, seen: Seen, options: DeleteOptions) -> bool:
+def _evicted(cluster: Cluster, job: Drain, seen: PodState, options: DeleteOptions) -> bool:
     """Try to evict a pod. Return False if the eviction should be retried."""
     meta = seen.pod.metadata
     what = f'error when evicting pods/"{meta.name}" -n "{meta.namespace}"'

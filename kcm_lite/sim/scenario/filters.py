@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.controllers.context import CONTROLLERS
@@ -23,7 +24,6 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import check_kind
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 
 PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")

@@ -16,7 +16,7 @@ from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.manifests import Inert, live_owners
-from kcm_lite.sim.nodes.podstatus import Seen
+from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._cluster import cluster_arguments
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
@@ -170,7 +170,7 @@ def has_converged(cluster: Cluster) -> bool:
     return all(is_job_finished(j) and j.spec.ttl_seconds_after_finished is None for j in jobs)
 
 
-def is_leaving(cluster: Cluster, seen: Seen) -> bool:
+def is_leaving(cluster: Cluster, seen: PodState) -> bool:
     """Return whether a pod is terminating, or is on a failed or tainted node that it must leave."""
     spec = seen.pod.spec
     if seen.deleting or not spec.node_name or is_pod_terminal(seen.pod):

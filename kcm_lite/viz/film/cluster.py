@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from kcm_lite.api._conditions import has_condition, is_ready
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import controller_of
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite, Delivery, Note, Record, SyncStart, Trace
 from kcm_lite.viz.film.beats import Change, Draft, Way, absorb, drop, fold, gather, mark, put
 from kcm_lite.viz.frames import pod_state
@@ -225,7 +225,7 @@ def _deployment(w: ApiWrite, d: Deployment, sender: str) -> Iterator[Draft]:
 
 def is_stuck(d: Deployment) -> bool:
     """Whether a rollout has exceeded its progress deadline."""
-    return any(c.type == "Progressing" and c.status == "False" for c in d.status.conditions)
+    return has_condition(d, "Progressing", "False")
 
 
 def tag_of(obj: Pod | ReplicaSet | Deployment) -> str:

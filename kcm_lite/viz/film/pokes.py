@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CrashManager, NodeDeath
+from kcm_lite.viz.film._narration import Narration, narrate
 from kcm_lite.viz.film.beats import Beat, Run, put
 from kcm_lite.viz.film.cluster import drafts_of
-from kcm_lite.viz.film.tell import Words, tell
 
 DEADLINE = 30
 SHOP = f"""
@@ -131,6 +131,6 @@ def record(poke: Poke, seed: int = 4) -> Run:
     picture, drafts = drafts_of(cluster.trace, start)
     picture.append(put("user", "command", poke.command, "command"))
     label = " ".join(poke.command.split()[1:3]).removesuffix(" deploy/shop")
-    beats = tell(drafts, Words(label, poke.first))
+    beats = narrate(drafts, Narration(label, poke.first))
     beats.append(Beat(beats[-1].t, 5.0, poke.last))
     return Run(poke.id, poke.title, picture, beats)

@@ -8,36 +8,36 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.trace import QueueOp
+from kcm_lite.viz.film._narration import Narration, display_time
 from kcm_lite.viz.film.beats import Beat, Change, Flight, Way, drop, put
-from kcm_lite.viz.film.tell import Words, hold
 
 STEPS = {
-    "new": Words(
+    "new": Narration(
         "{key}",
         "An event arrives for {key}. The key is marked dirty and enqueued.",
         "{key} is marked dirty and enqueued.",
     ),
-    "known": Words(
+    "known": Narration(
         "{key}",
         "Another event arrives for {key}. It is already dirty, so one sync will cover both.",
         "{key} is already dirty, so nothing changes.",
     ),
-    "held": Words(
+    "held": Narration(
         "{key}",
         "An event arrives while {key} is being processed. It is marked dirty but not enqueued.",
         "{key} is marked dirty while it is being processed.",
     ),
-    "get": Words(
+    "get": Narration(
         "{key}",
         "A worker takes {key}. It is no longer dirty, because this sync sees every change so far.",
         "A worker takes {key}.",
     ),
-    "done": Words(
+    "done": Narration(
         "{key}",
         "The worker finishes {key}. No event arrived during the sync, so it is not requeued.",
         "The worker finishes {key}.",
     ),
-    "again": Words(
+    "again": Narration(
         "{key}",
         "The worker finishes {key}. The key became dirty during the sync, so it is requeued now.",
         "The worker finishes {key}, and the key is requeued.",
@@ -69,7 +69,7 @@ def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:
         say = (words.later if kind in told else words.first).format(key=key)
         ways, changes = _moves(kind, key)
         flights = [Flight(way, words.label.format(key=key)) for way in ways]
-        yield Beat(step.t, hold(say, 1, new=kind not in told), say, flights, changes)
+        yield Beat(step.t, display_time(say, 1, new=kind not in told), say, flights, changes)
         told.add(kind)
 
 

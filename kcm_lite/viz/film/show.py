@@ -12,12 +12,12 @@ Film of A new shop: 8 steps
 from __future__ import annotations
 
 from kcm_lite.trace import QueueOp, Trace
+from kcm_lite.viz.film._narration import Narration, narrate
 from kcm_lite.viz.film.beats import Run
 from kcm_lite.viz.film.cluster import drafts_of
 from kcm_lite.viz.film.page import Film
 from kcm_lite.viz.film.pokes import POKES, record
 from kcm_lite.viz.film.queue import beats_of
-from kcm_lite.viz.film.tell import Words, tell
 
 CLUSTER = "Animation of a cluster: your command, the API server, controllers, nodes and pods"
 
@@ -45,7 +45,9 @@ def whole_cluster(
     """
     picture, drafts = drafts_of(trace, start)
     return Film(
-        [Run("run", title, picture, tell(drafts, Words("change", first)))], "cluster", CLUSTER
+        [Run("run", title, picture, narrate(drafts, Narration("change", first)))],
+        "cluster",
+        CLUSTER,
     )
 
 

@@ -6,18 +6,16 @@ import re
 from typing import NamedTuple
 
 from kcm_lite.api.core import Container, PodSpec
-from kcm_lite.sim.nodes.probes import PERIOD as PERIOD  # both re-exported for compatibility
-from kcm_lite.sim.nodes.probes import ready_delay as ready_delay
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
-HELPER = re.compile(
+SIDECAR_NAME = re.compile(
     r"(?:^|[^a-z])(?:proxy|sidecar|envoy|agent|exporter|collector|tunnel|daprd|fluentd?|filebeat|"
     r"promtail|vector|shipper)(?:[^a-z]|$)"
 )
 """Matches the names of typical sidecars, which run until they are terminated."""
 
 
-class Ending(NamedTuple):
+class ScheduledExit(NamedTuple):
     """A group of containers that exit together. Groups sort by exit time."""
 
     due: float
@@ -25,14 +23,16 @@ class Ending(NamedTuple):
     exit: Exit
 
 
-def endings(spec: PodSpec, behaviour: Behaviour, start: float) -> list[Ending]:
+def scheduled_exits(spec: PodSpec, behaviour: Behaviour, start: float) -> list[ScheduledExit]:
     """Return the scheduled exits of a pod's containers, given their start time."""
     together: dict[Exit, list[str]] = {}
     for container in spec.containers:
         end = behaviour.exits.get(container.name, behaviour.exit)
         if end is not None:
             together.setdefault(end, []).append(container.name)
-    return sorted(Ending(start + end.after, tuple(names), end) for end, names in together.items())
+    return sorted(
+        ScheduledExit(start + end.after, tuple(names), end) for end, names in together.items()
+    )
 
 
 def is_sidecar(container: Container) -> bool:
@@ -45,10 +45,10 @@ def helpers(spec: PodSpec) -> tuple[str, ...]:
 
     If every container looks like a sidecar, the result is empty.
     """
-    found = tuple(c.name for c in spec.containers if _is_helper(c))
+    found = tuple(c.name for c in spec.containers if _looks_like_sidecar(c))
     return found if len(found) < len(spec.containers) else ()
 
 
-def _is_helper(container: Container) -> bool:
+def _looks_like_sidecar(container: Container) -> bool:
     image = container.image.rpartition("/")[2].partition(":")[0]
-    return any(HELPER.search(text.lower()) for text in (container.name, image))
+    return any(SIDECAR_NAME.search(text.lower()) for text in (container.name, image))

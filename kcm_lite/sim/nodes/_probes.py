@@ -13,7 +13,7 @@ from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.memo import by_identity
 
 PERIOD = 10  # the default periodSeconds
-WAYS = ("exec", "grpc", "httpGet", "tcpSocket")  # probe handlers
+PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")  # probe handlers
 
 
 def ready_delay(spec: PodSpec, alone: float) -> float:
@@ -28,30 +28,32 @@ def ready_delay(spec: PodSpec, alone: float) -> float:
 
 @by_identity  # pods of one template share their containers, even across nodes
 def _slowest(containers: tuple[Container, ...], alone: float) -> float:
-    return max((_probed(c.extra, alone) for c in containers), default=alone)
+    return max((_container_ready_time(c.extra, alone) for c in containers), default=alone)
 
 
-def _probed(container: Mapping[str, Any], alone: float) -> float:
+def _container_ready_time(container: Mapping[str, Any], alone: float) -> float:
     """Return the time at which a container passes its startup and readiness probes."""
     started = container.get("startupProbe")
     if started is not None:
-        alone = _found(started, alone)
+        alone = _probe_pass_time(started, alone)
     probe = container.get("readinessProbe")
     if probe is None:
         return alone
     if started is not None and alone >= _number(probe, "initialDelaySeconds", 0):
-        return alone + _repeats(probe)  # readiness is probed as soon as the startup probe passes
-    return _found(probe, alone)
+        return alone + _success_threshold_delay(
+            probe
+        )  # readiness is probed as soon as the startup probe passes
+    return _probe_pass_time(probe, alone)
 
 
-def _found(probe: Mapping[str, Any], when: float) -> float:
+def _probe_pass_time(probe: Mapping[str, Any], when: float) -> float:
     """Return when a periodic probe passes, if the application responds from ``when`` on."""
     period = _period(probe)
     earliest = max(when, _number(probe, "initialDelaySeconds", 0))
-    return math.ceil(earliest / period) * period + _repeats(probe)
+    return math.ceil(earliest / period) * period + _success_threshold_delay(probe)
 
 
-def _repeats(probe: Mapping[str, Any]) -> float:
+def _success_threshold_delay(probe: Mapping[str, Any]) -> float:
     """Return the extra time needed to reach ``successThreshold``."""
     period = _period(probe)
     return max(_number(probe, "successThreshold", 1) - 1, 0) * period
@@ -67,7 +69,7 @@ def _period(probe: Mapping[str, Any]) -> int:
 
 
 @by_identity
-def impatience(spec: PodSpec, alone: float) -> str:
+def fatal_probe(spec: PodSpec, alone: float) -> str:
     """Describe a probe that always kills its container during startup, or return an empty string.
 
     A liveness probe is considered only if it has the same handler as the readiness probe, because
@@ -82,7 +84,9 @@ def impatience(spec: PodSpec, alone: float) -> str:
             container.extra.get(f"{kind}Probe") for kind in ("startup", "liveness")
         )
         name, probe = ("startup", startup) if startup else ("liveness", liveness)
-        if not probe or (not startup and not _same(probe, container.extra.get("readinessProbe"))):
+        if not probe or (
+            not startup and not _same_handler(probe, container.extra.get("readinessProbe"))
+        ):
             continue
         patience = (_number(probe, "failureThreshold", 3) or 3) * _period(probe)
         patience += _number(probe, "initialDelaySeconds", 0)
@@ -94,6 +98,6 @@ def impatience(spec: PodSpec, alone: float) -> str:
     return ""
 
 
-def _same(probe: Mapping[str, Any], other: Mapping[str, Any] | None) -> bool:
+def _same_handler(probe: Mapping[str, Any], other: Mapping[str, Any] | None) -> bool:
     """Return whether two probes have the same handler."""
-    return other is not None and all(probe.get(way) == other.get(way) for way in WAYS)
+    return other is not None and all(probe.get(way) == other.get(way) for way in PROBE_HANDLERS)

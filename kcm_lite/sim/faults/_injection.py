@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+from asyncio import TimerHandle
 from collections.abc import Callable
 from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
+from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE
+from kcm_lite.apiserver.admission import NOT_READY, UNREACHABLE
 from kcm_lite.apiserver.registry import conflict
+from kcm_lite.controllers.nodelifecycle.types import Settings
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.faults import types as faults
-from kcm_lite.sim.faults.nodedeath import die
-from kcm_lite.sim.faults.podchaos import hit, hittable
+from kcm_lite.sim.faults._target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
-from kcm_lite.sim.faults.target import Parts
+from kcm_lite.sim.faults.types import NodeDeath
 from kcm_lite.sim.faults.wire import Fate, WatchRule
 from kcm_lite.sim.input.chance import draw
 from kcm_lite.sim.input.check import BadInput, Problem
@@ -34,7 +38,7 @@ End = float | None
 """The time at which a fault ends, or None if it never does."""
 
 
-class Harm:
+class ActiveFault:
     """The runtime state of an injected fault.
 
     Attributes:
@@ -44,7 +48,7 @@ class Harm:
         plans: The fault's pending timers and tasks.
     """
 
-    def __init__(self, cluster: Parts, fault: faults.Fault, number: int) -> None:
+    def __init__(self, cluster: FaultTarget, fault: faults.Fault, number: int) -> None:
         self.cluster, self.fault, self.number = cluster, fault, number
         self.plans: list[asyncio.TimerHandle | asyncio.Task[Any]] = []
 
@@ -73,10 +77,10 @@ class Injection:
         begun: The faults that have started.
     """
 
-    def __init__(self, cluster: Parts, seed: int) -> None:
+    def __init__(self, cluster: FaultTarget, seed: int) -> None:
         self.cluster, self.seed = cluster, seed
         self.count = self.waiting = 0
-        self.begun: list[Harm] = []
+        self.begun: list[ActiveFault] = []
 
     @property
     def busy(self) -> bool:
@@ -96,7 +100,7 @@ class Injection:
             text = f"got {over:g}, but the current time is already {cluster.now:g}"
             raise BadInput([Problem("until", text)])
         self.count += 1
-        harm = Harm(cluster, fault, self.count)
+        harm = ActiveFault(cluster, fault, self.count)
         rng = Random(f"{self.seed}/fault/{self.count}")
         self.waiting += 1
         if fault.after_write is not None:
@@ -106,7 +110,7 @@ class Injection:
         else:
             self._begin(harm, rng)
 
-    def _begin(self, harm: Harm, rng: Random) -> None:
+    def _begin(self, harm: ActiveFault, rng: Random) -> None:
         self.waiting -= 1
         self.begun.append(harm)
         fault, now = harm.fault, self.cluster.now
@@ -116,7 +120,7 @@ class Injection:
             harm.later(end - now, _end, harm, undo)
 
 
-def _end(harm: Harm, undo: Undo) -> None:
+def _end(harm: ActiveFault, undo: Undo) -> None:
     undo()
     harm.note(f"{harm.fault.fault} ended", over=True)
 
@@ -126,7 +130,7 @@ def chance(rate: float, rng: Random) -> bool:
     return rate == 1 or rng.random() < rate
 
 
-def standing(rules: list[T], rule: T) -> Undo:
+def add_rule(rules: list[T], rule: T) -> Undo:
     """Add a rule, and return a function that removes it."""
     rules.append(rule)
     return lambda: rules.remove(rule)
@@ -137,12 +141,12 @@ def watches_of(resource: str | None) -> WatchRule:
     return lambda kind: not resource or BY_TYPE[kind].name == resource
 
 
-def until(end: End) -> str:
+def format_end(end: End) -> str:
     """Format a fault's end time for the trace."""
     return "" if end is None else f" until {stamp(end)}"
 
 
-def what(resource: str | None) -> str:
+def format_resource(resource: str | None) -> str:
     """Format the affected resource for the trace."""
     return f"for {resource}" if resource else "for all resources"
 
@@ -150,7 +154,7 @@ def what(resource: str | None) -> str:
 # ---- calls
 
 
-def concerns(fault: faults.CallError | faults.Latency, request: Request) -> bool:
+def applies_to(fault: faults.CallError | faults.Latency, request: Request) -> bool:
     """Return whether a fault applies to a request."""
     return (
         (not fault.resource or BY_TYPE[request.type].name == fault.resource)
@@ -182,13 +186,13 @@ def fate_of(fault: faults.CallError, request: Request) -> Fate:
             return Fate(ServerTimeout(HTTP_TIMEOUT), done, fault.after)
 
 
-def call_error(harm: Harm, fault: faults.CallError, rng: Random, end: End) -> Undo:
+def call_error(harm: ActiveFault, fault: faults.CallError, rng: Random, end: End) -> Undo:
     """Make matching requests fail."""
     left = fault.times
 
     def judge(request: Request) -> Fate | None:
         nonlocal left
-        if left == 0 or not concerns(fault, request):
+        if left == 0 or not applies_to(fault, request):
             return None
         if fault.error == "conflict" and request.verb not in CHANGING:
             return None
@@ -200,26 +204,26 @@ def call_error(harm: Harm, fault: faults.CallError, rng: Random, end: End) -> Un
         harm.note(text, error=fault.error, agent=request.agent, name=request.name)
         return fate_of(fault, request)
 
-    return standing(harm.cluster.transport.failing, judge)
+    return add_rule(harm.cluster.transport.failing, judge)
 
 
-def latency(harm: Harm, fault: faults.Latency, rng: Random, end: End) -> Undo:
+def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> Undo:
     """Change the latency of requests and watch events."""
     wire, undo = harm.cluster.transport, list[Undo]()
     if (call := fault.call) is not None:
 
         def call_time(request: Request) -> float | None:
-            return draw(call, rng) if concerns(fault, request) else None
+            return draw(call, rng) if applies_to(fault, request) else None
 
-        undo.append(standing(wire.call_times, call_time))
+        undo.append(add_rule(wire.call_times, call_time))
     if (way := fault.watch) is not None:
         mine = watches_of(fault.resource)
 
         def watch_time(kind: type[Object]) -> float:
             return max(0.0, draw(way, rng) - wire.latency.watch) if mine(kind) else 0.0
 
-        undo.append(standing(wire.watch_times, watch_time))
-    harm.note(f"latency changes {what(fault.resource)}{until(end)}")
+        undo.append(add_rule(wire.watch_times, watch_time))
+    harm.note(f"latency changes {format_resource(fault.resource)}{format_end(end)}")
 
     def undo_all() -> None:
         for act in undo:
@@ -231,18 +235,18 @@ def latency(harm: Harm, fault: faults.Latency, rng: Random, end: End) -> Undo:
 # ---- watches
 
 
-def watch_lag(harm: Harm, fault: faults.WatchLag, rng: Random, end: End) -> Undo:
+def watch_lag(harm: ActiveFault, fault: faults.WatchLag, rng: Random, end: End) -> Undo:
     """Delay watch events."""
     mine = watches_of(fault.resource)
 
     def late(kind: type[Object]) -> float:
         return draw(fault.seconds, rng) if mine(kind) else 0.0
 
-    harm.note(f"watches {what(fault.resource)} lag behind{until(end)}")
-    return standing(harm.cluster.transport.watch_times, late)
+    harm.note(f"watches {format_resource(fault.resource)} lag behind{format_end(end)}")
+    return add_rule(harm.cluster.transport.watch_times, late)
 
 
-def stall_watch(harm: Harm, fault: faults.StallWatch, rng: Random, end: End) -> Undo:
+def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: End) -> Undo:
     """Hold back watch events until the fault ends."""
     mine, clock = watches_of(fault.resource), harm.cluster.clock
     assert end is not None
@@ -250,44 +254,48 @@ def stall_watch(harm: Harm, fault: faults.StallWatch, rng: Random, end: End) -> 
     def held(kind: type[Object]) -> float:
         return end - clock.time() if mine(kind) else 0.0
 
-    harm.note(f"watches {what(fault.resource)} are stalled{until(end)}")
-    return standing(harm.cluster.transport.watch_times, held)
+    harm.note(f"watches {format_resource(fault.resource)} are stalled{format_end(end)}")
+    return add_rule(harm.cluster.transport.watch_times, held)
 
 
-def drop_watch(harm: Harm, fault: faults.DropWatch, rng: Random, end: End) -> Undo | None:
+def drop_watch(harm: ActiveFault, fault: faults.DropWatch, rng: Random, end: End) -> Undo | None:
     """Close open watch connections."""
     wire, mine = harm.cluster.transport, watches_of(fault.resource)
     broken = wire.break_watches(mine, expired=fault.expired)
     many = "1 watch" if broken == 1 else f"{broken} watches"
     gone = "; the resourceVersion has expired" if fault.expired else ""
-    refused = f"; new watches are refused{until(end)}" if end is not None else ""
-    harm.note(f"dropped {many} {what(fault.resource)}{gone}{refused}", broken=broken)
-    return None if end is None else standing(wire.refusing, mine)
+    refused = f"; new watches are refused{format_end(end)}" if end is not None else ""
+    harm.note(f"dropped {many} {format_resource(fault.resource)}{gone}{refused}", broken=broken)
+    return None if end is None else add_rule(wire.refusing, mine)
 
 
-def duplicate_events(harm: Harm, fault: faults.DuplicateEvents, rng: Random, end: End) -> Undo:
+def duplicate_events(
+    harm: ActiveFault, fault: faults.DuplicateEvents, rng: Random, end: End
+) -> Undo:
     """Deliver watch events twice."""
     mine = watches_of(fault.resource)
-    harm.note(f"watch events {what(fault.resource)} are delivered twice{until(end)}")
+    harm.note(
+        f"watch events {format_resource(fault.resource)} are delivered twice{format_end(end)}"
+    )
     rules = harm.cluster.transport.doubling
-    return standing(rules, lambda kind: mine(kind) and chance(fault.rate, rng))
+    return add_rule(rules, lambda kind: mine(kind) and chance(fault.rate, rng))
 
 
 # ---- the manager
 
 
-def stale_cache(harm: Harm, fault: faults.StaleCache, rng: Random, end: End) -> Undo:
+def stale_cache(harm: ActiveFault, fault: faults.StaleCache, rng: Random, end: End) -> Undo:
     """Make newly started managers read from a lagging API server replica."""
     cluster, store = harm.cluster, harm.cluster.server.store
     version = version_at(store, cluster.trace.records, cluster.now - fault.behind) - fault.versions
     version = max(version, 1)
     assert end is not None
     text = f"new managers read from an API server that is {store.revision - version} changes"
-    harm.note(f"{text} behind{until(end)}", version=version)
-    return standing(cluster.manager.ways, lambda: OlderReplica(cluster.transport, version, end))
+    harm.note(f"{text} behind{format_end(end)}", version=version)
+    return add_rule(cluster.manager.ways, lambda: OlderReplica(cluster.transport, version, end))
 
 
-def crash_manager(harm: Harm, fault: faults.CrashManager, rng: Random, end: End) -> None:
+def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, end: End) -> None:
     """Kill the manager, and schedule its restart if there is one."""
     manager = harm.cluster.manager
     if not manager.alive:
@@ -301,14 +309,14 @@ def crash_manager(harm: Harm, fault: faults.CrashManager, rng: Random, end: End)
         harm.later(back, restart, harm)
 
 
-def restart(harm: Harm) -> None:
+def restart(harm: ActiveFault) -> None:
     """Start the manager unless it is already running."""
     if not harm.cluster.manager.alive:
         harm.note("the manager starts", over=True)
         harm.cluster.manager.start()
 
 
-def lose_lease(harm: Harm, fault: faults.LoseLease, rng: Random, end: End) -> None:
+def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End) -> None:
     """Fail over to a new manager."""
     manager = harm.cluster.manager
     if not manager.alive:
@@ -333,38 +341,38 @@ def lose_lease(harm: Harm, fault: faults.LoseLease, rng: Random, end: End) -> No
         harm.later(later + fault.overlap, stop)
 
 
-def clock_skew(harm: Harm, fault: faults.ClockSkew, rng: Random, end: End) -> Undo:
+def clock_skew(harm: ActiveFault, fault: faults.ClockSkew, rng: Random, end: End) -> Undo:
     """Shift the manager's wall clock."""
     manager = harm.cluster.manager
     manager.set_ahead(manager.ahead + fault.ahead)
     side = "ahead" if fault.ahead >= 0 else "behind"
-    harm.note(f"the manager's clock is {abs(fault.ahead):g} s {side}{until(end)}")
+    harm.note(f"the manager's clock is {abs(fault.ahead):g} s {side}{format_end(end)}")
     return lambda: manager.set_ahead(manager.ahead - fault.ahead)
 
 
 # ---- nodes and pods
 
 
-def node_death(harm: Harm, fault: faults.NodeDeath, rng: Random, end: End) -> None:
+def node_death(harm: ActiveFault, fault: faults.NodeDeath, rng: Random, end: End) -> None:
     """Simulate a node failure."""
     name = harm.cluster.machines.named(fault.node)
     node = fault.node if name == f"node-{fault.node}" else name
-    die(harm.cluster, fault, partial(harm.note, node=node), harm.later)
+    fail_node(harm.cluster, fault, partial(harm.note, node=node), harm.later)
 
 
-def pod_chaos(harm: Harm, fault: faults.PodChaos, rng: Random, end: End) -> Undo:
+def pod_chaos(harm: ActiveFault, fault: faults.PodChaos, rng: Random, end: End) -> Undo:
     """Disrupt randomly chosen pods."""
 
     async def strike() -> None:
         while True:
             await harm.cluster.clock.sleep(draw(fault.every, rng), background=True)
-            if victims := list(hittable(harm.cluster, fault.selector or {}, fault.namespace)):
+            if victims := list(running_pods(harm.cluster, fault.selector or {}, fault.namespace)):
                 seen = rng.choice(victims)
                 name = seen.pod.metadata.name
                 harm.note(f"Pod/{name}: {fault.effect}", pod=name)
-                hit(harm.cluster, seen, fault.effect)
+                disrupt_pod(harm.cluster, seen, fault.effect)
 
-    harm.note(f"random pod faults: {fault.effect}{until(end)}")
+    harm.note(f"random pod faults: {fault.effect}{format_end(end)}")
     task = harm.cluster.clock.spawn(strike(), name="pod chaos")
     harm.plans.append(task)
 
@@ -390,3 +398,61 @@ BEGIN: dict[type[faults.Fault], Callable[..., Undo | None]] = {
     faults.PodChaos: pod_chaos,
 }
 """The function that starts each type of fault. It may return a function that ends the fault."""
+
+
+# ---- node failure
+
+
+NODE_LIFECYCLE_DEFAULTS = Settings()
+NODE_FAILURE_TAINTS = frozenset({NOT_READY.key, UNREACHABLE.key})
+
+
+def fail_node(
+    cluster: FaultTarget,
+    fault: NodeDeath,
+    note: Callable[..., None],
+    later: Callable[..., TimerHandle],
+) -> None:
+    """Stop a node's kubelet, and schedule its recovery if the fault has one.
+
+    The controllers do the rest: the node lifecycle controller detects the missing heartbeats and
+    taints the node, and the taint eviction controller deletes its pods when their tolerations
+    expire. Those pods remain Terminating until the node recovers or is deleted.
+    """
+    name = cluster.machines.named(fault.node)
+    machine = cluster.machines.by_name.get(name)
+    if machine is None or machine.frozen:
+        note(f"Node/{name} does not exist or has already failed")
+        return
+    note(f"Node/{name} dies")
+    kubelets, grace = cluster.kubelets, NODE_LIFECYCLE_DEFAULTS.monitor_grace_period
+    if fault.detected_after == grace:
+        kubelets.fall_silent(name)
+    else:  # shift the last heartbeat so that the failure is detected at the requested time
+        last = cluster.now + fault.detected_after - grace - NODE_LIFECYCLE_DEFAULTS.monitor_period
+        kubelets.fall_silent(name, last)
+    if (stay := fault.evicted_after - fault.detected_after) != NOT_READY.toleration_seconds:
+        _set_toleration_seconds(cluster, name, round(stay))
+
+    def come_back() -> None:
+        note(f"Node/{name} is back", over=True)
+        if name in cluster.machines.by_name:
+            cluster.kubelets.resume(name)
+
+    if fault.return_after is not None:
+        later(fault.return_after, come_back)
+
+
+def _set_toleration_seconds(cluster: FaultTarget, name: str, seconds: int) -> None:
+    """Override how long a node's pods tolerate the not-ready and unreachable taints."""
+    for seen in list(cluster.kubelets.pods.values()):
+        spec = seen.pod.spec
+        if spec.node_name == name and is_pod_active(seen.pod):
+            tolerations = tuple(
+                replace(t, toleration_seconds=seconds)
+                if t.key in NODE_FAILURE_TAINTS and t.toleration_seconds is not None
+                else t
+                for t in spec.tolerations
+            )
+            pod: Pod = replace(seen.pod, spec=replace(spec, tolerations=tolerations))
+            cluster.server.update(pod, agent="cluster")

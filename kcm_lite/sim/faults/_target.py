@@ -1,22 +1,49 @@
-"""Select and disrupt pods, for pod actions and the ``podChaos`` fault."""
+"""How faults and scenario actions access a cluster, and select and disrupt its pods."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from typing import Protocol
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.api.request import Request
-from kcm_lite.sim.faults.target import Parts
-from kcm_lite.sim.nodes.podstatus import Seen
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.clock import VirtualClock
+from kcm_lite.sim.faults.process import ManagerProcess
+from kcm_lite.sim.faults.wire import FaultyWire
+from kcm_lite.sim.nodes._podstatus import PodState
+from kcm_lite.sim.nodes.kubelet import Kubelets
+from kcm_lite.sim.nodes.machines import Machines
+from kcm_lite.trace import Trace
+
+
+class FaultTarget(Protocol):
+    """The components of a `kcm_lite.sim.cluster.Cluster` that faults use."""
+
+    namespace: str
+    clock: VirtualClock
+    trace: Trace
+    server: APIServer
+    machines: Machines
+    kubelets: Kubelets
+    transport: FaultyWire
+    manager: ManagerProcess
+
+    @property
+    def now(self) -> float:
+        """Seconds since the start."""
+
 
 CHAOS = "chaos"
 """The user agent with which ``podChaos`` deletes and evicts pods."""
 
 
-def matching(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -> Iterator[Seen]:
+def matching_pods(
+    cluster: FaultTarget, selector: Mapping[str, str], namespace: str = ""
+) -> Iterator[PodState]:
     """Yield the pods that match a selector, in creation order.
 
     Args:
@@ -31,15 +58,17 @@ def matching(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -
             yield seen
 
 
-def hittable(cluster: Parts, selector: Mapping[str, str], namespace: str = "") -> Iterator[Seen]:
+def running_pods(
+    cluster: FaultTarget, selector: Mapping[str, str], namespace: str = ""
+) -> Iterator[PodState]:
     """Yield the matching pods that are running and not terminating."""
-    for seen in matching(cluster, selector, namespace):
+    for seen in matching_pods(cluster, selector, namespace):
         if seen.started is not None and not seen.done and not seen.deleting:
             yield seen
 
 
 def evict(
-    cluster: Parts, seen: Seen, agent: str = "user", options: DeleteOptions | None = None
+    cluster: FaultTarget, seen: PodState, agent: str = "user", options: DeleteOptions | None = None
 ) -> None:
     """Evict a pod.
 
@@ -60,7 +89,7 @@ def evict(
     )
 
 
-def hit(cluster: Parts, seen: Seen, effect: str) -> None:
+def disrupt_pod(cluster: FaultTarget, seen: PodState, effect: str) -> None:
     """Apply a ``podChaos`` effect to a pod."""
     meta = seen.pod.metadata
     match effect:

@@ -10,16 +10,15 @@ import msgspec
 
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.core import Node, Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite
 
 LAG = 0.1  # tolerated cache staleness, in seconds
 
 
-class Limits(msgspec.Struct):
+class PodCountBounds(msgspec.Struct):
     """Bounds on an object's active pod count, allowing for scaling that is in progress.
 
     A running sync keeps using the replica count that it read. A new bound therefore takes effect
@@ -46,7 +45,7 @@ class Limits(msgspec.Struct):
         return max(self.most, self.before[0]), min(self.least, self.before[1])
 
 
-class World(msgspec.Struct):
+class ClusterState(msgspec.Struct):
     """The cluster state just before the write that is being checked.
 
     Attributes:
@@ -63,7 +62,7 @@ class World(msgspec.Struct):
 
     objects: dict[str, Object] = {}
     pods: dict[str, dict[str, float | None]] = {}
-    limits: dict[str, Limits] = {}
+    limits: dict[str, PodCountBounds] = {}
     counted: set[str] = set()
     ended: dict[str, float] = {}
     left: dict[str, float] = {}
@@ -80,11 +79,18 @@ class World(msgspec.Struct):
         return len(self.pods.get(uid, ()))
 
 
-Rule = Callable[[World, ApiWrite], Iterator[tuple[Object, str]]]
+Rule = Callable[[ClusterState, ApiWrite], Iterator[tuple[Object, str]]]
 """An invariant check, which yields an (object, message) pair for each violation in a write."""
 
 
-def apply(world: World, w: ApiWrite) -> None:
+def is_ready(obj: Object | None) -> bool:
+    """Return whether an object is a ready pod or node."""
+    # Not the controllers' lookup, because a bug in it would then go unnoticed.
+    conditions = obj.status.conditions if isinstance(obj, Pod | Node) else ()
+    return any(c.type == "Ready" and c.status == "True" for c in conditions)
+
+
+def apply_write(world: ClusterState, w: ApiWrite) -> None:
     """Update the tracked state with a write."""
     obj: Any = w.new if w.new is not None else w.old
     uid = obj.metadata.uid
@@ -97,10 +103,10 @@ def apply(world: World, w: ApiWrite) -> None:
     if isinstance(obj, Pod):
         _apply_pod(world, w, obj)
     elif isinstance(obj, ReplicaSet | ReplicationController | Job):
-        _note(world, w.t, uid)
+        _update_bounds(world, w.t, uid)
 
 
-def _apply_pod(world: World, w: ApiWrite, pod: Pod) -> None:
+def _apply_pod(world: ClusterState, w: ApiWrite, pod: Pod) -> None:
     uid = pod.metadata.uid
     if is_pod_terminal(pod):
         world.ended.setdefault(uid, w.t)
@@ -110,17 +116,17 @@ def _apply_pod(world: World, w: ApiWrite, pod: Pod) -> None:
     since = None
     if before is not None:
         since = world.pods.get(before.uid, {}).pop(uid, None)
-        _note(world, w.t, before.uid)
+        _update_bounds(world, w.t, before.uid)
     if after is not None and w.new is not None and is_pod_active(pod):
         ready = (since if since is not None else w.t) if is_ready(pod) else None
         world.pods.setdefault(after.uid, {})[uid] = ready
     elif before is not None:
         world.left[before.uid] = w.t
     if after is not None:
-        _note(world, w.t, after.uid)
+        _update_bounds(world, w.t, after.uid)
 
 
-def _note(world: World, t: float, uid: str) -> None:
+def _update_bounds(world: ClusterState, t: float, uid: str) -> None:
     obj: Any = world.objects.get(uid)
     if isinstance(obj, Job):
         number = 0 if obj.spec.suspend else obj.spec.parallelism or 0
@@ -128,4 +134,4 @@ def _note(world: World, t: float, uid: str) -> None:
         number = obj.spec.replicas or 0
     else:
         return
-    world.limits.setdefault(uid, Limits()).note(t, number, world.active(uid))
+    world.limits.setdefault(uid, PodCountBounds()).note(t, number, world.active(uid))

@@ -14,10 +14,10 @@ from kcm_lite.viz.film.beats import Beat, Change, Draft, Flight, drop, fold, put
 LONG = 20.0
 """The narration mentions gaps between messages that are longer than this many seconds."""
 SHORTEST = 1.2
-WORDS_A_SECOND = 4.5
+WORDS_PER_SECOND = 4.5
 
 
-class Words(NamedTuple):
+class Narration(NamedTuple):
     """The label and narration for one kind of step.
 
     Attributes:
@@ -34,83 +34,85 @@ class Words(NamedTuple):
 
 
 KINDS = {
-    "wake": Words(
+    "wake": Narration(
         "{news}",
         "A watch event updates the cache and enqueues a key. A worker takes the key.",
         "The {lane} controller starts another sync.",
         "news",
     ),
-    "create": Words(
+    "create": Narration(
         "create {pods}",
         "The {who} controller finds {had} of {size} desired pods and creates {pods}.",
         "The {who} controller creates {pods}.",
         "unscheduled",
     ),
-    "spawn": Words("create {pods}", "The {who} controller creates {pods}.", tone="unscheduled"),
-    "delete": Words(
+    "spawn": Narration("create {pods}", "The {who} controller creates {pods}.", tone="unscheduled"),
+    "delete": Narration(
         "delete {pods}",
         "The {who} controller finds more pods than desired and deletes {pods}.",
         "The {who} controller deletes {pods}.",
         "terminating",
     ),
-    "bind": Words(
+    "bind": Narration(
         "bind",
         "The scheduler assigns each new pod to a node.",
         "The scheduler assigns {pods}.",
         "pending",
     ),
-    "running": Words(
+    "running": Narration(
         "running",
         "The kubelet starts the container. The pod is running but not yet ready.",
         "{pods} started.",
         "running",
     ),
-    "ready": Words(
+    "ready": Narration(
         "ready", "The pod is ready and can serve traffic.", "{pods} became ready.", "ready"
     ),
-    "gone": Words(
+    "gone": Narration(
         "terminated",
         "The deleted pod has terminated and is removed.",
         "{pods} terminated.",
         "terminating",
     ),
-    "newset": Words(
+    "newset": Narration(
         "create ReplicaSet",
         "The Deployment controller creates a ReplicaSet for {tag}, starting with {pods_wanted}.",
     ),
-    "grow": Words("scale up to {size}", "The {tag} ReplicaSet is scaled up to {pods_wanted}."),
-    "shrink": Words(
+    "grow": Narration("scale up to {size}", "The {tag} ReplicaSet is scaled up to {pods_wanted}."),
+    "shrink": Narration(
         "scale down to {size}", "The {tag} ReplicaSet is scaled down to {pods_wanted}."
     ),
-    "death": Words("", "The node fails. Until that is detected, its pods still count as ready."),
-    "back": Words("", "The node recovers."),
-    "lost": Words(
+    "death": Narration(
+        "", "The node fails. Until that is detected, its pods still count as ready."
+    ),
+    "back": Narration("", "The node recovers."),
+    "lost": Narration(
         "not ready",
         "The node has stopped sending heartbeats, so the node controller marks it not ready.",
         tone="failed",
     ),
-    "found": Words("ready", "The node is ready again.", tone="ready"),
-    "evict": Words(
+    "found": Narration("ready", "The node is ready again.", tone="ready"),
+    "evict": Narration(
         "delete {pods}",
         "The node has not recovered, so its pods are evicted and can be replaced.",
         tone="terminating",
     ),
-    "crash": Words("", "The controller manager crashes. Running pods keep serving traffic."),
-    "restart": Words(
+    "crash": Narration("", "The controller manager crashes. Running pods keep serving traffic."),
+    "restart": Narration(
         "list",
         "The controller manager restarts, lists all objects and resumes from the current state.",
         tone="news",
     ),
-    "stuck": Words(
+    "stuck": Narration(
         "no progress",
         "After {deadline} s without progress, the Deployment reports ProgressDeadlineExceeded.",
         tone="failed",
     ),
-    "failed": Words("failed", "A container has failed.", "{pods} failed.", "failed"),
-    "succeeded": Words(
+    "failed": Narration("failed", "A container has failed.", "{pods} failed.", "failed"),
+    "succeeded": Narration(
         "succeeded", "A container has exited successfully.", "{pods} succeeded.", "ready"
     ),
-    "unset": Words("delete ReplicaSet", "An old ReplicaSet is deleted."),
+    "unset": Narration("delete ReplicaSet", "An old ReplicaSet is deleted."),
 }
 LANES = {"deployment": "Deployment", "replicaset": "ReplicaSet", "nodes": "node"}
 
@@ -120,7 +122,7 @@ def pods(n: int) -> str:
     return f"{n} pod" if n == 1 else f"{n} pods"
 
 
-def tell(drafts: Iterable[Draft], command: Words) -> list[Beat]:
+def narrate(drafts: Iterable[Draft], command: Narration) -> list[Beat]:
     """Convert drafts to narrated animation steps.
 
     Args:
@@ -138,7 +140,7 @@ def tell(drafts: Iterable[Draft], command: Words) -> list[Beat]:
     return beats
 
 
-def _beat(draft: Draft, words: Words, *, new: bool) -> Beat:
+def _beat(draft: Draft, words: Narration, *, new: bool) -> Beat:
     n = len(draft.ways)
     facts = {"pods": pods(n), "lane": LANES.get(draft.about, ""), **draft.facts}
     facts |= {"size": draft.size, "pods_wanted": pods(draft.size)}
@@ -148,12 +150,12 @@ def _beat(draft: Draft, words: Words, *, new: bool) -> Beat:
     ]
     legs = max((len(way) - 1 for way in draft.ways), default=0)
     changes = fold([*draft.changes, *_keys(draft)])
-    return Beat(draft.t, hold(say, legs, new=new), say, flights, changes)
+    return Beat(draft.t, display_time(say, legs, new=new), say, flights, changes)
 
 
-def hold(say: str, legs: int, *, new: bool) -> float:
+def display_time(say: str, legs: int, *, new: bool) -> float:
     """Return how long to show a step, so that its messages arrive and new narration can be read."""
-    reading = len(say.split()) / WORDS_A_SECOND + 0.6 if new else 0.0
+    reading = len(say.split()) / WORDS_PER_SECOND + 0.6 if new else 0.0
     return round(max(SHORTEST, 0.45 * legs + 0.5, reading), 1)
 
 

@@ -24,7 +24,7 @@ from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.scheduling.hostports import HostPort
-from kcm_lite.sim.nodes.containers import Ending, is_sidecar
+from kcm_lite.sim.nodes._containers import ScheduledExit, is_sidecar
 from kcm_lite.sim.nodes.demands import NOTHING, Demands
 from kcm_lite.sim.nodes.profile import Behaviour
 
@@ -37,7 +37,7 @@ OWN_CONDITIONS = (
 )
 
 
-class Place:
+class NodeUsage:
     """The pods on a node and the resources that they use.
 
     Attributes:
@@ -49,7 +49,7 @@ class Place:
     __slots__ = ("pods", "ports", "taken")
 
     def __init__(self) -> None:
-        self.pods: dict[str, Seen] = {}
+        self.pods: dict[str, PodState] = {}
         self.taken: dict[str, int] = {}
         self.ports: list[HostPort] = []
 
@@ -57,7 +57,7 @@ class Place:
 NONE: Mapping[str, Any] = MappingProxyType({})
 
 
-class Seen(msgspec.Struct, eq=False):
+class PodState(msgspec.Struct, eq=False):
     """The scheduler's and kubelet's state for one pod."""
 
     pod: Pod  # the latest observed version
@@ -71,11 +71,11 @@ class Seen(msgspec.Struct, eq=False):
     running_since: datetime | None = None  # when the pod first started
     ready: bool = False
     ready_since: datetime | None = None  # when ``ready`` last changed
-    endings: Sequence[Ending] = ()  # pending container exits
+    endings: Sequence[ScheduledExit] = ()  # pending container exits
     ended: Mapping[str, ContainerState] = NONE  # containers that exited before the others
     restarted: Mapping[str, int] = NONE  # restart counts of individual containers
     demands: Demands = NOTHING  # scheduling requirements
-    place: Place | None = None  # the node on which the pod is counted
+    place: NodeUsage | None = None  # the node on which the pod is counted
     gone: bool = False  # removed from the API server
 
 
@@ -88,7 +88,9 @@ def _network(number: int) -> str:
     return f"10.{1 + number // 250}.{number % 250}."
 
 
-def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS) -> PodStatus:
+def started_status(
+    seen: PodState, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS
+) -> PodStatus:
     """Return the status of a pod that has just started on a node with the given addresses."""
     high, low = divmod(seen.index, 250)
     ip = _network(high) + _HOSTS[low]
@@ -107,7 +109,7 @@ def started_status(seen: Seen, now: datetime, host_ips: tuple[PodIP, ...] = HOST
     )
 
 
-def running_status(seen: Seen) -> PodStatus:
+def running_status(seen: PodState) -> PodStatus:
     """Return the status of a running pod."""
     state = _running(seen.started)
     return replace(
@@ -119,7 +121,7 @@ def running_status(seen: Seen) -> PodStatus:
 
 
 def finished_status(
-    seen: Seen, code: int, now: datetime, conditions: Iterable[Condition]
+    seen: PodState, code: int, now: datetime, conditions: Iterable[Condition]
 ) -> PodStatus:
     """Return the status of a pod whose containers have exited with the given code."""
     state = ended_state(seen, code, now)
@@ -135,7 +137,7 @@ def finished_status(
     )
 
 
-def ended_state(seen: Seen, code: int, now: datetime) -> ContainerState:
+def ended_state(seen: PodState, code: int, now: datetime) -> ContainerState:
     """Return the state of a container that has just exited."""
     return ContainerState(
         terminated=ContainerStateTerminated(
@@ -152,10 +154,10 @@ def _running(since: datetime | None) -> ContainerState:
     return ContainerState(running=ContainerStateRunning(started_at=since))
 
 
-def _containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...]:
+def _containers(seen: PodState, state: ContainerState) -> tuple[ContainerStatus, ...]:
     """Return a pod's container statuses. ``state`` applies to all that did not exit earlier."""
     count = seen.restarts + seen.behaviour.initial_restart_count
-    alike = _alike(seen.pod.spec.containers, seen.ready, state, count)
+    alike = _shared_statuses(seen.pod.spec.containers, seen.ready, state, count)
     if not seen.ended and not seen.restarted:
         return alike
     return tuple(
@@ -172,7 +174,7 @@ def _containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...
 
 
 @by_identity
-def _alike(
+def _shared_statuses(
     containers: tuple[Container, ...], ready: bool, state: ContainerState, restarts: int
 ) -> tuple[ContainerStatus, ...]:
     """Return statuses for containers in the same state. Pods from one template share them."""
@@ -180,7 +182,7 @@ def _alike(
     return tuple(_container(c.name, c.image, ready, running, state, restarts) for c in containers)
 
 
-def _init_containers(seen: Seen, state: ContainerState) -> tuple[ContainerStatus, ...]:
+def _init_containers(seen: PodState, state: ContainerState) -> tuple[ContainerStatus, ...]:
     """Return the statuses of init containers: sidecars are in ``state``, the others are done."""
     if not seen.pod.spec.init_containers:
         return seen.pod.status.init_container_statuses
@@ -212,19 +214,21 @@ def _container(
     )
 
 
-def _conditions(seen: Seen, reason: str) -> tuple[Condition, ...]:
+def _conditions(seen: PodState, reason: str) -> tuple[Condition, ...]:
     """Return the kubelet's conditions, followed by others such as DisruptionTarget."""
-    own = _own(seen.running_since, seen.ready and not seen.ended, seen.ready_since, reason)
-    return own + _of_others(seen.pod.status.conditions)
+    own = _kubelet_conditions(
+        seen.running_since, seen.ready and not seen.ended, seen.ready_since, reason
+    )
+    return own + _other_conditions(seen.pod.status.conditions)
 
 
 @by_identity
-def _of_others(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
+def _other_conditions(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
     return tuple(c for c in conditions if c.type not in OWN_CONDITIONS)
 
 
 @lru_cache(maxsize=256)
-def _own(
+def _kubelet_conditions(
     running: datetime | None, ready: bool, since: datetime | None, reason: str
 ) -> tuple[Condition, ...]:
     """Return the five conditions that the kubelet owns. ``reason`` is set for a finished pod."""
