@@ -21,10 +21,11 @@ from kcm_lite.api._quota import (
     resource_matcher,
     usage,
 )
-from kcm_lite.api.claims import PROTECTION, PersistentVolumeClaim
 from kcm_lite.api.core import (
+    PROTECTION,
     LimitRange,
     Namespace,
+    PersistentVolumeClaim,
     Pod,
     PodSpec,
     ResourceQuota,

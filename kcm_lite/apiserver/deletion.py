@@ -15,7 +15,8 @@ from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import Forbidden, Invalid
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, Preconditions, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.strategy import STRATEGIES, Strategy
+from kcm_lite.api.scheme import Strategy
+from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import aggregate, not_supported
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
 from kcm_lite.apiserver.store import Table, commit, listing

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from kcm_lite.api._kinds import plain
 from kcm_lite.api.customresources import resource_of_definition
 from kcm_lite.api.meta import Object, OpenObject, replace
-from kcm_lite.api.plain import plain
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.serial import format_time

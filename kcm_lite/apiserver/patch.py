@@ -12,12 +12,12 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._fields import type_of
 from kcm_lite.api._patchmeta import patch_meta
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
-from kcm_lite.api.structs import type_of
 from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver.registry import Registry, check_name, find, write
 from kcm_lite.apiserver.store import Table

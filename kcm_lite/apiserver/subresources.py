@@ -12,6 +12,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._paths import value_at
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
 from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
 from kcm_lite.api.errors import BadRequest, NotFound
@@ -26,7 +27,6 @@ from kcm_lite.api.meta import (
     OpenObject,
     replace,
 )
-from kcm_lite.api.paths import value_at
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set

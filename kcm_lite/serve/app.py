@@ -11,6 +11,7 @@ from typing import Any
 
 from aiohttp import web
 
+from kcm_lite.api._catalog import DEPRECATED
 from kcm_lite.api._json import sanitize
 from kcm_lite.api.errors import (
     InternalError,
@@ -41,7 +42,7 @@ from kcm_lite.serve.live import Live
 from kcm_lite.serve.paths import place_of, split, verb_of
 from kcm_lite.serve.tables import partial, table_of
 from kcm_lite.serve.verbs import Call, Reply, answer
-from kcm_lite.serve.versions import DEPRECATED, as_asked
+from kcm_lite.serve.versions import as_asked
 from kcm_lite.serve.watches import Broken, begin, stream
 from kcm_lite.serve.wireform import wire_form
 

@@ -6,9 +6,10 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from kcm_lite.api._fields import kinds
 from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest, Cause, Invalid
-from kcm_lite.api.fields import Reading, check_fields, kinds
+from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scalars import DecodeError

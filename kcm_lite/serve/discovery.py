@@ -9,7 +9,7 @@ import hashlib
 from base64 import b64encode
 from typing import Any
 
-from kcm_lite.api.catalog import Entry
+from kcm_lite.api._catalog import APIResource as Entry
 from kcm_lite.serve.kinds import ServedKinds
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from kcm_lite.api._fields import fields_of, type_of
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.structs import fields_of, type_of
 
 FOUND = {str: "string", bool: "bool", int: "number", float: "number", list: "array", tuple: "array"}
 

@@ -11,8 +11,9 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
-from kcm_lite.api.catalog import Entry
-from kcm_lite.api.structs import Item, fields_of, is_atomic, type_of
+from kcm_lite.api._catalog import APIResource as Entry
+from kcm_lite.api._fields import Field as Item
+from kcm_lite.api._fields import fields_of, is_atomic, type_of
 
 Schema = dict[str, Any]
 

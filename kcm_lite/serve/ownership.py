@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api.structs import fields_of, is_atomic
+from kcm_lite.api._fields import fields_of, is_atomic
 
 Path = tuple[str, ...]
 Type = str | Mapping[str, Any]

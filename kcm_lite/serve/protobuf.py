@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
+from kcm_lite.api._fields import canonical, type_of
+from kcm_lite.api._fields import protobuf_fields as items_of
 from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest
-from kcm_lite.api.structs import canonical, items_of, type_of
 
 MEDIA = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\x00"

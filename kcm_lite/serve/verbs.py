@@ -7,11 +7,12 @@ from dataclasses import dataclass, field
 from dataclasses import replace as changed
 from typing import Any
 
+from kcm_lite.api._fields import type_of as _type_of_kind
 from kcm_lite.api._json import loads
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Binding, Node
 from kcm_lite.api.errors import BadRequest, Invalid, MethodNotSupported, NotFound
-from kcm_lite.api.fields import Reading, _checker, _type_of_kind
+from kcm_lite.api.fields import Reading, _checker
 from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.serial import convert

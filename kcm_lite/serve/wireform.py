@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from kcm_lite.api._fields import canonical, type_of
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode
-from kcm_lite.api.structs import canonical, type_of
 
 
 def wire_form(obj: Object) -> dict[str, Any]:
