@@ -24,11 +24,21 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         verb: create, get, list, update, patch, delete or deletecollection.
         subresource: status, scale, binding, finalize, or empty for the object itself.
         body: The object to create or update, or the patch to apply.
-        patch_type: merge, strategic or json.
+        patch_type: merge, strategic, json, or apply for server-side apply.
         label_selector: Filters a list or deletecollection. Any object with ``matches(labels)``
             works.
         field_selector: Filters the same verbs. Any object with ``matches(obj)`` works.
         agent: The caller: a controller's name, ``kubelet`` or ``user``.
+        dry_run: Return the result of a write without persisting it.
+        field_manager: The owner of the written fields in ``metadata.managedFields``. Required for
+            server-side apply. Without it, the in-memory server does not track ownership.
+        force: Let server-side apply take over conflicting fields. Other patches must leave it None.
+        field_validation: How a write treats unknown fields. Strict rejects the request, and Warn
+            and Ignore accept it.
+        limit: The maximum number of items in a list, or 0 for all of them.
+        continue_token: The token from the previous page of a list.
+        resource_version: The oldest state that a get or list may return.
+        resource_version_match: Exact, to list at exactly ``resource_version``, or NotOlderThan.
     """
 
     verb: str
@@ -42,13 +52,28 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     label_selector: Any = None
     field_selector: Any = None
     agent: str = "user"
+    dry_run: bool = False
+    field_manager: str = ""
+    force: bool | None = None
+    field_validation: str = ""
+    limit: int = 0
+    continue_token: str = ""
+    resource_version: str = ""
+    resource_version_match: str = ""
 
 
 class ObjectList(msgspec.Struct, Generic[T], frozen=True, gc=False):
-    """The objects of one type at one resource version."""
+    """The objects of one type at one resource version.
+
+    Attributes:
+        continue_token: Requests the next page. It is empty on the last page.
+        remaining_item_count: The number of objects on later pages, if the server counted them.
+    """
 
     items: tuple[T, ...]
     resource_version: str
+    continue_token: str = ""
+    remaining_item_count: int | None = None
 
 
 class WatchEvent(msgspec.Struct, frozen=True, gc=False):

@@ -7,6 +7,7 @@ See: upstream ``pkg/registry/core/pod/storage/eviction.go``.
 
 from __future__ import annotations
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden, InternalError, TooManyRequests
 from kcm_lite.api.meta import replace
@@ -69,7 +70,7 @@ def ask_budget(reg: Registry, request: Request, pod: Pod) -> None:
 
 def is_spare(pod: Pod, pdb: PodDisruptionBudget) -> bool:
     """Return whether a pod is unready and can be evicted without charging its PDB."""
-    if any(c.type == "Ready" and c.status == "True" for c in pod.status.conditions):
+    if is_ready(pod):
         return False
     status = pdb.status
     return pdb.spec.unhealthy_pod_eviction_policy == ALWAYS_ALLOW or (

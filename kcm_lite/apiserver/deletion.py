@@ -12,12 +12,14 @@ from typing import Any
 
 from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.core import Namespace
-from kcm_lite.api.errors import Forbidden, Invalid
-from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, Preconditions, replace
+from kcm_lite.api.errors import Forbidden
+from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, Preconditions, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
+from kcm_lite.api.serial import format_time
 from kcm_lite.api.strategy import STRATEGIES
-from kcm_lite.api.validation.field import aggregate, not_supported
+from kcm_lite.api.validation._options import reject_options
+from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
 from kcm_lite.apiserver.store import Table, commit, listing
 
@@ -39,6 +41,8 @@ def delete(reg: Registry, table: Table, request: Request) -> Object:
     if isinstance(old, Namespace):
         return delete_namespace(reg, table, request, old, options)
     check_preconditions(old, options.preconditions)
+    if isinstance(old, OpenObject) and old.KIND == "CustomResourceDefinition":
+        return _delete_crd(reg, table, request, old, options)
     return mark_or_remove(reg, table, request, old, options)
 
 
@@ -146,8 +150,7 @@ def check_options(options: DeleteOptions) -> None:
     policy = options.propagation_policy
     if policy is not None and policy not in POLICIES:
         cause = not_supported("propagationPolicy", policy, (*POLICIES, "nil"))
-        message = f'DeleteOptions.meta.k8s.io "" is invalid: {aggregate([cause])}'
-        raise Invalid(message, causes=(cause,))
+        reject_options("DeleteOptions", [cause])
 
 
 # %% book/04a_deletion.ipynb#abd56fed
@@ -203,6 +206,27 @@ def delete_namespace(
         record(reg, request, meta.name, old, old)
         return old
     return mark_or_remove(reg, table, request, old, options)
+
+
+# %% book/04a_deletion.ipynb#delete-crd
+def _delete_crd(
+    reg: Registry, table: Table, request: Request, old: OpenObject, options: DeleteOptions
+) -> Object:
+    """Mark a CRD as terminating. `kcm_lite.apiserver.extensions` completes the deletion."""
+    status, now = old.status or {}, reg.clock.timestamp()
+    conditions = {c.get("type"): c for c in status.get("conditions") or ()}
+    if "Established" not in conditions:  # its kind is not served yet
+        return mark_or_remove(reg, table, request, old, options)
+    if old.metadata.deletion_timestamp is not None:
+        return old
+    text = "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon"
+    head = {"type": "Terminating", "status": "True", "lastTransitionTime": format_time(now)}
+    conditions["Terminating"] = {**head, "reason": "InstanceDeletionPending", "message": text}
+    status = {**status, "conditions": list(conditions.values())}
+    marked = replace(old, metadata=replace(old.metadata, deletion_timestamp=now), status=status)
+    new = commit(reg.store, table, request.name, old, marked)
+    record(reg, request, request.name, old, new)
+    return new
 
 
 # %% book/04a_deletion.ipynb#0bad0612

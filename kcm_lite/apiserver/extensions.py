@@ -14,9 +14,8 @@ from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.serial import format_time
 from kcm_lite.api.strategy import STRATEGIES, strategy_of
-from kcm_lite.apiserver.deletion import check_preconditions
 from kcm_lite.apiserver.quiet import quiet
-from kcm_lite.apiserver.registry import Registry, find, record
+from kcm_lite.apiserver.registry import record
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import commit
 
@@ -79,28 +78,14 @@ class Extensions:
 
         Its custom resources are then deleted asynchronously, followed by the CRD itself.
         """
-        return self._delete(self.server.registry, request)
-
-    def _delete(self, reg: Registry, request: Request) -> Object:
-        table = reg.store.tables[DEFINITIONS.type]
-        old = find(table, "", request.name)
-        check_preconditions(old, request.options.preconditions if request.options else None)
-        assert isinstance(old, OpenObject)
-        if old.metadata.deletion_timestamp is not None:
-            return old
-        text = (
-            "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon"
+        return self.server.delete(
+            DEFINITIONS.type,
+            "",
+            request.name,
+            request.options,
+            agent=request.agent,
+            dry_run=request.dry_run,
         )
-        conditions = [c for c in _conditions(old) if c.get("type") != "Terminating"]
-        conditions.append(self._condition("Terminating", "InstanceDeletionPending", text))
-        marked = replace(
-            old,
-            metadata=replace(old.metadata, deletion_timestamp=reg.clock.timestamp()),
-            status={**(old.status or {}), "conditions": conditions},
-        )
-        new = commit(reg.store, table, request.name, old, marked)
-        record(reg, request, request.name, old, new)
-        return new
 
     def _clean_up(self, name: str) -> None:
         """Delete a terminating CRD's custom resources, then the CRD itself."""

@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""Three patch types: merge patch, strategic merge patch, JSON patch.
+"""The patch verb: merge patch, strategic merge patch, JSON patch and server-side apply.
 
 See: chapter *Patches, admission and latency*; RFC 7386, RFC 6902, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
@@ -19,7 +19,8 @@ from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver.registry import Registry, check_name, find, write
+from kcm_lite.apiserver._fieldmanager import FieldManager
+from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_of, update, write
 from kcm_lite.apiserver.store import Table
 
 
@@ -330,10 +331,24 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
         Conflict: The patch's ``resourceVersion`` does not match the stored object.
         BadRequest, Invalid: The patch is malformed, or the patched object is invalid.
     """
+    if request.patch_type == "apply":
+        return _server_side_apply(reg, table, request)
     old = find(table, request.namespace, request.name)
     new = patched(old, request.patch_type, request.body)
     check_name(new, request.name, request.namespace)
     return write(reg, table, request, old, new)
+
+
+def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
+    """Merge a manifest into an object, or create the object. A subresource cannot create it."""
+    exists = key_of(request.namespace, request.name) in table.objects
+    old = find(table, request.namespace, request.name) if exists or request.subresource else None
+    new = FieldManager(request, reg.clock.timestamp()).apply(old)
+    check_name(new, request.name, request.namespace)
+    request = replace(request, body=new, field_manager="")  # ownership is already recorded
+    if old is None:
+        return create(reg, table, replace(request, verb="create"))
+    return old if new == old else update(reg, table, replace(request, verb="update"))
 
 
 def patched(old: Object, patch_type: str, body: Any) -> Any:

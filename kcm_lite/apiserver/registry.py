@@ -32,6 +32,7 @@ from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
+from kcm_lite.apiserver._fieldmanager import FieldManager
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace
@@ -195,6 +196,8 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
         raise InternalError("resourceVersion should not be set on objects to be created")
     for change in admit:
         obj = change(reg, request, obj, None)
+    if request.field_manager:
+        obj = FieldManager(request, reg.clock.timestamp()).update(None, obj)
     obj = strategy.prepare_for_create(replace(obj, metadata=born(reg, table, obj.metadata)))
     meta = obj.metadata
     if causes := strategy.validate(obj):
@@ -378,6 +381,8 @@ def prepared(
     admit, check = chain(reg, "update", request.type)
     for change in admit:
         new = change(reg, request, new, old)
+    if request.field_manager and not request.subresource:
+        new = FieldManager(request, reg.clock.timestamp()).update(old, new)
     new = strategy.prepare_for_update(new, old)
     causes = strategy.validate_update(new, old)
     if not causes:

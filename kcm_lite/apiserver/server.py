@@ -14,22 +14,27 @@ See: chapter *The API server*.
 
 from __future__ import annotations
 
+import copy
 import random
+from collections import deque
 from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds import Kinds, plain
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
-from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
+from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
+from kcm_lite.api.validation._options import check_options
+from kcm_lite.apiserver._fieldvalidation import validate_fields
+from kcm_lite.apiserver._paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
 from kcm_lite.apiserver.deletion import delete, delete_collection
 from kcm_lite.apiserver.patch import patch
-from kcm_lite.apiserver.registry import Plugin, Registry, create, find, update
-from kcm_lite.apiserver.store import Sink, Table, listing, new_store, send_bookmarks, subscribe
+from kcm_lite.apiserver.registry import Plugin, Registry, create, find, key_of, update
+from kcm_lite.apiserver.store import Sink, Store, Table, new_store, send_bookmarks, subscribe
 from kcm_lite.apiserver.subresources import SUBRESOURCES
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace
@@ -49,11 +54,7 @@ def get(reg: Registry, table: Table, request: Request) -> Object:
 
 def list_objects(reg: Registry, table: Table, request: Request) -> ObjectList[Object]:
     """Return the matching objects, sorted by key, and the list's resource version."""
-    labels, fields = request.label_selector, request.field_selector
-    if fields is not None:
-        fields.check(request.type)
-    items = tuple(listing(table, request.namespace, labels, fields))
-    return ObjectList(items, str(reg.store.revision))
+    return list_page(reg.store, table, request)
 
 
 # The handler for each combination of verb and subresource.
@@ -112,9 +113,19 @@ ON_LEAVING.append(route.cache_clear)
 # %% book/04_api_server.ipynb#dcb1b1d8
 def serve(reg: Registry, request: Request) -> Any:
     """Handle a request. Writes are recorded in the trace even if they are rejected."""
+    if request.dry_run and request.verb not in ("get", "list"):
+        return _dry_run(reg, request)
     try:
         verb = route(request.type, request.verb, request.subresource)
-        return verb(reg, reg.store.tables[request.type], request)
+        table = reg.store.tables[request.type]
+        check_options(request)
+        if request.field_selector is not None:
+            request.field_selector.check(request.type)
+        if request.resource_version and request.verb == "get":
+            check_resource_version(reg.store, request.resource_version)
+        if request.field_validation == "Strict":
+            validate_fields(request, table.objects.get(key_of(request.namespace, request.name)))
+        return verb(reg, table, request)
     except StatusError as error:
         if reg.trace is not None and request.verb not in ("get", "list"):
             reg.trace.write(refusal(reg.clock.time(), request, error))
@@ -139,6 +150,36 @@ def refusal(t: float, request: Request, error: StatusError) -> ApiWrite:
         patch=request.body if request.verb == "patch" else None,
         options=request.options,
     )
+
+
+# %% book/04_api_server.ipynb#dry-run
+class _TableCopies(dict[type[Object], Table]):
+    """Tables that are copied on first access, without their watchers."""
+
+    def __init__(self, tables: dict[type[Object], Table]) -> None:
+        self.tables = tables
+
+    def __missing__(self, kind: type[Object]) -> Table:
+        table = self.tables[kind]
+        self[kind] = Table(table.resource, deque(maxlen=1), dict(table.objects))
+        return self[kind]
+
+
+def _dry_run(reg: Registry, request: Request) -> Any:
+    """Return the result of a write without changing the store, trace or random generator."""
+    scratch = copy.copy(reg)
+    scratch.store = Store(_TableCopies(reg.store.tables), reg.store.revision)
+    scratch.rng, scratch.trace = copy.copy(reg.rng), None
+    result = serve(scratch, replace(request, dry_run=False))
+
+    def with_stored_version(obj: Object) -> Object:  # the new version exists only in the copy
+        old = reg.store.tables[request.type].objects.get(object_key(obj))
+        version = old.metadata.resource_version if old is not None else ""
+        return replace(obj, metadata=replace(obj.metadata, resource_version=version))
+
+    if isinstance(result, tuple):
+        return tuple(map(with_stored_version, result))
+    return None if result is None else with_stored_version(result)
 
 
 # %% book/04_api_server.ipynb#cead22d6
@@ -235,7 +276,12 @@ class APIServer(Verbs):
             StatusError: The request was rejected. The subclass, such as `NotFound` or
                 `Conflict`, gives the reason.
         """
-        return serve(self.registry, request)
+        result = serve(self.registry, request)
+        # Controllers watch a built-in kind without a class only once it has objects.
+        stored = isinstance(result, OpenObject) and not request.dry_run
+        if stored and (resource := plain(result.API_VERSION, result.KIND)):
+            self.kinds.add(resource)
+        return result
 
     def subscribe(self, type: type[Object], sink: Sink, **more: Any) -> Callable[[], None]:
         """Watch a kind; the arguments are those of `kcm_lite.apiserver.store.subscribe`."""

@@ -105,6 +105,8 @@ def _scale_paths(obj: OpenObject) -> Scaling:
 def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Set an object's replica count by updating or patching its scale subresource."""
     old: Any = find(table, request.namespace, request.name)
+    if request.patch_type == "apply":
+        raise BadRequest("kcm-lite does not support server-side apply to the scale subresource")
     if request.verb == "patch":
         scale = patched(scale_of(old), request.patch_type, request.body)
     else:

@@ -9,19 +9,20 @@ import hashlib
 from base64 import b64encode
 from typing import Any
 
-from kcm_lite.api._catalog import APIResource as Entry
-from kcm_lite.serve.kinds import ServedKinds
+from kcm_lite.api._catalog import CURRENT_RELEASE, LATEST, APIResource
+from kcm_lite.api._kinds import Kinds
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
+_MAJOR, _MINOR = CURRENT_RELEASE
 VERSION = {
-    "major": "1",
-    "minor": "36",
-    "emulationMajor": "1",
-    "emulationMinor": "36",
-    "minCompatibilityMajor": "1",
-    "minCompatibilityMinor": "35",
-    "gitVersion": "v1.36.2+kcm-lite",
+    "major": str(_MAJOR),
+    "minor": str(_MINOR),
+    "emulationMajor": str(_MAJOR),
+    "emulationMinor": str(_MINOR),
+    "minCompatibilityMajor": str(_MAJOR),
+    "minCompatibilityMinor": str(_MINOR - 1),
+    "gitVersion": f"v{LATEST}.2+kcm-lite",
     "gitCommit": "",
     "gitTreeState": "",
     "buildDate": "1970-01-01T00:00:00Z",
@@ -54,13 +55,13 @@ def group_of(name: str, names: list[str]) -> dict[str, Any]:
     return {"name": name, "versions": listed, "preferredVersion": listed[0]}
 
 
-def group_list(served: ServedKinds) -> dict[str, Any]:
+def group_list(served: Kinds) -> dict[str, Any]:
     """Return the response for ``/apis``."""
     listed = [group_of(name, names) for name, names in served.groups().items() if name]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": listed}
 
 
-def resource_list(served: ServedKinds, api_version: str) -> dict[str, Any] | None:
+def resource_list(served: Kinds, api_version: str) -> dict[str, Any] | None:
     """Return the resources of a version; None if there is no such version."""
     resources = []
     for entry in served.entries():
@@ -72,7 +73,7 @@ def resource_list(served: ServedKinds, api_version: str) -> dict[str, Any] | Non
     return {**head, "groupVersion": api_version, "resources": resources}
 
 
-def _resources(entry: Entry) -> list[dict[str, Any]]:
+def _resources(entry: APIResource) -> list[dict[str, Any]]:
     about: dict[str, Any] = {"namespaced": entry.namespaced, "kind": entry.kind}
     main = {
         "name": entry.plural,
@@ -100,18 +101,18 @@ def _resources(entry: Entry) -> list[dict[str, Any]]:
     return out
 
 
-def _named(entry: Entry) -> dict[str, Any]:
+def _named(entry: APIResource) -> dict[str, Any]:
     names = {"shortNames": list(entry.short_names), "categories": list(entry.categories)}
     return {key: value for key, value in names.items() if value}
 
 
-def _storage_hash(entry: Entry) -> str:
+def _storage_hash(entry: APIResource) -> str:
     group, _, version = entry.api_version.rpartition("/")
     digest = hashlib.sha256(f"{group}/{version}/{entry.kind}".encode()).digest()
     return b64encode(digest[:8]).decode()
 
 
-def aggregated(served: ServedKinds, core: bool) -> dict[str, Any]:
+def aggregated(served: Kinds, core: bool) -> dict[str, Any]:
     """Return the aggregated discovery document for the core group or for all other groups."""
     items = []
     for group, names in served.groups().items():
@@ -137,7 +138,7 @@ def aggregated(served: ServedKinds, core: bool) -> dict[str, Any]:
     }
 
 
-def _described(entry: Entry) -> dict[str, Any]:
+def _described(entry: APIResource) -> dict[str, Any]:
     about: dict[str, Any] = {
         "resource": entry.plural,
         "responseKind": {"group": "", "version": "", "kind": entry.kind},

@@ -1,6 +1,6 @@
 """The parts of the OpenAPI documents that kubectl, Helm and ``kubectl explain`` need.
 
-Types and fields come from `kcm_lite.api.structs`. The schemas have no descriptions.
+Types and fields come from the field table. The schemas have no descriptions.
 """
 
 from __future__ import annotations
@@ -11,13 +11,12 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
-from kcm_lite.api._catalog import APIResource as Entry
-from kcm_lite.api._fields import Field as Item
-from kcm_lite.api._fields import fields_of, is_atomic, type_of
+from kcm_lite.api._catalog import LATEST, APIResource
+from kcm_lite.api._fields import Field, fields_of, is_atomic, type_of
 
 Schema = dict[str, Any]
 
-INFO = {"title": "Kubernetes", "version": "v1.36.2"}
+INFO = {"title": "Kubernetes", "version": f"v{LATEST}.2"}
 
 PLAIN: Mapping[str, Schema] = {
     "string": {"type": "string"},
@@ -48,8 +47,16 @@ COMMON = ("dryRun", "fieldManager", "fieldValidation", "pretty")
 PARAMETERS: Mapping[str, tuple[str, ...]] = {
     "get": ("pretty",),
     "list": (
-        *("allowWatchBookmarks", "continue", "fieldSelector", "labelSelector", "limit", "pretty"),
-        *("resourceVersion", "resourceVersionMatch", "sendInitialEvents", "timeoutSeconds"),
+        "allowWatchBookmarks",
+        "continue",
+        "fieldSelector",
+        "labelSelector",
+        "limit",
+        "pretty",
+        "resourceVersion",
+        "resourceVersionMatch",
+        "sendInitialEvents",
+        "timeoutSeconds",
         "watch",
     ),
     "create": COMMON,
@@ -104,7 +111,7 @@ def _struct(kind: str, found: dict[str, Schema]) -> Schema:
     return out
 
 
-def _field(item: Item, found: dict[str, Schema]) -> Schema:
+def _field(item: Field, found: dict[str, Schema]) -> Schema:
     out = schema_of(item.kind, found)
     if "$ref" in out:
         out = {"allOf": [out]}
@@ -124,7 +131,7 @@ def _field(item: Item, found: dict[str, Schema]) -> Schema:
     return out
 
 
-def document(entries: Iterable[Entry], schemas: Mapping[str, Schema]) -> dict[str, Any]:
+def document(entries: Iterable[APIResource], schemas: Mapping[str, Schema]) -> dict[str, Any]:
     """Return the OpenAPI document for an API version.
 
     Args:
@@ -154,7 +161,7 @@ def document(entries: Iterable[Entry], schemas: Mapping[str, Schema]) -> dict[st
     return {"openapi": "3.0.0", "info": INFO, "paths": paths, "components": components}
 
 
-def _paths(entry: Entry, gvk: Mapping[str, str], ref: Schema) -> dict[str, Any]:
+def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str, Any]:
     root = f"/apis/{entry.api_version}" if "/" in entry.api_version else f"/api/{entry.api_version}"
     where = "/namespaces/{namespace}" if entry.namespaced else ""
     base = f"{root}{where}/{entry.plural}"
@@ -192,17 +199,17 @@ def _paths(entry: Entry, gvk: Mapping[str, str], ref: Schema) -> dict[str, Any]:
     return out
 
 
-def _strategic(entry: Entry, way: str) -> bool:
+def _strategic(entry: APIResource, way: str) -> bool:
     """Whether a kind supports a patch type. Custom resources lack strategic merge patch."""
     return "strategic" not in way or bool(type_of(entry.api_version, entry.kind))
 
 
 @cache
-def _built_in(entries: tuple[Entry, ...]) -> str:
+def _built_in(entries: tuple[APIResource, ...]) -> str:
     return json.dumps(document(entries, {}), separators=(",", ":"))
 
 
-def text_of(entries: tuple[Entry, ...], schemas: Mapping[str, Schema]) -> str:
+def text_of(entries: tuple[APIResource, ...], schemas: Mapping[str, Schema]) -> str:
     """Return the OpenAPI document for an API version as JSON."""
     if schemas:
         return json.dumps(document(entries, schemas), separators=(",", ":"))

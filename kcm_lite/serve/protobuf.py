@@ -11,8 +11,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from kcm_lite.api._fields import canonical, type_of
-from kcm_lite.api._fields import protobuf_fields as items_of
+from kcm_lite.api._fields import canonical, protobuf_fields, type_of
 from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest
 
@@ -95,7 +94,7 @@ def varint(data: bytes, at: int) -> tuple[int, int]:
 
 def message(data: bytes, kind: str) -> dict[str, Any]:
     """Return the fields of a message by name."""
-    known, out = {item.number: item for item in items_of(kind)}, dict[str, Any]()
+    known, out = {item.number: item for item in protobuf_fields(kind)}, dict[str, Any]()
     for number, value in fields(data):
         item = known.get(number)
         if item is None:

@@ -10,13 +10,12 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.request import WatchClosed, WatchEvent
+from kcm_lite.api.request import Request, WatchClosed, WatchEvent
+from kcm_lite.apiserver._paging import resource_version_error
 from kcm_lite.apiserver.transport import Watch
-from kcm_lite.serve._query import boolean, integer
-from kcm_lite.serve.answers import status_of
-from kcm_lite.serve.lists import _version_error, check_list, selectors
-from kcm_lite.serve.live import Live
-from kcm_lite.serve.verbs import Call
+from kcm_lite.serve._codecs import status_of
+from kcm_lite.serve._live import Live
+from kcm_lite.serve._rest import Call, boolean, integer, with_list_options
 
 SHORTEST = 1800.0
 """The default watch timeout in seconds. Random jitter extends it by up to 100%."""
@@ -37,22 +36,20 @@ def begin(live: Live, call: Call) -> Watch:
     Raises:
         StatusError: The server rejected the request.
     """
-    query = call.query
-    check_list(query, watch=True)
-    chosen = selectors(query)
     kind = call.place.resource.type
-    if (fields := chosen.get("field_selector")) is not None:
-        fields.check(kind)
-    version = query.get("resourceVersion", "")
-    if problem := _version_error(version):
+    options = with_list_options(Request(verb="watch", type=kind), call.query)
+    if options.field_selector is not None:
+        options.field_selector.check(kind)
+    if problem := resource_version_error(options.resource_version):
         raise StatusError(problem)
     return live.watch(
         kind,
         call.agent,
         namespace=call.place.namespace,
-        resource_version=version,
-        send_initial_events=boolean(query, "sendInitialEvents"),
-        **chosen,
+        resource_version=options.resource_version,
+        send_initial_events=boolean(call.query, "sendInitialEvents"),
+        label_selector=options.label_selector,
+        field_selector=options.field_selector,
     )
 
 

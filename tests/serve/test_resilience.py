@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import signal
 import sys
 
@@ -10,7 +11,7 @@ import pytest
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.statefulset import sync as statefulset_sync
-from kcm_lite.serve import _safeguards
+from kcm_lite.serve import _live
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes import kubelet
 from kcm_lite.testing.served import served
@@ -47,7 +48,7 @@ def running(wire):
     return [p.metadata.name for p in pods if p.status.phase == "Running"]
 
 
-@pytest.mark.parametrize("place", ["apiserver.registry.born", "serve.verbs.read_object"])
+@pytest.mark.parametrize("place", ["apiserver.registry.born", "serve._rest.read_object"])
 def test_an_exception_fails_only_its_request(place, monkeypatch, caplog):
     async def test(wire):
         with monkeypatch.context() as patch:
@@ -102,16 +103,16 @@ def test_a_failing_event_handler_hides_no_event_from_clients(monkeypatch):
 
 
 def test_the_fixture_warns_of_an_internal_error(tmp_path, monkeypatch):
-    sabotage = "import kcm_lite.serve.verbs as verbs; verbs.read_object = None"
+    sabotage = "import kcm_lite.serve._rest as rest; rest.read_object = None"
     (tmp_path / "sitecustomize.py").write_text(sabotage)
-    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     with pytest.warns(UserWarning, match="(?s)1 internal error.*TypeError"), served() as cluster:
         response = Client(cluster.kubeconfig).request("POST", collection_of(pod()), pod())
     assert response.status == 500
 
 
 def test_the_number_of_pods_is_limited(monkeypatch):
-    monkeypatch.setattr(_safeguards, "MAX_PODS", 1)
+    monkeypatch.setattr(_live, "MAX_PODS", 1)
 
     async def test(wire):
         assert (await create(wire, pod())).status == 201

@@ -15,15 +15,16 @@ from pathlib import Path
 
 import pytest
 from aiohttp import ClientTimeout
+from kcm_lite.remote.kubeconfig import read_access
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
-from kcm_lite.remote.kubeconfig import read_access
+from kcm_lite.manager import _gc
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.serve import command, garbage, watches
+from kcm_lite.serve import command, watches
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import Scenario
 
@@ -100,12 +101,12 @@ def test_garbage_of_long_ago_is_collected_when_memory_has_grown(
 ) -> None:
     size = 1000
     monkeypatch.setattr(sys, "getallocatedblocks", lambda: size)
-    monkeypatch.setattr(garbage, "PERIOD", 0)
+    monkeypatch.setattr(_gc, "PERIOD", 0)
 
     async def main() -> None:
         nonlocal size
         old = Knot()
-        collecting = asyncio.create_task(garbage.collect())
+        collecting = asyncio.create_task(_gc.collect())
         await asyncio.sleep(0.001)
         assert gc.get_freeze_count()
         old_is_there = weakref.ref(old)

@@ -12,15 +12,14 @@ from typing import Any
 
 from aiohttp import ClientResponse
 from aiohttp.test_utils import TestClient, TestServer
-
 from kcm_lite.api.catalog import Entry, catalog
+
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
-from kcm_lite.serve._safeguards import GuardedLive
-from kcm_lite.serve.app import Face
+from kcm_lite.serve._handler import ApiHandler
+from kcm_lite.serve._live import NO_LATENCY, GuardedLive, Live
 from kcm_lite.serve.command import begin
-from kcm_lite.serve.live import NO_LATENCY, Live
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
 
@@ -85,8 +84,8 @@ def served_cluster(speed=1.0):
 @asynccontextmanager
 async def _listening(live):
     moving = asyncio.create_task(live.run())
-    face = Face(live, TOKEN, "127.0.0.1:0")
-    client = TestClient(TestServer(face.application(), host="127.0.0.1"))
+    handler = ApiHandler(live, TOKEN, "127.0.0.1:0")
+    client = TestClient(TestServer(handler.application(), host="127.0.0.1"))
     await client.start_server()
     try:
         yield Wire(client, live)

@@ -25,22 +25,22 @@ from kcm_lite.sim.nodes.machines import Machines
 
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"
 
-AT_ONCE = 20
+BATCH_SIZE = 20
 """The number of events written per batch."""
 
 PAUSE = 0.1
 """Seconds between batches. Events are batched because thousands of pods may start together."""
 
-MOST = 10_000
+MAX_EVENTS = 10_000
 """The limit on both queued and stored events. New events are dropped while the queue is full."""
 
-BACK_OFF_ENDS = 600.0
+BACKOFF_RESET = 600.0
 """A container that fails again within this many seconds is restarted with a backoff."""
 
 DEADLINE = "DeadlineExceeded"
 
 
-class Known(msgspec.Struct, eq=False):
+class PodState(msgspec.Struct, eq=False):
     """A pod as it was last seen.
 
     Attributes:
@@ -53,7 +53,7 @@ class Known(msgspec.Struct, eq=False):
     restarted: dict[str, float] = {}
 
 
-class Happening(NamedTuple):
+class PendingEvent(NamedTuple):
     """An event that has not been written to the API server yet."""
 
     pod: Pod
@@ -76,11 +76,11 @@ class PodEvents:
 
     def __init__(self, server: APIServer, clock: Clock, machines: Machines) -> None:
         self.server, self.clock, self.machines = server, clock, machines
-        self._pods: dict[str, Known] = {}  # by uid
+        self._pods: dict[str, PodState] = {}  # by uid
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
-        self._waiting: deque[Happening] = deque()
+        self._waiting: deque[PendingEvent] = deque()
         self._writing = False
-        self._kept: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
+        self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
     def begin(self) -> None:
         """Start watching pods. Earlier changes do not produce events."""
@@ -94,7 +94,7 @@ class PodEvents:
         known = self._pods.pop(uid, None) if gone else self._pods.get(uid)
         if known is None:
             if not gone:
-                self._pods[uid] = Known(pod)
+                self._pods[uid] = PodState(pod)
             return
         before, known.pod = known.pod, pod
         if not pod.spec.node_name:
@@ -111,9 +111,9 @@ class PodEvents:
         if pod.spec.scheduler_name == SCHEDULER:
             meta, node = pod.metadata, pod.spec.node_name
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
-            self._tell(pod, "Scheduled", text, source=SCHEDULER)
+            self._enqueue(pod, "Scheduled", text, source=SCHEDULER)
 
-    def _follow(self, known: Known, before: PodStatus) -> None:
+    def _follow(self, known: PodState, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""
         pod, status = known.pod, known.pod.status
         if status.phase == "Running" and before.phase != "Running":
@@ -124,29 +124,29 @@ class PodEvents:
             if failed := {c.name for c in now if c.restart_count > counts.get(c.name, 1 << 31)}:
                 self._restart(known, [c for c in pod.spec.containers if c.name in failed])
         if status.reason == DEADLINE and before.reason != DEADLINE:
-            self._tell(pod, DEADLINE, status.message)
+            self._enqueue(pod, DEADLINE, status.message)
             self._stop(known, before)
 
     def _start(self, pod: Pod, containers: Iterable[Container]) -> None:
         for container in containers:
             there = "already present on machine and can be accessed by the pod"
-            self._tell(pod, "Pulled", f'Container image "{container.image}" {there}', container)
-            self._tell(pod, "Created", "Container created", container)
-            self._tell(pod, "Started", "Container started", container)
+            self._enqueue(pod, "Pulled", f'Container image "{container.image}" {there}', container)
+            self._enqueue(pod, "Created", "Container created", container)
+            self._enqueue(pod, "Started", "Container started", container)
 
-    def _restart(self, known: Known, containers: Iterable[Container]) -> None:
+    def _restart(self, known: PodState, containers: Iterable[Container]) -> None:
         """Report container restarts. The first failure does not cause a backoff."""
         pod, meta, now = known.pod, known.pod.metadata, self.clock.time()
         for container in containers:
             name = container.name
-            if now - known.restarted.get(name, -BACK_OFF_ENDS) < BACK_OFF_ENDS:
+            if now - known.restarted.get(name, -BACKOFF_RESET) < BACKOFF_RESET:
                 where = f"{meta.name}_{meta.namespace}({meta.uid})"
                 text = f"Back-off restarting failed container {name} in pod {where}"
-                self._tell(pod, "BackOff", text, container, type="Warning")
+                self._enqueue(pod, "BackOff", text, container, type="Warning")
             known.restarted = {**known.restarted, name: now}
             self._start(pod, (container,))
 
-    def _stop(self, known: Known, before: PodStatus) -> None:
+    def _stop(self, known: PodState, before: PodStatus) -> None:
         """Report that running containers are being stopped, unless the kubelet is unresponsive."""
         pod = known.pod
         machine = self.machines.by_name.get(pod.spec.node_name)
@@ -157,9 +157,9 @@ class PodEvents:
         running = {c.name for c in statuses if c.state.running is not None}
         for container in (*pod.spec.init_containers, *pod.spec.containers):
             if container.name in running:
-                self._tell(pod, "Killing", f"Stopping container {container.name}", container)
+                self._enqueue(pod, "Killing", f"Stopping container {container.name}", container)
 
-    def _tell(
+    def _enqueue(
         self,
         pod: Pod,
         reason: str,
@@ -170,9 +170,9 @@ class PodEvents:
         source: str = KUBELET,
     ) -> None:
         """Queue an event for writing."""
-        if len(self._waiting) < MOST:
+        if len(self._waiting) < MAX_EVENTS:
             now = self.clock.timestamp()
-            self._waiting.append(Happening(pod, reason, message, container, type, source, now))
+            self._waiting.append(PendingEvent(pod, reason, message, container, type, source, now))
             if not self._writing:
                 self._writing = True
                 self.clock.call_at(self.clock.time(), self._write_some)
@@ -181,11 +181,11 @@ class PodEvents:
         """Write a batch of events, if any are queued, and schedule the next batch."""
         self._writing = bool(self._waiting)
         if self._writing:
-            for _ in range(min(AT_ONCE, len(self._waiting))):
+            for _ in range(min(BATCH_SIZE, len(self._waiting))):
                 self._write(self._waiting.popleft())
             self.clock.call_later(PAUSE, self._write_some)
 
-    def _write(self, what: Happening) -> None:
+    def _write(self, what: PendingEvent) -> None:
         """Create an event or increment its count, following upstream's correlation rules."""
         pod, meta, source = what.pod, what.pod.metadata, what.source
         host = pod.spec.node_name if source == KUBELET else ""
@@ -209,13 +209,13 @@ class PodEvents:
             self.server.update(event, agent=source)  # creates the event if necessary
         except StatusError:
             return  # the namespace is being deleted, for example
-        self._kept.pop(place, None)
-        self._kept[place] = None
-        if len(self._kept) > MOST:
-            self._forget(*next(iter(self._kept)))
+        self._stored.pop(place, None)
+        self._stored[place] = None
+        if len(self._stored) > MAX_EVENTS:
+            self._forget(*next(iter(self._stored)))
 
     def _forget(self, namespace: str, name: str) -> None:
-        del self._kept[namespace, name]
+        del self._stored[namespace, name]
         try:
             self.server.delete(Event, namespace, name, agent="kube-apiserver")
         except StatusError:

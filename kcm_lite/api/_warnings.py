@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._wire import wire_form
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
-from kcm_lite.serve.wireform import wire_form
 
 JSON = Mapping[str, Any]
 
-TEMPLATES: Mapping[str, str] = {
+TEMPLATE_PATHS: Mapping[str, str] = {
     "CronJob": "spec.jobTemplate.spec.template",
     "DaemonSet": "spec.template",
     "Deployment": "spec.template",
@@ -33,7 +33,7 @@ TEMPLATES: Mapping[str, str] = {
 
 NAMES_PODS = frozenset({"CronJob", "Deployment", "Job", "ReplicaSet", "ReplicationController"})
 
-LABELS: Mapping[str, str] = {
+DEPRECATED_LABELS: Mapping[str, str] = {
     "beta.kubernetes.io/arch": 'deprecated since v1.14; use "kubernetes.io/arch" instead',
     "beta.kubernetes.io/os": 'deprecated since v1.14; use "kubernetes.io/os" instead',
     "failure-domain.beta.kubernetes.io/region": (
@@ -49,7 +49,7 @@ LABELS: Mapping[str, str] = {
 }
 """Deprecated node labels, with the warning for each."""
 
-VOLUMES: Mapping[str, str] = {
+DEPRECATED_VOLUMES: Mapping[str, str] = {
     "photonPersistentDisk": "deprecated in v1.11, non-functional in v1.16+",
     "gitRepo": "deprecated in v1.11, and disabled by default in v1.33+",
     "scaleIO": "deprecated in v1.16, non-functional in v1.22+",
@@ -62,10 +62,10 @@ VOLUMES: Mapping[str, str] = {
 }
 """Types of volumes that no longer work."""
 
-NO_POD = "a null labelSelector results in matching no pod"
+NULL_SELECTOR = "a null labelSelector results in matching no pod"
 
 
-def advice(obj: Object, old: Object | None) -> list[str]:
+def warnings_for(obj: Object, old: Object | None) -> list[str]:
     """Return the warnings for a create or update request.
 
     Args:
@@ -74,7 +74,7 @@ def advice(obj: Object, old: Object | None) -> list[str]:
     """
     if resource_of(obj).schema:
         return list(_about_finalizers(obj, old))
-    place, before = TEMPLATES.get(obj.KIND), old.metadata.generation if old is not None else 0
+    place, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
     if place is None or (old is not None and (not place or before == obj.metadata.generation)):
         return []
     found: Any = wire_form(obj)
@@ -109,16 +109,20 @@ def _about_name(obj: Object) -> Iterator[str]:
 
 def _about_pod(spec: JSON, at: str) -> Iterator[str]:
     for key in spec.get("nodeSelector") or ():
-        if key in LABELS:
-            yield f"{at}.nodeSelector[{key}]: {LABELS[key]}"
+        if key in DEPRECATED_LABELS:
+            yield f"{at}.nodeSelector[{key}]: {DEPRECATED_LABELS[key]}"
     for i, spread in enumerate(spec.get("topologySpreadConstraints") or ()):
         here, key = f"{at}.topologySpreadConstraints[{i}]", spread.get("topologyKey")
-        if key in LABELS:
-            yield f"{here}.topologyKey: {key} is {LABELS[key]}"
+        if key in DEPRECATED_LABELS:
+            yield f"{here}.topologyKey: {key} is {DEPRECATED_LABELS[key]}"
         if spread.get("labelSelector") is None:
-            yield f"{here}.labelSelector: {NO_POD}"
+            yield f"{here}.labelSelector: {NULL_SELECTOR}"
     for i, volume in enumerate(spec.get("volumes") or ()):
-        yield from (f"{at}.volumes[{i}].{t}: {VOLUMES[t]}" for t in VOLUMES if t in volume)
+        yield from (
+            f"{at}.volumes[{i}].{t}: {DEPRECATED_VOLUMES[t]}"
+            for t in DEPRECATED_VOLUMES
+            if t in volume
+        )
     yield from _about_secrets(spec.get("imagePullSecrets") or (), f"{at}.imagePullSecrets")
     containers = [
         (f"{at}.{part}[{i}]", container)
@@ -202,8 +206,8 @@ def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
     name = "requiredDuringSchedulingIgnoredDuringExecution"
     for i, term in enumerate(terms.get(name) or ()):
         if term.get("labelSelector") is None:
-            yield f"{at}.{name}[{i}].labelSelector: {NO_POD}"
+            yield f"{at}.{name}[{i}].labelSelector: {NULL_SELECTOR}"
     name = "preferredDuringSchedulingIgnoredDuringExecution"
     for i, one in enumerate(terms.get(name) or ()):
         if (one.get("podAffinityTerm") or {}).get("labelSelector") is None:
-            yield f"{at}.{name}[{i}].podAffinityTerm.labelSelector: {NO_POD}"
+            yield f"{at}.{name}[{i}].podAffinityTerm.labelSelector: {NULL_SELECTOR}"

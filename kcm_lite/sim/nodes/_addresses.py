@@ -13,7 +13,7 @@ from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 
-ROOM = 62_500
+MAX_ADDRESSES = 62_500
 """The number of node addresses. They start at 10.0.0.1, and pod addresses start at 10.1.0.1."""
 
 
@@ -53,7 +53,7 @@ class NodeAddresses:
         node = self.server.store.tables[Node].objects.get(name)
         if not isinstance(node, Node) or node.status.extra.get("addresses"):
             return
-        high, low = divmod(next(self._numbers) % ROOM, 250)
+        high, low = divmod(next(self._numbers) % MAX_ADDRESSES, 250)
         addresses = [
             {"type": "InternalIP", "address": f"10.0.{high}.{low + 1}"},
             {"type": "Hostname", "address": name},

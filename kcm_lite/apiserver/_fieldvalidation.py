@@ -1,4 +1,4 @@
-"""Validate patches: check their structure, field names and value types.
+"""Find the unknown fields in a write, and report undecodable patches in upstream's words.
 
 See: k8s.io/apiserver ``pkg/endpoints/handlers/patch.go`` and apimachinery ``runtime/converter.go``.
 """
@@ -9,49 +9,37 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcm_lite.api._fields import type_of
-from kcm_lite.api.errors import BadRequest, Invalid, StatusError
+from kcm_lite.api._wire import field_errors, read_object, unmarshal_error, wire_form
+from kcm_lite.api.errors import Invalid, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
+from kcm_lite.api.request import Request
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.api.serial import decode
+from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver.patch import PATCHES, JSONPatchError, plain
-from kcm_lite.serve.answers import TooLarge
-from kcm_lite.serve.bodies import problems_of
-from kcm_lite.serve.misfits import misfit
-from kcm_lite.serve.wireform import wire_form
+from kcm_lite.apiserver.patch import PATCHES, JSONPatchError, plain, well_formed
 
-FOUND = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
+GO_TYPES = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
 """Type conversions that Go allows but JSON does not."""
 
-_MAX_OPERATIONS = 10_000
+
+def validate_fields(request: Request, old: Object | None) -> list[str]:
+    """Return a warning for each unknown field, or raise if ``field_validation`` is Strict."""
+    body, patch_type, mode = request.body, request.patch_type, request.field_validation
+    if request.subresource not in ("", "status"):
+        return []
+    if isinstance(body, Object):
+        return read_object(encode(body), request.type, mode)[1]
+    if patch_type == "apply":
+        return read_object(body, request.type, mode)[1]
+    if old is None or patch_type not in PATCHES or not well_formed(patch_type, body):
+        return []  # the verb's handler rejects the request
+    return unknown_fields_in_patch(old, patch_type, body, mode)
 
 
-def check_form(how: str, body: Any) -> None:
-    """Check that a JSON patch is a list of operations, or that any other patch is an object.
-
-    Raises:
-        BadRequest: The patch has the wrong structure.
-        TooLarge: The patch has too many operations.
-    """
-    if how == "json" and isinstance(body, list):
-        if len(body) > _MAX_OPERATIONS:
-            limit = f"The allowed maximum operations in a JSON patch is {_MAX_OPERATIONS}"
-            raise TooLarge(f"Request entity too large: {limit}, got {len(body)}")
-        if not all(isinstance(operation, Mapping) for operation in body):
-            raise BadRequest("error decoding patch: each operation must be a JSON object")
-        return
-    if how != "json" and isinstance(body, Mapping):
-        return
-    found = {dict: "object", list: "array", str: "string", bool: "bool"}.get(type(body), "number")
-    wanted = "[]handlers.jsonPatchOp" if how == "json" else "map[string]interface {}"
-    about = "" if how == "strategic" else "error decoding patch: "
-    raise BadRequest(f"{about}json: cannot unmarshal {found} into Go value of type {wanted}")
-
-
-def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
+def unknown_fields_in_patch(old: Object, how: str, body: Any, validation: str) -> list[str]:
     """Return a warning for each unknown field that a patch adds.
 
     Args:
@@ -67,13 +55,13 @@ def unknown_in(old: Object, how: str, body: Any, validation: str) -> list[str]:
         return []
     head = {"apiVersion": old.API_VERSION, "kind": old.KIND}
     schema = resource_of(old).schema
-    if how != "json" and not problems_of({**plain(body), **head}, schema)[1]:
+    if how != "json" and not field_errors({**plain(body), **head}, schema)[1]:
         return []  # the common case, which avoids encoding the whole object
     if (result := _preview(old, how, body)) is None:
         return []
-    unknown = problems_of({**result, **head}, schema)[1]
+    unknown = field_errors({**result, **head}, schema)[1]
     if unknown and validation == "Strict":
-        raise _refused(how, body, result, f"strict decoding error: {', '.join(unknown)}")
+        raise _invalid_patch(how, body, result, f"strict decoding error: {', '.join(unknown)}")
     return unknown
 
 
@@ -86,7 +74,7 @@ def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
     return result if isinstance(result, Mapping) else None
 
 
-def refused_patch(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
+def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     """Return upstream's error for a patch whose result cannot be decoded."""
     if [cause.field for cause in refusal.causes] != ["patch"]:
         return refusal
@@ -95,12 +83,14 @@ def refused_patch(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid
     try:
         decode(result, type(old))
     except DecodeError as error:
-        problem = unfit(error) if how == "strategic" else misfit(error, type(old))
-        return _refused(how, body, result, problem)
+        problem = (
+            conversion_error(error) if how == "strategic" else unmarshal_error(error, type(old))
+        )
+        return _invalid_patch(how, body, result, problem)
     return refusal
 
 
-def _refused(how: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
+def _invalid_patch(how: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
     """Build the error. It quotes a strategic merge patch, or the result of any other patch."""
     strategic = how == "strategic"
     shown = go_text(body) if strategic else to_json({key: result[key] for key in sorted(result)})
@@ -108,10 +98,10 @@ def _refused(how: str, body: Any, result: Mapping[str, Any], problem: str) -> In
     return Invalid(f' "" is invalid: {aggregate([cause])}', causes=(cause,))
 
 
-def unfit(error: DecodeError) -> str:
+def conversion_error(error: DecodeError) -> str:
     """Format a type mismatch in the same way as upstream's unstructured converter."""
     expected = error.expected
-    found = "map" if isinstance(error.value, Mapping) else FOUND.get(type(error.value), "value")
+    found = "map" if isinstance(error.value, Mapping) else GO_TYPES.get(type(error.value), "value")
     if expected in ("map", "[]", "list"):
         return f"cannot restore {'map' if expected == 'map' else 'slice'} from {found}"
     if expected[:1].isupper():

@@ -8,22 +8,24 @@ requested speed, it falls behind, but requests and signals are still handled.
 from __future__ import annotations
 
 import asyncio
+import logging
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.errors import StatusError
+from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.request import Request, WatchEvent
+from kcm_lite.api.request import Request
+from kcm_lite.apiserver._external import current_bookmark, isolate_watchers, limit_pods
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.apiserver.store import Sink, new_bookmark
 from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
-from kcm_lite.serve._recovery import ErrorLog
-from kcm_lite.serve.managers import Managers
+from kcm_lite.manager._process import Pacer
+from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import FaultyWire
 
 TICK = 0.02
@@ -32,7 +34,18 @@ TICK = 0.02
 STRIDE = 0.25
 """Simulated seconds between checks that clients are keeping up, at maximum speed."""
 
+NO_LATENCY = Latency(0.0, 0.0)
+"""No latency is simulated, because real clients already have network latency."""
+
+MAX_PODS = 200_000
+"""Bounds the server's memory. Kubernetes supports 150,000 pods; the rest is room for rollouts."""
+
+RESTART_DELAY = 10.0
+"""Simulated seconds from an unexpected exception to the restart of the controller manager."""
+
 Answer = Callable[[Request], Any]
+
+log = logging.getLogger("kcm_lite.serve")
 
 _SLICE = 0.05
 """Real seconds that the cluster may run before the HTTP server gets a turn."""
@@ -61,7 +74,6 @@ class Live:
     Attributes:
         unsent: The number of watches with undelivered events.
         crashed: The interrupt that stopped the cluster, if any. Other exceptions are only logged.
-        managers: Tracks field ownership.
     """
 
     def __init__(
@@ -74,18 +86,13 @@ class Live:
     ) -> None:
         self.clock, self.wire, self.speed = clock, wire, speed
         self.extensions = extensions
-        self._zero, self._start = time.monotonic(), clock.time()
+        self._pacer = Pacer(clock.time())
         self.unsent = 0
         self.crashed: BaseException | None = None
-        self.managers = Managers(wire.server)
         wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
         self._errors = ErrorLog()
-        # The simulated nodes observe each write while it is committed. An exception there must
-        # not keep the event from the remaining watchers.
-        for table in self.server.store.tables.values():
-            for watcher in table.watchers:
-                watcher.sink = partial(self._notify, watcher.sink)
+        isolate_watchers(self.server, self._errors.report)  # simulated nodes run inside each write
 
     @property
     def server(self) -> APIServer:
@@ -94,14 +101,13 @@ class Live:
 
     def catch_up(self) -> None:
         """Advance the simulation toward the current time, running for at most one time slice."""
-        passed = (time.monotonic() - self._zero) * (self.speed or 1.0)
-        self._behind = not self._run_slice(max(self.clock.time(), self._start + passed))
+        self._behind = not self._run_slice(self._pacer.target(self.clock.time(), self.speed or 1.0))
 
     def run_ahead(self) -> None:
         """Advance simulated time ahead of the wall clock, if the cluster has pending work."""
         before = self.clock.time()
         self._run_slice(before + STRIDE, settle=True)
-        self._start += self.clock.time() - before
+        self._pacer.skip(self.clock.time() - before)
 
     def _run_slice(self, until: float, *, settle: bool = False) -> bool:
         """Run the cluster up to a time, and return whether it got there within one slice."""
@@ -162,12 +168,6 @@ class Live:
         except Exception as error:
             raise self._errors.report(error, f"{request.verb} {request.type.KIND}") from error
 
-    def _notify(self, sink: Sink, event: WatchEvent) -> None:
-        try:
-            sink(event)
-        except Exception as error:
-            self._errors.report(error, f"a handler of {event.object.KIND} events")
-
     def watch(self, kind: type[Object], agent: str, **more: Any) -> Watch:
         """Start a watch."""
         watch = self.wire.watch(kind, client=agent, **more)
@@ -176,10 +176,51 @@ class Live:
 
     def bookmark(self, watch: Watch, kind: type[Object]) -> None:
         """Send a bookmark to a watch. The bookmark never overtakes earlier events."""
-        store = self.server.store
-        send(watch, new_bookmark(store, store.tables[kind], {}))
+        send(watch, current_bookmark(self.server, kind))
         self._deliver()
 
 
-NO_LATENCY = Latency(0.0, 0.0)
-"""No latency is simulated, because real clients already have network latency."""
+class GuardedLive(Live):
+    """Runs a whole cluster in real time, with a pod limit and a supervised controller manager."""
+
+    def __init__(self, cluster: Cluster, speed: float) -> None:
+        wire = cluster.transport.another(NO_LATENCY)
+        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed)
+        self._manager, self._restart_pending = cluster.manager, False
+        limit_pods(cluster.server, MAX_PODS)
+
+    def _recover(self, error: Exception) -> None:
+        # The exception may have ended a worker or an informer. The others keep running until the
+        # restart, so that one object that always crashes its controller does not stop them all.
+        super()._recover(error)
+        if not self._restart_pending:
+            self._restart_pending = True
+            self.clock.call_later(RESTART_DELAY, self._restart)
+
+    def _restart(self) -> None:
+        self._restart_pending = False
+        if self._manager.alive:  # otherwise an injected fault decides when it starts again
+            self._manager.kill()
+            self._manager.start()
+
+
+class ErrorLog:
+    """Logs unexpected exceptions, so that a bug fails one request or sync but not the server.
+
+    Only the first exception raised at each source line is logged with a traceback.
+    """
+
+    def __init__(self) -> None:
+        self._seen: set[tuple[str, int | None]] = set()
+
+    def report(self, error: Exception, during: str) -> InternalError:
+        """Log an exception, and return the error to send to the client, if there is a client."""
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        place = frame.filename, frame.lineno
+        details = None if place in self._seen else error
+        self._seen.add(place)
+        log.error("kcm-lite: internal error in %s: %.300r", during, error, exc_info=details)
+        return InternalError(
+            f"Internal error occurred: {error!r:.300} (this is a bug in kcm-lite;"
+            " the server's output has the traceback)"
+        )

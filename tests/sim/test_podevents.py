@@ -9,10 +9,10 @@ import pytest
 
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import DeleteOptions
-from kcm_lite.serve import podevents
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.manifests import read_manifest
+from kcm_lite.sim.nodes import _podevents as podevents
 from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.sim.scenario.parse import Scenario
 
@@ -130,7 +130,7 @@ def test_another_scheduler_writes_its_own_events(cluster: Cluster) -> None:
 def test_thousands_of_pods_get_their_events_bit_by_bit(
     cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(podevents, "MOST", 300)
+    monkeypatch.setattr(podevents, "MAX_EVENTS", 300)
     for number in range(200):
         cluster.apply(manifest(f"pod-{number}"))
     most, before = 0, 0
@@ -138,7 +138,7 @@ def test_thousands_of_pods_get_their_events_bit_by_bit(
         cluster.run_for(podevents.PAUSE)
         now = len(cluster.objects(Event))
         most, before = max(most, now - before), now
-    assert 0 < most <= 2 * podevents.AT_ONCE
+    assert 0 < most <= 2 * podevents.BATCH_SIZE
     assert before == 300  # others were dropped, or deleted to make room
     cluster.apply(manifest("last"))
     cluster.run_for(10)
@@ -149,7 +149,7 @@ def test_thousands_of_pods_get_their_events_bit_by_bit(
 def test_events_that_are_refused_or_already_deleted_do_no_harm(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(podevents, "MOST", 4)
+    monkeypatch.setattr(podevents, "MAX_EVENTS", 4)
     cluster = begin(Scenario("default", nodes=1))
     cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "short"}})
     pod = manifest()

@@ -1,0 +1,129 @@
+"""Released names of `kcm_lite.serve`, from when it implemented part of the API server."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from msgspec.structs import astuple
+
+from kcm_lite._compat.api import ServedKinds
+from kcm_lite.api._catalog import ALL_VERBS
+from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.request import ObjectList, Request
+from kcm_lite.api.validation._options import check_options
+from kcm_lite.apiserver._external import with_review_status
+from kcm_lite.apiserver._fieldmanager import FieldManager, Manager
+from kcm_lite.apiserver._paging import check_resource_version
+from kcm_lite.apiserver.admission import WRITE
+from kcm_lite.apiserver.registry import Plugin, Registry, key_of
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.serve._handler import ApiHandler
+from kcm_lite.serve._live import Live
+from kcm_lite.serve._rest import (
+    Call,
+    Reply,
+    RequestInfo,
+    dispatch,
+    with_list_options,
+    with_write_options,
+)
+
+LONGEST_NAME = 128
+
+
+class Page(NamedTuple):
+    """One page of a list."""
+
+    items: tuple[Object, ...]
+    version: str
+    token: str = ""
+    remaining: int | None = None
+
+
+def page(server: APIServer, request: Request, query: Mapping[str, str]) -> Page:
+    """Return the requested page of a list."""
+    return Page(*astuple(server.handle(with_list_options(replace(request, verb="list"), query))))
+
+
+def check_list(query: Mapping[str, str], *, watch: bool) -> None:
+    """Validate the query parameters of a list or a watch."""
+    request = with_list_options(Request(verb="watch" if watch else "list", type=Object), query)
+    if not watch:
+        check_options(request)
+
+
+def check_write(kind: str, query: Mapping[str, str], *, applies: bool = False) -> None:
+    """Validate the query parameters of a write."""
+    verb, patch_type = kind.removesuffix("Options").lower(), "apply" if applies else ""
+    with_write_options(Request(verb=verb, type=Object, patch_type=patch_type), query)
+
+
+def check_version(server: APIServer, text: str) -> int:
+    """Parse and validate a ``resourceVersion`` parameter."""
+    return check_resource_version(server.store, text)
+
+
+def dry_run(server: APIServer, request: Request) -> Any:
+    """Return the result of a write without persisting it."""
+    return server.handle(replace(request, dry_run=True))
+
+
+def answered(live: Live, kind: str, raw: Mapping[str, Any], token: str) -> dict[str, Any]:
+    """Return a review or token request with its status filled in."""
+    return with_review_status(kind, raw, token, live.clock.timestamp())
+
+
+def find_or_none(server: APIServer, place: RequestInfo) -> Object | None:
+    """Return the object that a request path refers to, or None."""
+    return server.store.tables[place.resource.type].objects.get(key_of(place.namespace, place.name))
+
+
+async def answer(live: Live, call: Call) -> Reply:
+    """Handle an API request. The reply to a list holds a `Page`."""
+    reply = await dispatch(live, call)
+    if isinstance(reply.found, ObjectList):
+        reply.found = Page(*astuple(reply.found))  # type: ignore[assignment]
+    return reply
+
+
+VERBS = {verb: answer for verb in ALL_VERBS if verb != "watch"}
+
+
+class Managers:
+    """Supplies the field manager for requests that name none."""
+
+    def __init__(self, server: APIServer) -> None:
+        self.writing: Manager | None = None
+        server.registry.plugins += (Plugin("ManagedFields", WRITE, admit=self.admit),)
+        server.registry.chains.clear()
+
+    @contextmanager
+    def write(self, who: Manager | None) -> Iterator[None]:
+        """Attribute all writes inside the ``with`` block to a field manager."""
+        before, self.writing = self.writing, who
+        try:
+            yield
+        finally:
+            self.writing = before
+
+    def admit(self, reg: Registry, request: Request, new: Object, old: Object | None) -> Object:
+        """Update ``metadata.managedFields``."""
+        if self.writing is None:
+            return new
+        request = replace(request, field_manager=self.writing.name, subresource="")
+        return FieldManager(request, reg.clock.timestamp()).update(old, new)
+
+    def apply(
+        self, server: APIServer, request: Request, who: Manager, *, force: bool, write: Any
+    ) -> Any:
+        """Handle a server-side apply request. ``write`` passes it to the server."""
+        return write(replace(request, patch_type="apply", field_manager=who.name, force=force))
+
+
+# The old import paths of these two classes lead here, which restores their released attributes.
+Live.managers = cached_property(lambda live: Managers(live.server))  # type: ignore[attr-defined]
+Live.managers.__set_name__(Live, "managers")  # type: ignore[attr-defined]
+ApiHandler.served = property(lambda self: ServedKinds(self.live.extensions))  # type: ignore[attr-defined]

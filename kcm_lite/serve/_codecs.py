@@ -1,0 +1,307 @@
+"""Media types: content negotiation, request bodies, and Status and Table responses.
+
+See: k8s.io/apiserver ``pkg/endpoints/handlers/negotiation`` and ``responsewriters``.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from kcm_lite.api._cells import Row
+from kcm_lite.api._json import loads
+from kcm_lite.api._printers import BUILT_IN, Column, columns_of
+from kcm_lite.api._wire import wire_form
+from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.errors import BadRequest, StatusError
+from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object
+from kcm_lite.api.scheme import Resource
+from kcm_lite.api.yaml import ManifestError, load_documents
+from kcm_lite.serve import protobuf
+
+JSON, YAML = "application/json", "application/yaml"
+STREAMS = "application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch"
+FORMATS = f"{JSON}, {YAML}, application/vnd.kubernetes.protobuf"
+SHAPES = ("Table", "PartialObjectMetadata", "PartialObjectMetadataList", "APIGroupDiscoveryList")
+PATCH_TYPES = {
+    "application/json-patch+json": "json",
+    "application/merge-patch+json": "merge",
+    "application/strategic-merge-patch+json": "strategic",
+    "application/apply-patch+yaml": "apply",
+}
+
+UNREADABLE = "the body of the request was in an unknown format - accepted media types include: "
+_MAX_OPERATIONS = 10_000
+
+
+class UnsupportedMediaType(StatusError):
+    """The request body has an unsupported media type."""
+
+    code, reason = 415, "UnsupportedMediaType"
+
+
+class NotAcceptable(StatusError):
+    """The client accepts none of the supported response formats."""
+
+    code, reason = 406, "NotAcceptable"
+
+
+class TooLarge(StatusError):
+    """The request body exceeds the size limit."""
+
+    code, reason = 413, "RequestEntityTooLarge"
+
+
+class ResponseFormat(NamedTuple):
+    """The response format that a client requested.
+
+    Attributes:
+        media: The JSON or YAML media type.
+        shape: ``Table``, ``PartialObjectMetadata`` or ``PartialObjectMetadataList``. Empty for the
+            full object.
+        params: The parameters of the media type.
+    """
+
+    media: str = JSON
+    shape: str = ""
+    params: Mapping[str, str] = {}
+
+
+def negotiate(accept: str) -> ResponseFormat:
+    """Choose the first supported format in an Accept header.
+
+    Raises:
+        NotAcceptable: None of the formats is supported.
+    """
+    for item in accept.split(",") if accept else ["*/*"]:
+        media, *rest = (part.strip() for part in item.split(";"))
+        params = {key.strip(): value for key, _, value in (part.partition("=") for part in rest)}
+        shape = params.get("as", "")
+        if media in ("*/*", "application/*", JSON, YAML) and shape in ("", *SHAPES):
+            return ResponseFormat(YAML if media == YAML else JSON, shape, params)
+    text = f"406: Not Acceptable\n\nAvailable representations: {FORMATS}, {STREAMS}"
+    raise NotAcceptable(text)
+
+
+# ---- request bodies
+
+
+def media_of(content_type: str) -> str:
+    """Return the media type of a Content-Type header, without its parameters."""
+    return content_type.partition(";")[0].strip()
+
+
+def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
+    """Parse a JSON, YAML or protobuf request body.
+
+    Args:
+        body: The raw request body.
+        content_type: The Content-Type header.
+        kind: The expected object type.
+
+    Raises:
+        UnsupportedMediaType: The media type is not supported.
+        BadRequest: The body cannot be parsed.
+    """
+    media = media_of(content_type) or JSON
+    if media == protobuf.MEDIA:
+        return protobuf.read(body, (kind.API_VERSION, kind.KIND))
+    if media not in (JSON, "application/yaml", "application/apply-patch+yaml", "*/*"):
+        raise UnsupportedMediaType(UNREADABLE + FORMATS)
+    about = f"the object provided is unrecognized (must be of type {kind.KIND}): couldn't get"
+    try:
+        if media == JSON:
+            return loads(body)
+        documents = load_documents(body.decode(), "body")
+        return documents[0].raw if documents else None
+    except json.JSONDecodeError as error:
+        start = body[:40].decode(errors="replace")
+        problem = f"{about} version/kind; json parse error: {go_syntax_error(error)} ({start})"
+        raise BadRequest(problem) from None
+    except (ManifestError, RecursionError, ValueError) as error:
+        start = body[:40].decode(errors="replace")
+        raise BadRequest(f"{about} version/kind; json parse error: {error} ({start})") from None
+
+
+def go_syntax_error(error: json.JSONDecodeError) -> str:
+    """Return Go's message for a JSON syntax error."""
+    places = {
+        "Expecting property name": "looking for beginning of object key string",
+        "Expecting value": "looking for beginning of value",
+        "Expecting ':'": "after object key",
+        "Expecting ','": "after object key:value pair",
+        "Extra data": "after top-level value",
+    }
+    where = next((text for start, text in places.items() if error.msg.startswith(start)), "")
+    if error.pos >= len(error.doc.rstrip()) or not where:
+        return "unexpected end of JSON input"
+    return f"invalid character {error.doc[error.pos]!r} {where}"
+
+
+def read_patch(body: bytes, patch_type: str, resource: Resource) -> Any:
+    """Parse a patch, if the resource supports its type."""
+    if not patch_type:
+        raise UnsupportedMediaType("415: Unsupported Media Type")
+    if patch_type == "apply":
+        return read_body(body, YAML, resource.type)
+    try:
+        patch = loads(body)
+    except ValueError as error:
+        raise BadRequest(f"error decoding patch: {error}") from None
+    if patch_type == "strategic" and resource.schema:
+        supported = (media for media, name in PATCH_TYPES.items() if name != patch_type)
+        raise UnsupportedMediaType(UNREADABLE + ", ".join(supported))
+    check_patch_structure(patch_type, patch)
+    return patch
+
+
+def check_patch_structure(how: str, body: Any) -> None:
+    """Check that a JSON patch is a list of operations, or that any other patch is an object.
+
+    Raises:
+        BadRequest: The patch has the wrong structure.
+        TooLarge: The patch has too many operations.
+    """
+    if how == "json" and isinstance(body, list):
+        if len(body) > _MAX_OPERATIONS:
+            limit = f"The allowed maximum operations in a JSON patch is {_MAX_OPERATIONS}"
+            raise TooLarge(f"Request entity too large: {limit}, got {len(body)}")
+        if not all(isinstance(operation, Mapping) for operation in body):
+            raise BadRequest("error decoding patch: each operation must be a JSON object")
+        return
+    if how != "json" and isinstance(body, Mapping):
+        return
+    found = {dict: "object", list: "array", str: "string", bool: "bool"}.get(type(body), "number")
+    wanted = "[]handlers.jsonPatchOp" if how == "json" else "map[string]interface {}"
+    about = "" if how == "strategic" else "error decoding patch: "
+    raise BadRequest(f"{about}json: cannot unmarshal {found} into Go value of type {wanted}")
+
+
+# ---- responses
+
+_ABOUT = re.compile(
+    r"(?:^|[: ])([^ :\"]*) \"((?:[^\"\\]|\\.)*)\""
+    r"(?: not found| already exists| is forbidden| is invalid|: )"
+)
+
+
+def status_of(error: StatusError) -> dict[str, Any]:
+    """Return the Status object for an error.
+
+    The resource, group and object name in ``details`` are parsed from the error message.
+    """
+    status: dict[str, Any] = {
+        "kind": "Status",
+        "apiVersion": "v1",
+        "metadata": {},
+        "status": "Failure",
+        "message": error.message,
+    }
+    if error.reason and error.reason != "Unknown":
+        status["reason"] = error.reason
+    details = _details(error)
+    if details is not None:
+        status["details"] = details
+    status["code"] = error.code
+    return status
+
+
+def _details(error: StatusError) -> dict[str, Any] | None:
+    details: dict[str, Any] = {}
+    applied = error.message.startswith("Apply failed")  # its details list only causes
+    about = None if applied else _ABOUT.search(error.message)
+    if about is not None and error.code in (403, 404, 409, 422):
+        kind, _, group = about[1].partition(".")
+        named = {"name": re.sub(r"\\(.)", r"\1", about[2]), "group": group, "kind": kind}
+        details = {key: value for key, value in named.items() if value}
+    if error.causes:
+        details["causes"] = [
+            {
+                key: value
+                for key, value in (("reason", c.reason), ("message", c.message), ("field", c.field))
+                if value
+            }
+            for c in error.causes
+        ]
+    if error.retry_after:
+        details["retryAfterSeconds"] = error.retry_after
+    if details:
+        return details
+    bare = isinstance(error, BadRequest) or error.code in (401, 500)
+    return None if bare or "accepted media types" in error.message else {}
+
+
+def success(code: int = 0, **details: str) -> dict[str, Any]:
+    """Return a Status object that reports success."""
+    status: dict[str, Any] = {
+        "kind": "Status",
+        "apiVersion": "v1",
+        "metadata": {},
+        "status": "Success",
+    }
+    if details:
+        status["details"] = {key: value for key, value in details.items() if value}
+    return status | ({"code": code} if code else {})
+
+
+def warning_header(text: str) -> str:
+    """Return the value of a Warning header."""
+    return f"299 - {quote(text)}"
+
+
+def partial_metadata(obj: dict[str, Any]) -> dict[str, Any]:
+    """Convert an object to PartialObjectMetadata."""
+    return {
+        "kind": "PartialObjectMetadata",
+        "apiVersion": "meta.k8s.io/v1",
+        "metadata": obj["metadata"],
+    }
+
+
+def table_of(
+    resource: Resource,
+    objects: Sequence[Object],
+    now: datetime,
+    include: str = "Metadata",
+    printed: Sequence[Mapping[str, Any]] | None = None,
+) -> dict[str, Any]:
+    """Return a Table with one row per object.
+
+    Args:
+        resource: The resource type of the objects.
+        objects: The objects, in row order.
+        now: The current time, for computing ages.
+        include: How much of the object each row includes: ``None``, ``Metadata`` or ``Object``.
+        printed: The ``additionalPrinterColumns`` of a CRD.
+    """
+    rows: list[dict[str, Any]] = []
+    columns = columns_of(resource, printed)
+    if objects and isinstance(objects[0], Scale):
+        columns = BUILT_IN["Scale"]
+    for obj in objects:
+        row, full = Row(obj, now), wire_form(obj)
+        about = (
+            None if include == "None" else full if include == "Object" else partial_metadata(full)
+        )
+        rows.append({"cells": [column.cell(row) for column in columns], "object": about})
+    return {
+        "kind": "Table",
+        "apiVersion": "meta.k8s.io/v1",
+        "metadata": {},
+        "columnDefinitions": [_definition(column) for column in columns],
+        "rows": rows,
+    }
+
+
+def _definition(column: Column) -> dict[str, Any]:
+    return {
+        "name": column.name,
+        "type": column.type,
+        "format": column.format,
+        "description": "",
+        "priority": column.priority,
+    }
