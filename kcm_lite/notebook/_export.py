@@ -20,7 +20,7 @@ from kcm_lite.notebook._modules import shipped_source
 from kcm_lite.notebook._source import parse, undefined_globals
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")
-FILES = ("LICENSE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")
+FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")
 ZIP_EPOCH = "315532800"  # 1980, so that the same notebooks give the same wheel
 
 
