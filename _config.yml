@@ -32,6 +32,10 @@ sphinx:
     # Old addresses of pages, and where their text is now.
     kcm_moved:
       book/08c_job_pods: book/08b_job_rules
+      book/api_command: book/api_serve
+      book/api_nodes: book/api_controllers
+      book/api_validation: book/api_api
+      book/api_workloads: book/api_controllers
     # A cell that raises fails the build; allow_errors alone does not do that.
     nb_execution_raise_on_error: true
     nb_merge_streams: true
@@ -49,11 +53,9 @@ sphinx:
     autodoc_member_order: bysource
     autodoc_typehints_format: short
     autodoc_preserve_defaults: true
-    viewcode_follow_imported_members: false
     napoleon_use_ivar: true
-    # Our own names must resolve; those of Python and of libraries have no page here, nor do type
-    # variables (a capital letter, perhaps with its variance) and private names.
+    # Only the documented API has entries. Its signatures also mention the types of Python, of
+    # libraries and of our internal modules.
     nitpick_ignore_regex:
       - ["py:.*", "(?!kcm_lite\\.).*"]
-      - ["py:.*", "kcm_lite\\..*\\.[A-Z](_contra|_co)?"]
-      - ["py:.*", "kcm_lite.*\\._.*"]
+      - ["py:(class|obj)", "kcm_lite\\.(clock|eventloop|trace|\\w+\\.\\w+)\\..*"]

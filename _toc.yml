@@ -83,17 +83,13 @@ parts:
     chapters:
       - file: book/api
         sections:
-          - file: book/api_ground
+          - file: book/api_sim
           - file: book/api_api
-          - file: book/api_validation
-          - file: book/api_apiserver
           - file: book/api_client
           - file: book/api_reconcile
-          - file: book/api_workloads
-          - file: book/api_nodes
           - file: book/api_controllers
           - file: book/api_manager
-          - file: book/api_sim
-          - file: book/api_command
+          - file: book/api_apiserver
+          - file: book/api_ground
           - file: book/api_serve
           - file: book/api_viz

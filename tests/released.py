@@ -10,7 +10,6 @@ import gzip
 import importlib
 import inspect
 import json
-import pkgutil
 import sys
 from enum import EnumType
 from pathlib import Path
@@ -22,6 +21,14 @@ import msgspec
 import kcm_lite
 
 Parameter = list[Any]  # name, kind, whether it is required
+
+
+def released_records() -> dict[str, dict[str, dict[str, Any]]]:
+    """Return the recorded public names, by commit and module."""
+    return {
+        path.name[4:].partition(".")[0]: json.loads(gzip.decompress(path.read_bytes()))
+        for path in (Path(__file__).parent / "data/released").glob("api-*.json.gz")
+    }
 
 
 def parameters_of(thing: Any) -> list[Parameter] | None:
@@ -69,20 +76,28 @@ def names_of(module: ModuleType) -> list[str]:
     return [
         name
         for name, value in vars(module).items()
-        if not name.startswith("_")
+        if name[0].isalpha()  # pytest adds names such as @py_assert1
         and not isinstance(value, ModuleType)
         and getattr(value, "__module__", module.__name__) == module.__name__
         and name not in imported
     ]
 
 
+def source_modules() -> list[str]:
+    """Return the modules that exist as files, as opposed to old paths."""
+    root = Path(kcm_lite.__file__).parent
+    paths = (path.relative_to(root.parent).with_suffix("") for path in root.rglob("*.py"))
+    return sorted(".".join(path.parts).removesuffix(".__init__") for path in paths)
+
+
 def record() -> dict[str, dict[str, Any]]:
     """Return the public names of all modules that can be imported."""
     found = {}
-    for info in pkgutil.walk_packages(kcm_lite.__path__, "kcm_lite."):
-        if "._" not in info.name:
-            module = importlib.import_module(info.name)
-            found[info.name] = {n: describe(getattr(module, n)) for n in names_of(module)}
+    for path in source_modules():
+        if "._" not in path:
+            module = importlib.import_module(path)
+            names = {*names_of(module), *vars(module).get("__all__", ())} - {"__version__"}
+            found[path] = {name: describe(getattr(module, name)) for name in names}
     return found
 
 

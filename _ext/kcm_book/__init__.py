@@ -8,7 +8,7 @@
 - ``moved``: old addresses of pages
 - ``mathml``: formulas as MathML, which browsers draw themselves
 - ``repository``: where the project lives in public, and the launch links that follow from it
-- ``reference``: the API reference, one entry for each module
+- ``reference``: the API reference
 - ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
 - ``search``: the ranking of search results
 - ``light``: what a page need not load
@@ -148,9 +148,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(repository.LaunchLinks)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(reference.StructDocumenter)
-    app.add_autodocumenter(reference.ConstantDocumenter, override=True)
     app.connect("autodoc-process-signature", reference.readable)
-    app.add_directive("package-modules", reference.PackageModules)
+    app.add_directive("public-api", reference.PublicApi)
     for script in ("kcm_book.js", "kcm_code.js", "kcm_link.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")

@@ -1,56 +1,85 @@
-"""The API reference: a page for each room, every module on it, so that no list can go stale."""
+"""The API reference, which shows only the documented names."""
 
 from __future__ import annotations
 
-import pkgutil
+import inspect
 import re
+from collections.abc import Iterator
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import msgspec
 from docutils import nodes
 from docutils.statemachine import StringList
-from sphinx.ext.autodoc import ClassDocumenter, DataDocumenter
+from sphinx.ext.autodoc import ClassDocumenter
+from sphinx.pycode import ModuleAnalyzer
 from sphinx.util.docutils import SphinxDirective
 from sphinx.util.nodes import nested_parse_with_titles
 
-import kcm_lite
+
+def documented_names(argument: str) -> tuple[str, list[str]]:
+    """Return the module and the names that the argument of a ``public-api`` directive selects."""
+    module, *names = argument.split()
+    return module, names or import_module(module).__all__
 
 
-def module_names(rooms: list[str]) -> list[str]:
-    """The modules of some rooms, with the packages that say something themselves.
+class PublicApi(SphinxDirective):
+    """``.. public-api:: MODULE [NAME ...]`` documents some names, by default ``__all__``.
 
-    Args:
-        rooms: ``sim``, or a room within one: ``sim.report``; ``-sim.report`` leaves that out.
+    A comment directly above an import in a subpackage's ``__init__.pyi`` becomes a heading.
     """
-    wanted = tuple(f"{kcm_lite.__name__}.{room}." for room in rooms if not room.startswith("-"))
-    others = tuple(f"{kcm_lite.__name__}.{room[1:]}." for room in rooms if room.startswith("-"))
-    found = pkgutil.walk_packages(kcm_lite.__path__, f"{kcm_lite.__name__}.")
-    return sorted(
-        module.name
-        for module in found
-        if f"{module.name}.".startswith(wanted)
-        and not f"{module.name}.".startswith(others)
-        and "._" not in module.name
-    )
-
-
-class PackageModules(SphinxDirective):
-    """``.. package-modules:: clock trace``: a section for each module, filled by autodoc."""
 
     required_arguments = 1
     final_argument_whitespace = True
 
     def run(self) -> list[nodes.Node]:
-        """Write the sections as reStructuredText and parse them."""
-        lines = StringList()
-        for name in module_names(self.arguments[0].split()):
-            title = f"``{name}``"
-            text = [title, "-" * len(title), "", f".. automodule:: {name}", "   :members:", ""]
-            lines.extend(StringList(text, source=f"module {name}"))
+        """Write the entries as reStructuredText and parse them."""
+        module, names = documented_names(self.arguments[0])
+        stub = Path(inspect.getfile(import_module(module))).with_suffix(".pyi")
+        text = stub.read_text(encoding="utf-8") if stub.exists() else ""
+        found = re.findall(r"(?:# (.+)\n)?from (\S+) import \(?\s*(\w+)", text)
+        exports = {name: (heading, source) for heading, source, name in found}
+        lines = [f".. py:module:: {module}", ""]
+        for name in names:
+            heading, source = exports.get(name, ("", module))
+            # autodoc itself would notice only changes to the module that exports the name.
+            self.env.note_dependency(inspect.getfile(import_module(source)))
+            if heading:
+                lines += [heading, "-" * len(heading), ""]
+            lines += [*entry(source, name, names), ""]
+        if exports:
+            self.env.note_dependency(str(stub))
         parent = nodes.section()
         parent.document = self.state.document
-        nested_parse_with_titles(self.state, lines, parent, self.content_offset)
+        content = StringList(lines, source=f"module {module}")
+        nested_parse_with_titles(self.state, content, parent, self.content_offset)
         return list(parent.children)
+
+
+def entry(source: str, name: str, documented: list[str]) -> Iterator[str]:
+    """Yield the directive for a name that is defined in the module ``source``."""
+    value = getattr(import_module(source), name)
+    if isinstance(value, type):
+        is_struct = StructDocumenter.can_document_member(value, name, False, None)
+        # The book builds a class in steps, as base classes that have no entry of their own.
+        skipped = [
+            base.__name__
+            for parent in value.__mro__[1:]
+            if parent.__name__ in documented or not parent.__module__.startswith("kcm_lite")
+            for base in parent.__mro__
+        ]
+        yield f".. auto{'struct' if is_struct else 'class'}:: {name}"
+        yield "   :members:"
+        yield f"   :inherited-members: {', '.join(skipped)}"
+        if value.__bases__[0].__name__ in documented:
+            yield "   :show-inheritance:"
+    elif inspect.isroutine(inspect.unwrap(value)):
+        yield f".. autofunction:: {name}"
+    else:
+        # autodata would look for the docstring in the module that exports the constant.
+        docstring = ModuleAnalyzer.for_module(source).find_attr_docs()["", name]
+        yield from (f".. py:data:: {name}", "", *(f"   {line}" for line in docstring))
 
 
 class StructDocumenter(ClassDocumenter):
@@ -81,14 +110,6 @@ class StructDocumenter(ClassDocumenter):
         required = len(names) - len(defaults)
         shown = [*names[:required], *map(with_default, names[required:], defaults)]
         return f"({', '.join(shown)})"
-
-
-class ConstantDocumenter(DataDocumenter):
-    """Documents a constant, with its value only if that fits into a line."""
-
-    def should_suppress_value_header(self) -> bool:
-        """Whether to leave the value out; a table is for its source to show."""
-        return super().should_suppress_value_header() or len(repr(self.object)) > 80
 
 
 def with_default(name: str, default: Any) -> str:

@@ -2,3 +2,7 @@
 
 Clients connect through a transport. Only the simulator and tests create a server directly.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

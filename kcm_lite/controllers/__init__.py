@@ -6,3 +6,7 @@ Most packages have the same layout: ``types`` (state and feature gates), ``handl
 event handlers), ``sync`` (the reconcile logic) and ``status`` (status updates). Shared code is in
 `kcm_lite.reconcile`.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

@@ -2,3 +2,7 @@
 
 ``start`` builds and runs the controllers; the simulation and the command line use it.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

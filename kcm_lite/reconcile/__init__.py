@@ -3,3 +3,7 @@
 Start reading at the ``worker`` and ``expectations`` modules. Your own controllers can use any of
 these modules.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

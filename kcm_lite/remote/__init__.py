@@ -2,3 +2,7 @@
 
 No server is contacted unless you provide a kubeconfig or an address.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

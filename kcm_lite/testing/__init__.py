@@ -3,3 +3,7 @@
 The ``plugin`` module defines the fixtures, which pytest discovers automatically. The ``assertions``
 module works with any test runner.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

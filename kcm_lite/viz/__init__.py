@@ -2,3 +2,7 @@
 
 The book's chapters and ``kcm-lite simulate --html`` use it.
 """
+
+from kcm_lite._exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

@@ -2,21 +2,14 @@
 
 from __future__ import annotations
 
-import gzip
 import importlib
-import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.released import Parameter, describe, parameters_of
+from tests.released import Parameter, describe, parameters_of, released_records
 
-RECORDS: dict[str, dict[str, dict[str, Any]]] = {
-    path.name.removeprefix("api-").partition(".")[0]: json.loads(gzip.decompress(path.read_bytes()))
-    for path in (Path(__file__).parents[1] / "data/released").glob("api-*.json.gz")
-}
-"""The public names of released states, by commit and module."""
+RECORDS = released_records()
 
 VARIABLE = ("VAR_POSITIONAL", "VAR_KEYWORD")
 READ_ALIKE = {

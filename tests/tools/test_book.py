@@ -370,26 +370,16 @@ def table_errors(text: str) -> list[str]:
     return [m.astext() for m in messages if "table" in m.astext()]
 
 
-def test_the_reference_has_every_module() -> None:
-    pages = [path.read_text(encoding="utf-8") for path in (ROOT / "book").glob("api_*.md")]
-    rooms = re.findall(r"package-modules:: (.*)", "".join(pages))
-    told = [name for line in rooms for name in reference.module_names(line.split())]
-    assert len(told) == len(set(told))
-    modules = {
-        path.relative_to(ROOT).with_suffix("").as_posix().replace("/", ".")
-        for path in (ROOT / "kcm_lite").rglob("*.py")
-        if not any(part.startswith("_") for part in path.relative_to(ROOT).parts)
-    }
-    assert modules <= set(told)
-    assert not [name for name in told if "._" in name]
-
-
-def test_the_reference_documents_the_pytest_fixtures(tmp_path):
-    index = INDEX + "\n```{eval-rst}\n.. package-modules:: testing.plugin\n```\n"
-    build_book(lay_book(tmp_path, PAGE[:1], index))  # warns about links to the other modules
+def test_the_reference_shows_only_documented_names_with_their_inherited_methods(tmp_path):
+    arguments = ["client", "controllers Run", "testing.plugin kcm_cluster"]
+    blocks = [f"\n```{{eval-rst}}\n.. public-api:: kcm_lite.{a}\n```\n" for a in arguments]
+    build_book(lay_book(tmp_path, PAGE[:1], INDEX + "".join(blocks)))
     page = (tmp_path / "_build/html/book/index.html").read_text(encoding="utf-8")
-    for name in ("kcm_cluster", "kcm_faults", "kcm_served"):
-        assert f'id="kcm_lite.testing.plugin.{name}"' in page
+    shown = set(re.findall(r'id="kcm_lite\.([\w.]+)"', page))
+    assert {"client.WorkQueue.add", "client.Client.get", "testing.plugin.kcm_cluster"} <= shown
+    assert not {"client.DedupQueue", "client.DelayingQueue.add", "controllers.Idle"} & shown
+    assert 'id="work-queues"' in page
+    assert "once its caches have synced" in page
 
 
 def test_a_struct_is_shown_by_its_fields_whatever_they_are_annotated_with() -> None:

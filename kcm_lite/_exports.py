@@ -1,0 +1,30 @@
+"""Export a subpackage's documented names, and import each one on first use.
+
+The list is the subpackage's ``__init__.pyi``, so Python, type checkers and the API reference all
+read the same one. Importing the names eagerly would load the whole subpackage and its optional
+dependencies for a program that needs only one module.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Callable
+from importlib import import_module
+
+
+def lazy_exports(package: str) -> tuple[list[str], Callable[[str], object], Callable[[], set[str]]]:
+    """Return ``__all__``, ``__getattr__`` and ``__dir__`` for a package."""
+    module = sys.modules[package]
+    with open(os.path.join(module.__path__[0], "__init__.pyi"), encoding="utf-8") as stub:
+        imports = re.findall(r"^from (\S+) import \(?\s*(\w+) as", stub.read(), re.MULTILINE)
+    sources = {name: source for source, name in imports}
+
+    def lookup(name: str) -> object:
+        if name not in sources:
+            raise AttributeError(f"module {package!r} has no attribute {name!r}", name=name)
+        # The value is not cached, because a live cell can replace it.
+        return getattr(import_module(sources[name]), name)
+
+    return list(sources), lookup, lambda: {*vars(module), *sources}

@@ -1,0 +1,6 @@
+# The documented API of this subpackage. Every name that is released here is permanent.
+# isort: skip_file
+
+from kcm_lite.apiserver.server import APIServer as APIServer
+from kcm_lite.apiserver.transport import InMemoryTransport as InMemoryTransport
+from kcm_lite.apiserver.transport import Latency as Latency

@@ -1,0 +1,92 @@
+"""The documented API is small, and no other name becomes public by accident."""
+
+import re
+import subprocess
+import sys
+from importlib import import_module
+
+import pytest
+
+import kcm_lite
+from kcm_lite._compat import MOVED
+from tests.released import record, released_records, source_modules
+from tests.support.tools import ROOT
+
+PAGES = "".join(p.read_text(encoding="utf-8") for p in sorted((ROOT / "book").glob("api_*.md")))
+DOCUMENTED = [
+    (module, name)
+    for module, *names in map(str.split, re.findall(r"public-api:: ([^`]+)", PAGES))
+    for name in names or import_module(module).__all__
+]
+SUBPACKAGES = sorted(f"kcm_lite.{p.parent.name}" for p in ROOT.glob("kcm_lite/*/__init__.pyi"))
+
+
+def value_of(module, name):
+    return getattr(import_module(module), name)
+
+
+def accidental_names():
+    """Return the public modules, names and methods that are neither released nor documented."""
+    known_modules, known = {"kcm_lite"}, {("kcm_lite", "TYPE_CHECKING"): set()}
+    for released in released_records().values():
+        known_modules |= set(released)
+        for module, names in released.items():
+            moved = MOVED.get(module)
+            for name, description in names.items():
+                places = [(module, name)]
+                if moved:
+                    places += [moved.names.get(name), *((new, name) for new in moved.modules)]
+                for place in places:
+                    known.setdefault(place, set()).update(description.get("methods", ()))
+    documented = [(name, value_of(module, name)) for module, name in DOCUMENTED]
+    known_modules |= {getattr(value, "__module__", "") for _, value in documented}
+    found = []
+    for module, names in record().items():
+        if module not in known_modules:
+            found.append(module)
+        for name, description in names.items():
+            if any(n == name and v is value_of(module, name) for n, v in documented):
+                continue
+            if (module, name) not in known:
+                found.append(f"{module}.{name}")
+            else:
+                added = set(description.get("methods", ())) - known[module, name]
+                found += [f"{module}.{name}.{method}" for method in added]
+    return sorted(found)
+
+
+def test_no_name_is_public_by_accident():
+    assert accidental_names() == [], "add an underscore, or export the name in __init__.pyi"
+
+
+def test_a_new_public_name_or_method_is_noticed(monkeypatch):
+    monkeypatch.setattr("kcm_lite.client.cache.LIMIT", 1, raising=False)
+    monkeypatch.setattr("kcm_lite.client.cache._LIMIT", 1, raising=False)
+    monkeypatch.setattr("kcm_lite.client.cache.Lister.peek", lambda self: None, raising=False)
+    found = [name.removeprefix("kcm_lite.client.cache.") for name in accidental_names()]
+    assert found == ["LIMIT", "Lister.peek"]
+
+
+def test_the_documented_api_is_small():
+    assert 150 < len(set(DOCUMENTED)) == len(DOCUMENTED) < 230
+
+
+def test_every_exported_name_is_in_the_reference():
+    exported = {(module, name) for module in SUBPACKAGES for name in import_module(module).__all__}
+    assert exported <= set(DOCUMENTED)
+    assert {*kcm_lite.__all__} - {name for _, name in DOCUMENTED} == {"__version__"}
+
+
+@pytest.mark.parametrize("package", SUBPACKAGES)
+def test_a_subpackage_lists_its_names_and_no_submodule_hides_one(package):
+    module = import_module(package)
+    assert set(module.__all__) <= set(dir(module))
+    assert not {f"{package}.{name}" for name in module.__all__} & {*source_modules(), *MOVED}
+    with pytest.raises(AttributeError, match=f"'{package}' has no attribute 'Nonsense'"):
+        module.Nonsense  # noqa: B018
+
+
+def test_importing_a_subpackage_loads_none_of_its_modules():
+    program = f"import sys, {', '.join(SUBPACKAGES)}; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    assert {name for name in loaded if re.match(r"kcm_lite\.[a-z]", name)} == set(SUBPACKAGES)
