@@ -19,7 +19,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.remote.kubeconfig import Access, ExecPlugin
+from kcm_lite.client._kubeconfig import Access, ExecPlugin
 
 TOKEN_FILE_SECONDS = 60.0
 """Seconds for which a token file's contents are cached."""

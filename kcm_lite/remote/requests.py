@@ -18,6 +18,7 @@ PATCHES = {
     "merge": "application/merge-patch+json",
     "strategic": "application/strategic-merge-patch+json",
     "json": "application/json-patch+json",
+    "apply": "application/apply-patch+yaml",
 }
 JSON = "application/json"
 
@@ -63,13 +64,29 @@ def call_of(request: Request) -> Call:
     )
     name = "" if collection else request.name
     path = path_of(request.type, request.namespace, name, request.subresource)
-    if verb in ("create", "update"):
+    # The server ignores the query of a delete request that has a body, so dryRun goes in both.
+    options = {} if request.options is None else to_wire(request.options)
+    options |= {"dryRun": ["All"]} if request.dry_run else {}
+    if request.subresource == "eviction":
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+        body = msgspec.json.encode(eviction | {"deleteOptions": options})
+    elif verb in ("create", "update"):
         body = msgspec.json.encode(encode(request.body))
     elif verb == "patch":
         body = msgspec.json.encode(to_wire(request.body))
     elif request.options is not None:
-        options = {"apiVersion": "v1", "kind": "DeleteOptions"} | to_wire(request.options)
-        body = msgspec.json.encode(options)
-    query = selection(request.label_selector, request.field_selector)
+        body = msgspec.json.encode({"apiVersion": "v1", "kind": "DeleteOptions"} | options)
+    parameters = {
+        "dryRun": "All" if request.dry_run else "",
+        "fieldManager": request.field_manager,
+        "force": "" if request.force is None else str(request.force).lower(),
+        "fieldValidation": request.field_validation,
+        "limit": str(request.limit or ""),
+        "continue": request.continue_token,
+        "resourceVersion": request.resource_version,
+        "resourceVersionMatch": request.resource_version_match,
+    }
+    query = {key: value for key, value in parameters.items() if value}
+    query |= selection(request.label_selector, request.field_selector)
     content_type = PATCHES[request.patch_type] if verb == "patch" else JSON
     return Call(METHODS.get(verb, "GET"), path, query, body, content_type)

@@ -28,9 +28,9 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.serial import decode
+from kcm_lite.client._kubeconfig import Access
 from kcm_lite.remote.accounts import ServiceAccounts
 from kcm_lite.remote.credentials import Credentials, Identity, ssl_context
-from kcm_lite.remote.kubeconfig import Access
 from kcm_lite.remote.requests import Call, call_of, path_of, selection
 from kcm_lite.remote.statuses import error_of
 from kcm_lite.remote.watch import HttpWatch
@@ -228,10 +228,12 @@ class HttpTransport:
         call, kind, size = call_of(request), request.type, PAGE
         resource = resource_of(kind)
         head = {"apiVersion": resource.api_version, "kind": resource.kind}
+        # A caller that chooses the page or the snapshot gets exactly one response.
+        single = bool(request.limit or request.continue_token or request.resource_version)
         items: list[Object] = []
         more = ""
         while True:
-            query = call.query | ({"limit": str(size)} if size else {})
+            query = call.query | ({"limit": str(size)} if size and not single else {})
             query |= {"continue": more} if more else {}
             try:
                 raw = await self.ask(call._replace(query=query), request.agent)
@@ -242,8 +244,10 @@ class HttpTransport:
                 continue
             items += [decode({**item, **head}, kind, keep=True) for item in raw.get("items") or ()]
             more = raw["metadata"].get("continue", "")
-            if not more:
-                return ObjectList(tuple(items), raw["metadata"].get("resourceVersion", ""))
+            if single or not more:
+                meta = raw["metadata"]
+                version, remaining = meta.get("resourceVersion", ""), meta.get("remainingItemCount")
+                return ObjectList(tuple(items), version, more, remaining)
 
 
 async def _refusal(response: aiohttp.ClientResponse) -> Exception:
