@@ -33,9 +33,9 @@ from runs import web
 
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.serial import decode
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
-from kcm_lite.remote.kubeconfig import read_access
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.sim.input.manifests import in_namespace
 from kcm_lite.testing.served import served

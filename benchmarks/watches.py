@@ -28,12 +28,12 @@ import aiohttp
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
-from kcm_lite.remote.kubeconfig import read_access
+from kcm_lite.manager._process import raise_connection_limits
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.serve.command import make_room
 from kcm_lite.testing.served import Served, served
 
 PLACES = ("/api/v1/namespaces/quiet/secrets", "/api/v1/namespaces/quiet/configmaps")
@@ -93,7 +93,7 @@ def main() -> None:
     options.add_argument("--seconds", type=float, default=70.0)
     options.add_argument("--json", metavar="FILE")
     args = options.parse_args()
-    make_room()  # here, too: files, and little memory for each connection
+    raise_connection_limits()  # here, too: files, and little memory for each connection
     room = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     with served() as cluster:
         rows = asyncio.run(measure(cluster, min(args.watches, room - SPARE), args.seconds))

@@ -45,7 +45,7 @@ from kcm_book import (
     repository,
     search,
 )
-from kcm_lite.sim.command import examples
+from kcm_lite.sim._loader import examples
 
 HERE = Path(__file__).parent
 PACKAGE = Path(kcm_lite.__file__).parent

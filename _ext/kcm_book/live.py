@@ -30,7 +30,7 @@ import kcm_lite
 from kcm_book import npm
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
-from kcm_lite.sim.command import examples
+from kcm_lite.sim._loader import examples
 
 HERE = Path(__file__).parent
 FOLDER = "_static/live"  # of the site

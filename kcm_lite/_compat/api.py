@@ -24,6 +24,8 @@ for (_version, _kind), _release in REMOVED_IN.items():
     _removals = REMOVED.setdefault(_version, {})
     _removals[_release] = (*_removals.get(_release, ()), _kind)
 
+MANIFEST_KINDS = {version: SERVED[version] for version in ("v1", "apps/v1", "batch/v1")}
+MANIFEST_GROUPS = ("", "apps", "batch", "extensions")
 CORE = SERVED["v1"]
 RBAC = SERVED["rbac.authorization.k8s.io/v1"]
 REVIEWS = SERVED["authorization.k8s.io/v1"]

@@ -14,7 +14,7 @@ from typing import Any, TypedDict
 
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.claims import PersistentVolumeClaim
+from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import Object
 from kcm_lite.client.cache import Tombstone, key_of, last_state
 from kcm_lite.client.clientset import Client

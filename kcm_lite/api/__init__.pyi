@@ -26,7 +26,7 @@ from kcm_lite.api.core import ResourceQuota as ResourceQuota
 from kcm_lite.api.core import LimitRange as LimitRange
 from kcm_lite.api.core import ConfigMap as ConfigMap
 from kcm_lite.api.core import Event as Event
-from kcm_lite.api.claims import PersistentVolumeClaim as PersistentVolumeClaim
+from kcm_lite.api.core import PersistentVolumeClaim as PersistentVolumeClaim
 from kcm_lite.api.apps import Deployment as Deployment
 from kcm_lite.api.apps import ReplicaSet as ReplicaSet
 from kcm_lite.api.apps import StatefulSet as StatefulSet

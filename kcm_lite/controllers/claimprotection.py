@@ -8,8 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
-from kcm_lite.api.claims import PROTECTION, PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PROTECTION, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.client.clientset import Client

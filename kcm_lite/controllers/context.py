@@ -11,8 +11,14 @@ from typing import TypeVar
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Namespace, Node, Pod, ReplicationController, ResourceQuota
+from kcm_lite.api.core import (
+    Namespace,
+    Node,
+    PersistentVolumeClaim,
+    Pod,
+    ReplicationController,
+    ResourceQuota,
+)
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.services import Endpoints, Service, ServiceAccount
 from kcm_lite.controllers import (

@@ -13,8 +13,7 @@ from functools import partial
 
 from kcm_lite.api._kinds import plain
 from kcm_lite.api._quota import calculate_status, is_charged, resource_matcher
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Event, Pod, ResourceQuota
+from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.services import Service

@@ -2,6 +2,7 @@
 # isort: skip_file
 
 # Control loops
+from kcm_lite.reconcile.loop import ControlLoop as ControlLoop
 from kcm_lite.reconcile.worker import start_workers as start_workers
 from kcm_lite.reconcile.expectations import ControllerExpectations as ControllerExpectations
 from kcm_lite.reconcile.expectations import (

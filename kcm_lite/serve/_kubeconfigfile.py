@@ -14,10 +14,9 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from kcm_lite._files import check_overwrite, check_writable
 from kcm_lite.api.yaml import ManifestError, load_documents, read_text
 from kcm_lite.serve.kubeconfig import NAME
-from kcm_lite.sim.command._outputpaths import check_overwrite
-from kcm_lite.sim.command.files import check_target
 
 _MAX_BYTES = 1 << 16  # ours has about 2 kB
 
@@ -83,7 +82,7 @@ def check_path(path: Path) -> None:
     Raises:
         OSError: The path is not writable, or writing to it would overwrite the user's data.
     """
-    check_target(str(path))
+    check_writable(str(path))
     what = "a kubeconfig that holds only what kcm-lite serve wrote"
     check_overwrite(path, "--kubeconfig", what, _is_ours)
 

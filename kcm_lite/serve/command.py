@@ -16,16 +16,16 @@ from aiohttp import web
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
+from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
+from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
-from kcm_lite.serve._safeguards import GuardedLive
-from kcm_lite.serve.app import Face
-from kcm_lite.serve.garbage import collect
+from kcm_lite.serve._live import GuardedLive
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
-from kcm_lite.serve.nodeaddresses import NodeAddresses
-from kcm_lite.serve.podevents import PodEvents
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.nodes._addresses import NodeAddresses
+from kcm_lite.sim.nodes._podevents import PodEvents
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
@@ -121,7 +121,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed)
         token = token_urlsafe()
-        face = Face(live, token)
+        face = ApiHandler(live, token)
         runner = web.AppRunner(
             face.application(),
             access_log=None,

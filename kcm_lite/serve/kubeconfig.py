@@ -7,8 +7,8 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
+from kcm_lite._files import is_stream, open_stream
 from kcm_lite.api.yaml import dump
-from kcm_lite.sim.command._outputpaths import is_stream, open_stream
 
 NAME = "kcm-lite"
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kcm_lite.api._conversion import to_storage_version
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object, ObjectMeta, replace
@@ -22,7 +23,7 @@ def store(server: APIServer, inert: Inert) -> Object | None:
         return None
     where = inert.namespace if resource.namespaced else ""
     try:
-        obj = decode(inert.raw, resource.type)
+        obj = decode(to_storage_version(resource, inert.api_version, inert.raw), resource.type)
         meta = replace(obj.metadata, namespace=where, resource_version="", uid="")
         obj = replace(obj, metadata=meta)
         with quiet(server):

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.remote.kubeconfig import Access
+from kcm_lite.client._kubeconfig import Access
 from kcm_lite.testing._network import check_url
 
 MODULES = {

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.remote.kubeconfig import read_access
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.testing._clients import MODULES, ClientPatcher
 from kcm_lite.testing._imports import when_imported
 from kcm_lite.testing._network import block_configured_servers

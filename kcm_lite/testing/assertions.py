@@ -17,8 +17,8 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.workloads import answers
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import around, timeline
@@ -53,7 +53,7 @@ def assert_converges(cluster: Cluster, within: float) -> float:
         cluster.run_until(min(math.floor(cluster.now) + 1.0, start + within))
     if has_converged(cluster):
         return cluster.now - start
-    found = [a for a in answers(cluster, cluster.now) if a.state not in DONE]
+    found = [a for a in workload_outcomes(cluster, cluster.now) if a.state not in DONE]
     lines = [line for answer in found for line in answer.lines()]
     lines = lines or ["all workloads are finished, but pods are still terminating"]
     raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.trace import ApiWrite
 
 

@@ -18,15 +18,15 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.selectors import parse_selector
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.clock import RealClock
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.remote.kubeconfig import read_access
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim.report.verdicts import is_ready
 from kcm_lite.testing.podcounts import Count
 
 

@@ -8,9 +8,9 @@ from collections import defaultdict
 import pytest
 
 from kcm_lite import cli
+from kcm_lite.cli._controllermanager import OwnFlags
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
-from kcm_lite.sim.command.controllermanager import OwnFlags
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.testing import plugin
 from tests.book import guides

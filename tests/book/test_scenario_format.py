@@ -11,7 +11,7 @@ import pytest
 from jsonschema import Draft7Validator
 
 from kcm_lite.api.yaml import Document, load_documents
-from kcm_lite.sim.command.files import as_json
+from kcm_lite.sim._analysis.results import as_json
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario

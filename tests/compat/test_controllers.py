@@ -3,8 +3,8 @@
 from importlib import import_module
 
 import pytest
-
 from kcm_lite.api.kinds import Kinds
+
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.horizontalpodautoscaler.types import Settings as AutoscalerSettings
 from kcm_lite.controllers.nodelifecycle.types import Settings

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.claims import PROTECTION, PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PROTECTION, PersistentVolumeClaim, Pod
 from kcm_lite.sim.cluster import Cluster
 
 CLAIM = {

@@ -6,8 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import ResourceQuota
+from kcm_lite.api.core import PersistentVolumeClaim, ResourceQuota
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import SyncStart

@@ -9,8 +9,7 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile._owners import controlling_owner

@@ -32,8 +32,8 @@ from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.controllers.serviceaccounttoken import ACCOUNT, ACCOUNT_UID, AGENT, TYPE
+from kcm_lite.manager._pki import self_signed
 from kcm_lite.manager.command import answer
-from kcm_lite.manager.files import self_signed
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.remote.manager import accounts_of

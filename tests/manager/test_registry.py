@@ -15,17 +15,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcm_lite.controllers import context as controllers_context
-from kcm_lite.controllers.context import (
-    CONTROLLERS,
-    RELEASE_1_22,
-    TODAY,
-    ControllerContext,
-    Gates,
-    Run,
-)
+from kcm_lite.controllers.context import CONTROLLERS, RELEASE_1_22, TODAY, Gates
+from kcm_lite.manager._pki import self_signed
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates, known_gates
-from kcm_lite.manager.files import self_signed
 from kcm_lite.manager.registry import (
     KNOWN_NAMES,
     ControllerDescriptor,
@@ -45,6 +38,7 @@ from kcm_lite.manager.start import (
     run,
 )
 from kcm_lite.manager.validation import InvalidOptions
+from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite, Note, SyncStart
 from tests.support.sim import replica_set

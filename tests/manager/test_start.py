@@ -12,7 +12,7 @@ import pytest
 from kcm_lite.api.core import Pod
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers import context as controllers_context
-from kcm_lite.controllers.context import CONTROLLERS, ControllerContext, Run
+from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.leading import RELEASE_ON_EXIT
 from kcm_lite.manager.registry import ControllerDescriptor, new_controller_descriptors
@@ -27,6 +27,7 @@ from kcm_lite.manager.start import (
     start_informers,
 )
 from kcm_lite.manager.validation import InvalidOptions, Problem
+from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.manager.replicas import Replicas, manager_config

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import yaml
 
-from kcm_lite.api._normalize import field_types
+from kcm_lite.api._fields import field_types
 from kcm_lite.api.fields import type_at
 from kcm_lite.api.scalars import DecodeError
 

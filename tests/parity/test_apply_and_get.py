@@ -12,6 +12,7 @@ import yaml
 from kcm_lite import Cluster
 from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api.core import Node
+from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.serial import encode
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
@@ -110,8 +111,8 @@ def test_second_apply(servers, obj):
 
 @each_sample
 def test_second_apply_to_a_cluster(cluster, obj):
-    resource, namespace, name = cluster.locate(f"{obj['kind']}/{NAME}")
-    live = cluster.server.get(resource.type, namespace, name)
+    resource = cluster.server.kinds.find(obj["apiVersion"], obj["kind"])
+    live = cluster.server.get(resource.type, NAME if resource.namespaced else "", NAME)
     assert specified(encode(live), obj) == obj
 
 
@@ -145,7 +146,9 @@ def test_cells(servers, obj):
 def test_a_cluster_prints_what_kubectl_prints(servers, cluster, kubectl, wide):
     status = servers.real.request("GET", f"/api/v1/nodes/{NAME}").json()["status"]
     cluster.server.patch(Node, "", NAME, {"status": status}, subresource="status")
-    objects = [obj for obj in manifests(1) if obj["kind"] not in NEW_COLUMNS]
+    # Cluster.get supports only the kinds that have a class; see book/deviations.md.
+    kinds = {resource.kind for resource in RESOURCES} - NEW_COLUMNS
+    objects = [obj for obj in manifests(1) if obj["kind"] in kinds]
     output = kubectl(servers.real, "get", "-f-", *["-owide"] * wide, objects=objects)
     tables = re.sub(rf"\S+/{NAME}", NAME, output).split("\n\n")
     ours, real = {}, {}
@@ -156,7 +159,7 @@ def test_a_cluster_prints_what_kubectl_prints(servers, cluster, kubectl, wide):
     assert ours == real
 
 
-def test_the_printer_columns_of_a_crd(servers, cluster, kubectl):
+def test_the_printer_columns_of_a_crd(servers):
     items = [{"k": "a"}, {"k": "b", "v": 1}, {"k": "c", "v": 2}]
     spec = {"text": "a", "int": 3, "float": 2.5, "bool": False, "items": items, "a.b": "dot"}
     paths = [f".spec.{name}" for name in (*spec, r"a\.b", "items[*].v", "items[-1]", "items[7]")]
@@ -173,6 +176,3 @@ def test_the_printer_columns_of_a_crd(servers, cluster, kubectl):
         api.create(definition)
         api.create(obj, NAME)
     servers.compare("GET", path_of(obj), headers=TABLE, view=table)
-    cluster.apply([definition, obj])
-    real = kubectl(servers.real, "get", definition["metadata"]["name"])
-    assert without_times(str(cluster.get("widgets"))).split() == without_times(real).split()

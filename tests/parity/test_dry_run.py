@@ -8,8 +8,8 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-
 from kcm_lite.api.catalog import catalog
+
 from tests.parity.objects import config_map, crd, manifest, pod, widget, workload
 from tests.support.programs import require
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of

@@ -30,9 +30,9 @@ from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.yaml import read_path
 from kcm_lite.cli import main
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
-from kcm_lite.remote.kubeconfig import read_access
 from kcm_lite.remote.manager import Pause
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.sim.input.manifests import read_documents

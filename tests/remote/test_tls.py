@@ -9,9 +9,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kcm_lite.manager.files import self_signed
+from kcm_lite.client._kubeconfig import Access
+from kcm_lite.manager._pki import self_signed
 from kcm_lite.remote.credentials import Identity, ssl_context
-from kcm_lite.remote.kubeconfig import Access
 
 PEM = serialization.Encoding.PEM
 

@@ -8,8 +8,8 @@ import pytest
 
 from kcm_lite.api.core import Pod
 from kcm_lite.cli import main, parser
+from kcm_lite.cli._serve import controllers_of, scenario_of
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.serve.options import controllers_of, scenario_of
 from kcm_lite.sim.scenario.run import cluster_of
 
 JOB = """

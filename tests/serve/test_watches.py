@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 from aiohttp import ClientTimeout
-from kcm_lite.remote.kubeconfig import read_access
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
 from kcm_lite.manager import _gc

@@ -9,7 +9,7 @@ import pytest
 from kcm_lite.api.core import ConfigMap, Namespace
 from kcm_lite.api.meta import Object
 from kcm_lite.cli import main
-from kcm_lite.sim.command.reading import Options, read_input
+from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.foreign import foreign
 

@@ -163,7 +163,7 @@ def test_no_thread_is_left(cluster: str) -> None:
     from datetime import UTC, datetime
 
     from kcm_lite.manager.command import answer
-    from kcm_lite.sim.command.reading import Options, read_input
+    from kcm_lite.sim._loader.inputs import Options, read_input
     from kcm_lite.sim.manager.realtime import live
 
     before = signal.getsignal(signal.SIGTERM)

@@ -8,13 +8,14 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._cells import human_duration, pod_status
 from kcm_lite.api.core import Pod, PodStatus
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.serial import decode
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import age, parse_duration, stamp
-from kcm_lite.sim.report.tables import pod_status, table
+from kcm_lite.sim.input.durations import parse_duration, stamp
+from kcm_lite.sim.report.tables import table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.trace import Decision
 from tests.support.sim import deployment, pod, replica_set, run
@@ -330,9 +331,9 @@ def test_stamps_and_ages() -> None:
         "12:34.3",
         "1:02:03.4",
     ]
-    ages = [age(s) for s in (-2, -1, 5, 119, 120, 130, 600, 7200, 11100, 100000)]
+    ages = [human_duration(s) for s in (-2, -1, 5, 119, 120, 130, 600, 7200, 11100, 100000)]
     assert ages == ["<invalid>", "0s", "5s", "119s", "2m", "2m10s", "10m", "120m", "3h5m", "27h"]
-    days = [age(days * 86400 + 3600) for days in (2, 8, 729, 730, 800, 3000)]
+    days = [human_duration(days * 86400 + 3600) for days in (2, 8, 729, 730, 800, 3000)]
     assert days == ["2d1h", "8d", "729d", "2y", "2y70d", "8y"]
 
 

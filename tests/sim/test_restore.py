@@ -19,8 +19,8 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode, to_wire
 from kcm_lite.api.yaml import dump, load_documents
+from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.reading import Options, read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.scenario.run import Run, run_scenario

@@ -6,7 +6,7 @@ import pytest
 
 from kcm_lite.api.core import ConfigMap, Node, Pod
 from kcm_lite.api.yaml import load_documents
-from kcm_lite.sim.command.report import report
+from kcm_lite.cli._report import report
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.machines import node_name

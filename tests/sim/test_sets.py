@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.command.workloads import answers
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.verdicts import verdict_of
 from tests.support.sim import daemon_set, stateful_set
@@ -34,7 +34,7 @@ def test_a_rollout_is_undone(cluster: Cluster, ref: str) -> None:
     cluster.run_for(20)
     assert verdict_of(cluster.object(ref)) == "progressing"
     assert "aiting for" in cluster.rollout.status(ref)
-    (answer,) = (answer for answer in answers(cluster, 30) if answer.reason)
+    (answer,) = (answer for answer in workload_outcomes(cluster, 30) if answer.reason)
     assert "running but not ready" in answer.line
     assert cluster.rollout.undo(ref).endswith("rolled back")
     assert cluster.object(ref).spec.template.spec.containers[0].image == "app:1"

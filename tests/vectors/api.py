@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from typing import Any, cast
 
 import msgspec
-
 from kcm_lite.api.carried import CARRIED
+
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent

@@ -8,13 +8,6 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, cast
 
-from kcm_lite.controllers.ttlafterfinished.sync import (
-    TTLController,
-    expires_at,
-    needs_cleanup,
-    process_job,
-)
-
 from kcm_lite.api.batch import (
     Job,
     JobSpec,
@@ -64,6 +57,12 @@ from kcm_lite.controllers.job.pods import (
 from kcm_lite.controllers.job.policies import match_pod_failure_policy, match_success_policy
 from kcm_lite.controllers.job.sync import sync_job
 from kcm_lite.controllers.job.types import FinalizerExpectations, JobController, SyncState
+from kcm_lite.controllers.ttlafterfinished import (
+    TTLController,
+    expires_at,
+    needs_cleanup,
+    process_job,
+)
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl

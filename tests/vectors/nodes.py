@@ -27,8 +27,8 @@ from kcm_lite.controllers.nodelifecycle.taints import (
 )
 from kcm_lite.controllers.nodelifecycle.types import NodeLifecycleController, Settings
 from kcm_lite.controllers.nodelifecycle.zones import compute_zone_state
-from kcm_lite.controllers.podgc.sync import PodGCController, gc
-from kcm_lite.controllers.tainteviction.sync import (
+from kcm_lite.controllers.podgc import PodGCController, gc
+from kcm_lite.controllers.tainteviction import (
     TaintEvictionController,
     matching_tolerations,
     min_toleration_time,

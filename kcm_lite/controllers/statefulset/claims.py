@@ -11,8 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kcm_lite.api.apps import ClaimRetentionPolicy, StatefulSet
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.golang import aggregate
 from kcm_lite.api.meta import LabelSelector, Object, OwnerReference, replace

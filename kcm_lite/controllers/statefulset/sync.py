@@ -9,8 +9,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet, StatefulSetStatus
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import Tombstone, last_state

@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
-from kcm_lite.api.claims import PersistentVolumeClaim
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple, TypeVar
 
-from kcm_lite.api.autoscalerdefaults import from_old_version
+from kcm_lite.api._catalog import LATEST, no_match
+from kcm_lite.api._conversion import from_old_version
 from kcm_lite.api.batch import (
     CONTROLLER_UID,
     JOB_NAME,
@@ -19,7 +20,6 @@ from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.scheme import BY_KIND, resource_of
 from kcm_lite.api.serial import DecodeError, decode
-from kcm_lite.api.served import LATEST, SERVED, no_match
 from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.yaml import Document
 from kcm_lite.apiserver.server import APIServer
@@ -33,11 +33,6 @@ LIVE_UID = "$UID"  # or $UID/namespace for an owner in another namespace
 """A placeholder in an owner reference that is replaced with the named owner's UID."""
 
 
-BUILT_IN = {version: SERVED[version] for version in ("v1", "apps/v1", "batch/v1")}
-"""All kinds of the groups whose workloads are simulated."""
-
-OWN_GROUPS = ("", "apps", "batch", "extensions")
-"""The API groups in `BUILT_IN`, plus the legacy ``extensions`` group."""
 
 
 class Inert(NamedTuple):

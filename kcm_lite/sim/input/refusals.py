@@ -8,8 +8,8 @@ from typing import Any
 
 from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.templates import RENDER
 from kcm_lite.api.validation.stored import validate_stored
+from kcm_lite.api.yaml import RENDER
 from kcm_lite.manager.featuregates import parse_release
 from kcm_lite.sim.input.check import Problem, nearest, show
 

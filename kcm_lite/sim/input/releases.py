@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import random
 
-from kcm_lite.api.fields import FIRST, LAST
+from kcm_lite.api._catalog import CURRENT_RELEASE
+from kcm_lite.api._fields import OLDEST_RELEASE
 from kcm_lite.apiserver.admission import ADMISSION
 from kcm_lite.apiserver.gated import disabled_fields
 from kcm_lite.apiserver.registry import Plugin
@@ -16,15 +17,17 @@ from kcm_lite.trace import Trace
 
 def api_note(release: str) -> tuple[str, ...]:
     """Return a note if the API server cannot emulate the requested Kubernetes version."""
-    if parse_release(release) >= FIRST:
+    if parse_release(release) >= OLDEST_RELEASE:
         return ()
-    return (f"only the controllers emulate {release}; the API server emulates {text_of(LAST)}",)
+    return (
+        f"only the controllers emulate {release}; the API server emulates {text_of(CURRENT_RELEASE)}",
+    )
 
 
 def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
     """Return the admission plugins for the given feature gates."""
     gates = FeatureGates() if api is None else api
-    if gates.release < FIRST:
+    if gates.release < OLDEST_RELEASE:
         return ADMISSION
     dropping = disabled_fields(
         lambda source: gates.since(source) if source[0].isdigit() else gates.enabled(source)

@@ -9,13 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from kcm_lite.api.apps import ControllerRevision, DaemonSet, StatefulSet, StatefulSetStatus
+from kcm_lite.api.apps import (
+    TEMPLATE_GENERATION,
+    ControllerRevision,
+    DaemonSet,
+    StatefulSet,
+    StatefulSetStatus,
+    template_generation,
+)
 from kcm_lite.api.batch import Job, JobStatus, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.defaults import default_pod_template
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.serial import convert, to_wire
-from kcm_lite.api.templategeneration import TEMPLATE_GENERATION, template_generation
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.statefulset.history import HASH_LABEL

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from kcm_lite.api._catalog import LATEST
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.served import LATEST
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, string
