@@ -59,3 +59,4 @@ sphinx:
     nitpick_ignore_regex:
       - ["py:.*", "(?!kcm_lite\\.).*"]
       - ["py:(class|obj)", "kcm_lite\\.(clock|eventloop|trace|\\w+\\.\\w+)\\..*"]
+      - ["py:(class|obj)", ".*\\._\\w+"]
