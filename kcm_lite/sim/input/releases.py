@@ -19,9 +19,8 @@ def api_note(release: str) -> tuple[str, ...]:
     """Return a note if the API server cannot emulate the requested Kubernetes version."""
     if parse_release(release) >= OLDEST_RELEASE:
         return ()
-    return (
-        f"only the controllers emulate {release}; the API server emulates {text_of(CURRENT_RELEASE)}",
-    )
+    current = text_of(CURRENT_RELEASE)
+    return (f"only the controllers emulate {release}; the API server emulates {current}",)
 
 
 def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
