@@ -1,5 +1,50 @@
 """Released names for reading and applying manifests that the package no longer uses."""
 
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from kcm_lite.api.core import Namespace
+from kcm_lite.api.errors import AlreadyExists, StatusError
+from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.scheme import BY_KIND, Resource
+from kcm_lite.apiserver.quiet import quiet
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.sim.apply import apply
+from kcm_lite.sim.input.manifests import Inert, _decode
+
 RETAINED = frozenset(
     {"spec.strategy", "spec.volumes", "spec.resourceClaims", "status.resourceClaimStatuses"}
 )
+
+
+def removals(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
+    """Return ``after`` with a null for every field that was removed since ``before``."""
+    out = dict(after)
+    for key, value in before.items():
+        if key not in after:
+            out[key] = None
+        elif isinstance(value, Mapping) and isinstance(after[key], Mapping):
+            out[key] = removals(value, after[key])
+    return out
+
+
+def simulated_kind(api_version: str, kind: str) -> Resource | None:
+    """Return the resource of a manifest, or None if its kind has no class."""
+    return BY_KIND.get((api_version, kind))
+
+
+def is_simulated(resource: Resource) -> bool:
+    """Return whether a kind is currently registered."""
+    return simulated_kind(resource.api_version, resource.kind) is resource
+
+
+def store(server: APIServer, inert: Inert) -> Object | None:
+    """Apply a manifest without tracing. Return None if its kind is unknown or it is rejected."""
+    with quiet(server), suppress(StatusError):
+        if decoded := _decode(inert, server.kinds):
+            if namespace := decoded[0].metadata.namespace:
+                with suppress(AlreadyExists):
+                    server.create(Namespace(metadata=ObjectMeta(name=namespace)))
+            return apply(server, *decoded)
+    return None

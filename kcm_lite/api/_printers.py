@@ -40,7 +40,11 @@ def columns_of(
     Args:
         resource: The kind.
         printer_columns: For a custom resource, its version's ``additionalPrinterColumns``.
+            Defaults to those of the storage version.
     """
+    stored = (e.crd_version for e in resource._served or () if not e.storage_version)
+    if printer_columns is None and (version := next(stored, None)):
+        printer_columns = version.get("additionalPrinterColumns") or ()
     if printer_columns is not None:
         return NAME, *map(_crd_column, printer_columns or [CRD_AGE])
     if not resource.columns and type_of(resource.api_version, resource.kind):

@@ -1,4 +1,4 @@
-"""Internal writes that are omitted from the trace and do not affect the run's random sequence."""
+"""Write without tracing, or without affecting the run's random sequence."""
 
 from __future__ import annotations
 
@@ -10,12 +10,23 @@ from kcm_lite.apiserver.server import APIServer
 
 
 @contextmanager
-def quiet(server: APIServer) -> Iterator[None]:
-    """Suspend tracing, and use a separate random generator for UIDs and generated names."""
+def _separate_uids(server: APIServer) -> Iterator[None]:
+    """Draw UIDs and generated names from another random generator than the run's."""
     reg = server.registry
-    trace, rng = reg.trace, reg.rng
-    reg.trace, reg.rng = None, random.Random(f"quiet/{server.store.revision}")
+    rng, reg.rng = reg.rng, random.Random(f"quiet/{server.store.revision}")
     try:
         yield
     finally:
-        reg.trace, reg.rng = trace, rng
+        reg.rng = rng
+
+
+@contextmanager
+def quiet(server: APIServer) -> Iterator[None]:
+    """Suspend tracing, and use a separate random generator for UIDs and generated names."""
+    reg = server.registry
+    trace, reg.trace = reg.trace, None
+    try:
+        with _separate_uids(server):
+            yield
+    finally:
+        reg.trace = trace

@@ -13,6 +13,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, TypeVar
 
 from kcm_lite.api._catalog import BUILT_IN_GROUPS
@@ -20,15 +21,16 @@ from kcm_lite.api._fields import type_of
 from kcm_lite.api._patchmeta import patch_meta
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import to_json
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.serial import encode
+from kcm_lite.api.validation.meta import TOTAL_ANNOTATION_SIZE
 from kcm_lite.apiserver.patch import identity, merge_key
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.kubectl import CommandError, said
-from kcm_lite.trace import ApiWrite, Record
+from kcm_lite.trace import ApiWrite, Note, Record
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
@@ -45,6 +47,8 @@ SERVERS_OWN = (
     "selfLink",
 )
 """Metadata that ``kubectl get -o yaml`` prints and no manifest can set."""
+
+_SERVER_SIDE = "it is applied with --server-side, which you also need on a real cluster"
 
 
 class Applied(list[Object]):
@@ -65,7 +69,7 @@ class Applied(list[Object]):
 
 
 def outcome(obj: Object | Inert, stored: Object | None, records: Iterable[Record]) -> str:
-    """Report an object as created, configured or unchanged, based on the recorded writes."""
+    """Report a stored object as created, configured or unchanged, based on the recorded writes."""
     if stored is None:
         return f"{obj} stored, not simulated"
     resource, meta, what = resource_of(stored), stored.metadata, "unchanged"
@@ -89,17 +93,29 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
         CommandError: The annotation of the live object cannot be read.
         StatusError: The API server rejected the request.
     """
+    # Decoding has checked the fields of a kind with a class, but only the server knows a CRD.
+    validation = "Strict" if isinstance(obj, OpenObject) else ""
     if not obj.metadata.name:  # with generateName, which kubectl rejects, always create
-        return server.create(obj)
+        return server.create(obj, field_validation=validation)
     new = configuration(obj, manifest or {})
     text = to_json(new) + "\n"
     meta = obj.metadata
+    annotations = {**meta.annotations, LAST_APPLIED: text}
+    send_patch = partial(
+        server.patch, type(obj), meta.namespace, meta.name, field_validation=validation
+    )
+    size = sum(len(key) + len(value.encode()) for key, value in annotations.items())
+    if isinstance(obj, OpenObject) and size > TOTAL_ANNOTATION_SIZE:
+        # Many charts have such CRDs. They install with Helm, which does not add the annotation.
+        if (trace := server.registry.trace) is not None:
+            warning = f"{obj.KIND}/{meta.name} is too large for client-side apply; {_SERVER_SIDE}"
+            trace.write(Note(server.registry.clock.time(), "kubectl apply", warning))
+        return send_patch(new, patch_type="apply", field_manager="kubectl", force=True)
     try:
         live = server.get(type(obj), meta.namespace, meta.name)
     except NotFound:
-        annotations = {**meta.annotations, LAST_APPLIED: text}
         fresh = replace(meta, annotations=annotations, resource_version="")
-        return server.create(replace(obj, metadata=fresh))
+        return server.create(replace(obj, metadata=fresh), field_validation=validation)
     try:
         last = json.loads(live.metadata.annotations.get(LAST_APPLIED, "{}"))
     except ValueError:
@@ -113,16 +129,14 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
     # Custom resources define no merge keys, so their lists are replaced.
     own = resource_of(obj).group in BUILT_IN_GROUPS
     patch = three_way(last, new, encode(live), type_of(obj.API_VERSION, obj.KIND), strategic=own)
-    if not patch:
-        return live
-    kind = "strategic" if own else "merge"
-    return server.patch(type(obj), meta.namespace, meta.name, patch, patch_type=kind)
+    return send_patch(patch, patch_type="strategic" if own else "merge") if patch else live
 
 
 def configuration(obj: Object, manifest: JSON) -> dict[str, Any]:
     """Return the user-specified fields of an object, which `apply` compares and records."""
     said = _spelled_out(encode(obj), manifest)
-    said.pop("status", None)
+    if resource_of(obj).has_status or not isinstance(obj, OpenObject):
+        said.pop("status", None)
     meta = {key: value for key, value in said["metadata"].items() if key not in SERVERS_OWN}
     if not obj.metadata.namespace:  # cluster-scoped, even if the manifest sets a namespace
         meta.pop("namespace", None)

@@ -13,10 +13,10 @@ The cluster contains a virtual clock, an API server, the controllers, a schedule
 from __future__ import annotations
 
 import random
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from kcm_lite.api._catalog import LATEST
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
@@ -25,6 +25,8 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.apiserver.extensions import Extensions
+from kcm_lite.apiserver.quiet import _separate_uids
+from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.clientset import Client
@@ -45,7 +47,15 @@ from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.input.kinds import controllers_named, resource_named
-from kcm_lite.sim.input.manifests import Inert, in_namespace, read_documents, read_manifest
+from kcm_lite.sim.input.manifests import (
+    Inert,
+    _after_their_crds,
+    _decode,
+    in_namespace,
+    live_owners,
+    read_documents,
+    read_manifest,
+)
 from kcm_lite.sim.input.releases import new_server
 from kcm_lite.sim.kubectl import Rollout, scale, set_image
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
@@ -58,7 +68,6 @@ from kcm_lite.sim.quota import QuotaLoop, count_now
 from kcm_lite.sim.report.explain import Explanation, explain
 from kcm_lite.sim.report.tables import Table, table
 from kcm_lite.sim.report.timeline import Timeline, timeline
-from kcm_lite.sim.stored import store
 from kcm_lite.trace import Note, Trace
 
 T = TypeVar("T", bound=Object)
@@ -110,7 +119,7 @@ class Cluster:
         manager: The controller manager process.
         informers: The informers of the most recently started controller manager.
         rollout: ``kubectl rollout``: pause, resume, restart, undo, history, status.
-        inert: Applied objects whose kinds are not simulated.
+        inert: The applied manifests of kinds that no controller acts on, such as Secrets.
         load: The source of simulated metrics, or None if no load was given.
         draining: The names of the nodes that are being drained.
     """
@@ -266,7 +275,8 @@ class Cluster:
             what: YAML text, an object, a mapping, or several of them.
 
         Returns:
-            The stored objects. Kinds that are not simulated are added to `inert` instead.
+            The stored objects of the simulated kinds. Other kinds are stored too, and are listed in
+            `inert`. A custom resource whose CRD is missing is skipped, and the result says so.
 
         Raises:
             BadInput: The YAML or an object is invalid. Nothing was applied.
@@ -288,39 +298,57 @@ class Cluster:
             ]
         reserve(self.server.registry, prepared)
         lines, objects = [], []
-        for obj, manifest in zip(prepared, written, strict=True):
-            before = len(self.trace.records)
+        for i in _after_their_crds(prepared):
+            obj, manifest, before = prepared[i], written[i], len(self.trace.records)
             raw = manifest if isinstance(manifest, Mapping) else None
             if (stored := self.put(obj, raw)) is not None:
                 objects.append(stored)
-            lines.append(outcome(obj, stored, self.trace.records[before:]))
+            if isinstance(obj, Inert) and not self._serves(obj):
+                lines.append(f"{obj} skipped, because its CRD is missing")
+            else:
+                lines.append(outcome(obj, stored, self.trace.records[before:]))
         return Applied(lines, objects)
 
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:
-        """Create or update a single object (see `kcm_lite.sim.apply`).
+        """Create or update a single object, and return it unless it is listed in `inert`.
 
         Args:
             obj: The object.
             manifest: The original manifest, if any, so that explicit zero values are applied.
+
+        Raises:
+            StatusError: The API server rejected the object.
         """
-        if isinstance(obj, Inert):
-            same = [i for i, old in enumerate(self.inert) if old[:4] == obj[:4]]
-            if same:
-                self.inert[same[0]] = obj
-            else:
-                self.inert.append(obj)
-            store(self.server, obj)
-            self.note(CLUSTER, f"{obj.kind}/{obj.name}: stored, not simulated")
-            return None
-        self.ensure_namespace(obj.metadata.namespace)
-        stored = apply(self.server, obj, manifest)
+        stored = self._write(obj, manifest, apply)
         return count_now(self.server, stored) if isinstance(stored, ResourceQuota) else stored
 
     def create(self, obj: T) -> T:
         """Create an object."""
-        obj = in_namespace(obj, self.namespace)
-        self.ensure_namespace(obj.metadata.namespace)
-        return self.server.create(obj)
+        obj = obj if isinstance(obj, Inert) else in_namespace(obj, self.namespace)
+        return cast(T, self._write(obj, None, lambda server, new, _: server.create(new)))
+
+    def _write(
+        self,
+        obj: Object | Inert,
+        manifest: Mapping[str, Any] | None,
+        send: Callable[[APIServer, Object, Mapping[str, Any] | None], Object],
+    ) -> Object | None:
+        """Decode an object if necessary, prepare its namespace and owners, and send it."""
+        if not isinstance(obj, Inert):
+            self.ensure_namespace(obj.metadata.namespace)
+            return send(self.server, live_owners(obj, self.server), manifest)
+        if decoded := _decode(obj, self.server.kinds):
+            # Adding a Secret or a Role to the input must not change the generated names of pods.
+            with _separate_uids(self.server):
+                self._write(*decoded, send)
+        same = (i for i, old in enumerate(self.inert) if old[:4] == obj[:4])
+        index = next(same, len(self.inert))
+        self.inert[index : index + 1] = [obj]
+        return None
+
+    def _serves(self, inert: Inert) -> bool:
+        """Return whether a manifest's kind is built in or defined by a CRD."""
+        return self.server.kinds.find(inert.api_version, inert.kind) is not None
 
     def patch(self, ref: str, patch: Any, *, namespace: str = "", patch_type: str = "merge") -> Any:
         """Patch the object identified by ``kind/name``."""
@@ -369,12 +397,12 @@ class Cluster:
         """Resolve a reference such as ``rs/web`` to a resource, namespace and name.
 
         Raises:
-            ValueError: The reference is not ``kind/name``, or the kind is not simulated.
+            ValueError: The reference is not ``kind/name``, or the kind is unknown.
         """
         kind, slash, name = ref.partition("/")
         if not slash or not name:
             raise ValueError(f'got "{ref}", want kind/name, for example rs/web')
-        resource = resource_named(kind)
+        resource = resource_named(kind, self.server.kinds)
         return resource, (namespace or self.namespace) if resource.namespaced else "", name
 
     def object(self, ref: str, *, namespace: str = "") -> Any:
@@ -397,7 +425,7 @@ class Cluster:
 
     def get(self, kind: str, *, namespace: str | None = None, wide: bool = False) -> Table:
         """Return a table of the objects of one kind, as ``kubectl get`` prints it."""
-        resource = resource_named(kind)
+        resource = resource_named(kind, self.server.kinds)
         objects = self.objects(resource.type, namespace=namespace)
         return table(resource, objects, self.clock.now(), wide=wide)
 

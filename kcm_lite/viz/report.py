@@ -14,7 +14,7 @@ from typing import Any
 from plotly.offline import get_plotlyjs
 
 from kcm_lite import __version__
-from kcm_lite.sim._analysis.results import describe_settings, final_state, verdicts
+from kcm_lite.sim._analysis.results import describe_settings, final_state, not_simulated, verdicts
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run
@@ -89,12 +89,11 @@ def _head(run: Run, title: str) -> list[str]:
         held = sum(o.ok for o in run.outcomes)
         tiles.append((f"{held} of {len(run.outcomes)}", "assertions passed"))
     sub = describe_settings(scenario)
-    inert = ", ".join(dict.fromkeys(map(str, run.cluster.inert)))
     return [
         f'<h1>{escape(title)}</h1><p class="sub">{escape(sub)}</p><div class="tiles">',
         *(f'<div class="tile"><b>{escape(n)}</b><span>{t}</span></div>' for n, t in tiles),
         "</div>",
-        *([f"<p>Stored, not simulated: {escape(inert)}</p>"] if inert else []),
+        *(f"<p>{escape(line[0].upper() + line[1:])}</p>" for line in not_simulated(run.cluster)),
     ]
 
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api.core import ConfigMap, PersistentVolumeClaim, Pod
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.serial import to_wire
-from kcm_lite.api.services import ServiceAccount
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.trace import ApiWrite
 
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -77,13 +77,11 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
 
 def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
+    kinds = ("ConfigMap", "Secret", "ServiceAccount", "PriorityClass")
     there = {
-        (kind.KIND, obj.metadata.namespace, obj.metadata.name)
-        for kind in (ConfigMap, ServiceAccount)
-        for obj in cluster.objects(kind, namespace="")
-    }
-    there |= {
-        (i.kind, "" if i.kind in CLUSTER_SCOPED else i.namespace, i.name) for i in cluster.inert
+        (resource.kind, obj.metadata.namespace, obj.metadata.name)
+        for resource in map(resource_named, kinds)
+        for obj in cluster.objects(resource.type, namespace="")
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
     for namespace, spec in _specs(cluster):

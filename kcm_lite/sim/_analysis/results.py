@@ -69,9 +69,8 @@ def notes(run: Run) -> list[Sequence[str]]:
     """Return paragraphs that describe what the simulation assumed or skipped."""
     scenario, cluster = run.scenario, run.cluster
     out = list[Sequence[str]]()
-    if cluster.inert:
-        names = ", ".join(dict.fromkeys(map(str, cluster.inert)))
-        out.append([f"stored, not simulated: {names}"])
+    if lines := not_simulated(cluster):
+        out.append(lines)
     if skipped := {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}:
         out.append(sorted(skipped))
     if assumptions := assumption_lines(cluster):
@@ -90,6 +89,14 @@ def notes(run: Run) -> list[Sequence[str]]:
     if warnings := [*_unknown_nodes(run), *_unchecked_intervals(scenario)]:
         out.append(warnings)
     return out
+
+
+def not_simulated(cluster: Cluster) -> list[str]:
+    """List the applied objects that no controller acts on, and those that could not be stored."""
+    stored = dict.fromkeys(str(i) for i in cluster.inert if cluster._serves(i))
+    skipped = dict.fromkeys(str(i) for i in cluster.inert if not cluster._serves(i))
+    groups = {"stored, not simulated": stored, "skipped, because the CRD is missing": skipped}
+    return [f"{heading}: {', '.join(names)}" for heading, names in groups.items() if names]
 
 
 def _unknown_nodes(run: Run) -> list[str]:

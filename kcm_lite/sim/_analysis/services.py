@@ -8,12 +8,13 @@ from typing import Any
 from kcm_lite.api._fields import kinds, normalize
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.serial import encode
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import find_port
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim.input.kinds import resource_named
 
 
 def service_warnings(cluster: Cluster) -> list[str]:
@@ -41,16 +42,16 @@ def service_warnings(cluster: Cluster) -> list[str]:
             out.append(
                 f"Service/{service.metadata.name} has no endpoints: no pod has {wanted}{hint}"
             )
-    ingress = ("networking.k8s.io/v1", "Ingress")  # other API groups also define an Ingress kind
-    ours = [i for i in cluster.inert if (i.api_version, i.kind) == ingress]
-    return out + [line for i in ours for line in _ingress_warnings(i, cluster)]
+    ingresses = cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace="")
+    return out + [line for ingress in ingresses for line in _ingress_warnings(ingress, cluster)]
 
 
-def _ingress_warnings(ingress: Inert, cluster: Cluster) -> Iterator[str]:
+def _ingress_warnings(obj: Object, cluster: Cluster) -> Iterator[str]:
     """Yield a warning for each backend with a misspelled Service name or an unknown port."""
-    services = cluster.objects(Service, namespace=ingress.namespace)
+    services = cluster.objects(Service, namespace=obj.metadata.namespace)
     there = {service.metadata.name: service for service in services}
-    spec = normalize(ingress.raw.get("spec"), "networking.v1.IngressSpec")
+    ingress = f"Ingress/{obj.metadata.name}"
+    spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
     for name, port in dict.fromkeys(_backends(spec)):
         if name not in there:
             if hint := nearest(name, there):  # otherwise it may well be in other manifests

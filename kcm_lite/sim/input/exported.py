@@ -11,7 +11,8 @@ from collections.abc import Collection, Iterable
 from typing import Any, TypeVar
 
 from kcm_lite.api.core import Namespace, Pod
-from kcm_lite.api.meta import Object, OwnerReference, replace
+from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
+from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.input.manifests import LIVE_UID, Inert
 
@@ -50,9 +51,10 @@ def adapted(
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
             continue
+        if refs := _owners(obj):
+            obj = _with_owners(obj, _live_owners(obj, refs, known, lines))
         if not isinstance(obj, Inert):
             obj = replace(obj, metadata=replace(obj.metadata, **FRESH))
-            obj = _with_live_owners(obj, known, lines)
             obj = _on_a_known_node(obj, nodes, lines)
         fresh.append(obj)
     if ended:
@@ -60,28 +62,45 @@ def adapted(
     return sorted(fresh, key=lambda o: (not isinstance(o, Namespace), _depth(o, known))), lines
 
 
-def _key(obj: Object) -> Key:
+def _key(obj: Object | Inert) -> Key:
+    if isinstance(obj, Inert):
+        return obj[:4]
     return obj.API_VERSION, obj.KIND, obj.metadata.namespace, obj.metadata.name
 
 
-def _owner_key(ref: OwnerReference, obj: Object, known: Collection[Key]) -> Key | None:
+def _owners(obj: Object | Inert) -> tuple[OwnerReference, ...]:
+    meta = convert(obj.raw["metadata"], ObjectMeta) if isinstance(obj, Inert) else obj.metadata
+    return meta.owner_references
+
+
+def _with_owners(obj: Object | Inert, refs: tuple[OwnerReference, ...]) -> Object | Inert:
+    if not isinstance(obj, Inert):
+        return replace(obj, metadata=replace(obj.metadata, owner_references=refs))
+    meta = {**obj.raw["metadata"], "ownerReferences": [to_wire(ref) for ref in refs]}
+    return obj._replace(raw={**obj.raw, "metadata": meta})
+
+
+def _owner_key(ref: OwnerReference, obj: Object | Inert, known: Collection[Key]) -> Key | None:
     """Return the key of an owner that is among the known objects."""
-    for namespace in (obj.metadata.namespace, ""):
+    for namespace in (_key(obj)[2], ""):
         key = (ref.api_version, ref.kind, namespace, ref.name)
         if key in known:
             return key
     return None
 
 
-def _with_live_owners(obj: T, known: Collection[Key], lines: list[str]) -> T:
-    refs = []
-    for ref in obj.metadata.owner_references:
+def _live_owners(
+    obj: Object | Inert, refs: Iterable[OwnerReference], known: Collection[Key], lines: list[str]
+) -> tuple[OwnerReference, ...]:
+    """Keep the references to known owners, and add a note to ``lines`` for each of the others."""
+    _, kind, _, name = _key(obj)
+    kept = []
+    for ref in refs:
         if _owner_key(ref, obj, known) is not None:
-            refs.append(replace(ref, uid=LIVE_UID))
+            kept.append(replace(ref, uid=LIVE_UID))
         else:
-            owner = f"{ref.kind}/{ref.name}"
-            lines.append(f"{obj.KIND}/{obj.metadata.name}: its owner {owner} is not simulated")
-    return replace(obj, metadata=replace(obj.metadata, owner_references=tuple(refs)))
+            lines.append(f"{kind}/{name}: its owner {ref.kind}/{ref.name} is not simulated")
+    return tuple(kept)
 
 
 def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
@@ -93,10 +112,10 @@ def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
 
 def _depth(obj: Object | Inert, known: dict[Key, Object], seen: tuple[Key, ...] = ()) -> int:
     """Return an object's depth in the ownership graph, stopping at cycles."""
-    if isinstance(obj, Inert) or _key(obj) in seen:
+    if _key(obj) in seen:
         return 0
     above = 0
-    for ref in obj.metadata.owner_references:
+    for ref in _owners(obj):
         key = _owner_key(ref, obj, known)
         if key is not None:
             above = max(above, 1 + _depth(known[key], known, (*seen, _key(obj))))

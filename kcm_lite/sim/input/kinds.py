@@ -4,35 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api.scheme import BY_KIND, BY_NAME, RESOURCES, Resource
+from kcm_lite.api._kinds import Kinds
+from kcm_lite.api.scheme import Resource
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
 
 
 class Unknown(ValueError):
-    """A kind that is not simulated."""
+    """A kind that the cluster does not serve."""
 
 
-def is_simulated(resource: Resource) -> bool:
-    """Return whether a kind is currently registered."""
-    return BY_KIND.get((resource.api_version, resource.kind)) is resource
-
-
-def simulated_kind(api_version: str, kind: str) -> Resource | None:
-    """Return the resource of a manifest, or None if it is not simulated."""
-    return BY_KIND.get((api_version, kind))
-
-
-def resource_named(name: str) -> Resource:
+def resource_named(name: str, kinds: Kinds | None = None) -> Resource:
     """Look up a resource by kind, plural or short name, ignoring case.
 
+    Args:
+        name: The name, as you would give it to kubectl.
+        kinds: The kinds of a cluster. By default, only built-in and registered kinds are known.
+
     Raises:
-        Unknown: No simulated kind has this name.
+        Unknown: No kind has this name.
     """
-    found = BY_NAME.get(name.lower())
+    kinds = kinds or Kinds()
+    found = kinds.named(name)
     if found is None:
-        kinds = sorted({r.kind for r in RESOURCES})
-        hint = nearest(name, kinds) or f"; simulated: {', '.join(kinds)}"
+        hint = nearest(name, sorted({entry.kind for entry in kinds.entries()}))
+        hint = hint or "; it is neither built in nor defined by a known CRD"
         raise Unknown(f'kind "{name}" is not simulated{hint}')
     return found
 

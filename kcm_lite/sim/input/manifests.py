@@ -7,7 +7,8 @@ from random import Random
 from typing import Any, NamedTuple, TypeVar
 
 from kcm_lite.api._catalog import LATEST, no_match
-from kcm_lite.api._conversion import from_old_version
+from kcm_lite.api._conversion import from_old_version, to_storage_version
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.batch import (
     CONTROLLER_UID,
     JOB_NAME,
@@ -22,9 +23,9 @@ from kcm_lite.api.scheme import BY_KIND, resource_of
 from kcm_lite.api.serial import DecodeError, decode
 from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.yaml import Document
+from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.check import BadInput, Problem, show
-from kcm_lite.sim.input.kinds import simulated_kind
 from kcm_lite.sim.input.refusals import described, refused, with_remedy, wrong_fields
 
 T = TypeVar("T", bound=Object)
@@ -33,10 +34,11 @@ LIVE_UID = "$UID"  # or $UID/namespace for an owner in another namespace
 """A placeholder in an owner reference that is replaced with the named owner's UID."""
 
 
-
-
 class Inert(NamedTuple):
-    """An object that is stored but otherwise ignored, because its kind is not simulated."""
+    """The manifest of a kind that has no Python class, and so no controller.
+
+    Decoding waits until the manifest is applied, because each cluster has its own CRDs.
+    """
 
     api_version: str
     kind: str
@@ -46,6 +48,38 @@ class Inert(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.kind}/{self.name}"
+
+
+def _decode(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]] | None:
+    """Return the object and its manifest in the storage version, or None for an unknown kind.
+
+    Raises:
+        NotFound: The kind's CRD does not serve the manifest's version.
+    """
+    resource = kinds.find(inert.api_version, inert.kind)
+    if resource is None:
+        if any((own.group, own.kind) == _group_kind(inert) for own in kinds.own):
+            version = f'in version "{inert.api_version}"'
+            raise NotFound(f'no matches for kind "{inert.kind}" {version} for "{inert.name}"')
+        return None
+    raw = to_storage_version(resource, inert.api_version, inert.raw)
+    return in_namespace(decode(raw, resource.type), inert.namespace), raw
+
+
+def _group_kind(inert: Inert) -> tuple[str, str]:
+    return inert.api_version.rpartition("/")[0], inert.kind
+
+
+def _after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
+    """Return the indexes in order, but move each custom resource behind the CRD that defines it."""
+    untyped = {i: obj for i, obj in enumerate(objects) if isinstance(obj, Inert)}
+    first_crd: dict[tuple[Any, Any], int] = {}
+    for i, obj in untyped.items():
+        if _group_kind(obj) == (DEFINITIONS.group, DEFINITIONS.kind):
+            spec = obj.raw.get("spec") or {}
+            first_crd.setdefault((spec.get("group"), (spec.get("names") or {}).get("kind")), i)
+    earliest = {i: first_crd.get(_group_kind(obj), -1) + 0.5 for i, obj in untyped.items()}
+    return sorted(range(len(objects)), key=lambda i: max(i, earliest.get(i, 0)))
 
 
 def in_namespace(obj: T, namespace: str) -> T:
@@ -90,7 +124,7 @@ def read_manifest(
         raise BadInput([Problem(join(where, "kind"), problem)])
     raw = from_old_version(raw)
     version = raw["apiVersion"]
-    if simulated_kind(version, kind) is None:
+    if (version, kind) not in BY_KIND:
         if problems := refused(raw, release):
             raise BadInput([Problem(join(where, p.path), p.message) for p in problems])
         name = str(meta.get("name") or meta.get("generateName"))
@@ -193,19 +227,8 @@ def _live(ref: OwnerReference, namespace: str, server: APIServer) -> OwnerRefere
     word, _, elsewhere = ref.uid.partition("/")
     if word != LIVE_UID:
         return ref
-    resource = BY_KIND.get((ref.api_version, ref.kind))
+    resource = server.kinds.find(ref.api_version, ref.kind)
     if resource is None:
         raise NotFound(f'no matches for kind "{ref.kind}" in version "{ref.api_version}"')
     where = (elsewhere or namespace) if resource.namespaced else ""
     return replace(ref, uid=server.get(resource.type, where, ref.name).metadata.uid)
-
-
-def removals(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
-    """Return ``after`` with a null for every field that was removed since ``before``."""
-    out = dict(after)
-    for key, value in before.items():
-        if key not in after:
-            out[key] = None
-        elif isinstance(value, Mapping) and isinstance(after[key], Mapping):
-            out[key] = removals(value, after[key])
-    return out

@@ -311,8 +311,13 @@ NOISE = ("metadata.resourceVersion", "metadata.generation", "status.")
 def _changes(old: Object, new: Object) -> str:
     """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
     found = (d for d in _differences(_shown(old), _shown(new)) if not d[0].startswith(NOISE))
+    secret = new.KIND == "Secret"  # reports end up in CI logs
     parts = [
-        f"{path} to {_short(b)}" if a is None else f"{path} {_short(a)} -> {_short(b)}"
+        path
+        if secret and not path.startswith("metadata.")
+        else f"{path} to {_short(b)}"
+        if a is None
+        else f"{path} {_short(a)} -> {_short(b)}"
         for path, a, b in sorted(found, key=lambda d: not d[0].startswith("spec."))
     ]
     return ", ".join(parts[:3]) + (f" and {len(parts) - 3} more" if len(parts) > 3 else "")

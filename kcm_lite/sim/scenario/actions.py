@@ -33,7 +33,6 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import resource_named
-from kcm_lite.sim.input.manifests import live_owners
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
 from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.nodes.machines import node_object, report_node
@@ -57,11 +56,11 @@ class Action:
 
 
 def _create(cluster: Cluster, args: Args) -> None:
-    cluster.create(live_owners(args["object"], cluster.server))
+    cluster.create(args["object"])
 
 
 def _apply(cluster: Cluster, args: Args) -> None:
-    cluster.put(live_owners(args["object"], cluster.server), args.get("manifest"))
+    cluster.put(args["object"], args.get("manifest"))
 
 
 def _ref(args: Args) -> str:

@@ -32,7 +32,7 @@ from kcm_lite.reconcile.revisions import (
     template_of,
 )
 from kcm_lite.sim.cluster import CLUSTER, Cluster
-from kcm_lite.sim.input.manifests import Inert, live_owners
+from kcm_lite.sim.input.manifests import Inert
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""
@@ -49,10 +49,6 @@ def restore(cluster: Cluster, objects: Iterable[Object | Inert]) -> None:
     pods = [obj for obj in every if isinstance(obj, Pod)]
     sets: dict[tuple[str, str], StatefulSet] = {}  # by namespace and name of their revision
     for obj in every:
-        if isinstance(obj, Inert):
-            cluster.put(obj)
-            continue
-        obj = live_owners(obj, cluster.server)
         if isinstance(obj, ControllerRevision):
             meta = obj.metadata
             obj = _as_written_here(obj, sets.pop((meta.namespace, meta.name), None))

@@ -15,7 +15,7 @@ from kcm_lite.controllers.tainteviction import stay
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.sim.input.manifests import Inert, live_owners
+from kcm_lite.sim.input.manifests import _after_their_crds
 from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._cluster import cluster_arguments
@@ -110,11 +110,12 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
     later = [step.args.get("object") for step in scenario.actions]
     reserve(cluster.server.registry, [*scenario.objects, *later])
+    objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
-        restore(cluster, scenario.objects)
+        restore(cluster, objects)
     else:
-        for obj in scenario.objects:
-            cluster.put(obj if isinstance(obj, Inert) else live_owners(obj, cluster.server))
+        for obj in objects:
+            cluster.put(obj)
 
 
 def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = None) -> None:

@@ -18,7 +18,7 @@ from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, string
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import Unknown, resource_named
-from kcm_lite.sim.input.manifests import Inert, read_manifest
+from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.scenario.actions import ACTIONS, Args
 from kcm_lite.trace import Refusal
@@ -82,9 +82,6 @@ def check_action(
             )
         except BadInput as error:
             problems.extend(error.problems)
-        if isinstance(args["object"], Inert):
-            text = f'{name}: kind "{args["object"].kind}" is not simulated'
-            problems.append(Problem(f"{path}.object.kind", text))
     if len(problems) > before:
         return None
     at = args.pop("at")
