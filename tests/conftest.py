@@ -7,6 +7,8 @@ Hypothesis tries the same examples in every run, without a limit on real time.
 import pytest
 from hypothesis import HealthCheck, settings
 
+from kcm_lite import Cluster
+
 settings.register_profile(
     "same", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
 )
@@ -21,3 +23,11 @@ def control_plane(tmp_path_factory):
 
     with control_plane(tmp_path_factory.mktemp("control-plane")) as client:
         yield client
+
+
+@pytest.fixture
+def bare_cluster():
+    """A cluster without controllers."""
+    cluster = Cluster(controllers=())
+    yield cluster
+    cluster.close()

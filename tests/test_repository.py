@@ -93,3 +93,15 @@ def test_make_accepts_the_same_python_versions_as_the_package(minor, monkeypatch
         else:
             with pytest.raises(SystemExit, match="PYTHON="):
                 runpy.run_path(script)
+
+
+def test_no_test_imports_another_test_file():
+    """Shared builders and helpers belong in tests/support."""
+    files = (ROOT / "tests").rglob("*.py")
+    imports = ((path, line) for path in files for line in lines(path))
+    found = [
+        f"{path.name}: {line}"
+        for path, line in imports
+        if (module := re.match(r"from tests\S*\.(test_\w+)", line)) and module[1] != path.stem
+    ]
+    assert found == []

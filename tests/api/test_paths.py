@@ -5,9 +5,9 @@ import pytest
 from kcm_lite.api._paths import jsonpath, value_at
 from kcm_lite.api.serial import decode
 from kcm_lite.sim.input.fields import steps_of, walk
-from tests.parity.objects import pod
+from tests.support.manifests import bound_pod
 
-POD = pod(priorityClassName="high")
+POD = bound_pod(priorityClassName="high")
 
 
 @pytest.mark.parametrize("obj", [POD, decode(POD)], ids=["wire format", "object"])

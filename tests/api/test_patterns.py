@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite.api import _patterns
 from kcm_lite.cli import main
-from tests.parity.objects import crd, widget
+from tests.support.manifests import crd, widget
 from tests.support.serve import collection_of, served
 
 

@@ -13,7 +13,7 @@ from kcm_lite.api.serial import convert, decode
 from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import text_of
 from kcm_lite.api.validation.job import check_indexes, overlap_of
-from tests.support.sim import job as manifest
+from tests.support.manifests import job as manifest
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 UID = "11111111-2222-3333-4444-555555555555"

@@ -10,8 +10,8 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.serial import decode, encode
 from kcm_lite.apiserver._external import ORPHANED_PODS, respond
 from kcm_lite.apiserver.extensions import DEFINITIONS, Extensions
-from tests.parity.objects import CONTAINER, crd, manifest, widget
 from tests.support.apiserver import Box, config, pod, replica_set
+from tests.support.manifests import CONTAINER, crd, manifest, widget
 
 LABEL = {"metadata": {"labels": {"a": "b"}}}
 

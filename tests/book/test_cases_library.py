@@ -15,7 +15,8 @@ from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.deployment.limits import resolve_fenceposts
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
-from tests.support.sim import deployment, job, scenario
+from tests.support.manifests import deployment, job
+from tests.support.sim import scenario
 
 Times = list[tuple[float, str]]
 

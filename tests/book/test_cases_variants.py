@@ -10,7 +10,8 @@ import pytest
 
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite, SyncEnd
-from tests.support.sim import deployment, job, replica_set, run
+from tests.support.manifests import deployment, job, replica_set
+from tests.support.sim import run
 
 
 def quota(pods: int) -> dict[str, Any]:

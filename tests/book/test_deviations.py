@@ -18,7 +18,7 @@ from kcm_lite.client.reflector import Reflector
 from kcm_lite.clock import VirtualClock
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch
-from tests.support.sim import replica_set
+from tests.support.manifests import replica_set
 
 WIDGET_CRD = """
 apiVersion: apiextensions.k8s.io/v1

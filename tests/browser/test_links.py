@@ -4,22 +4,15 @@ import re
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import BrowserContext, Locator, expect
+from playwright.sync_api import BrowserContext, expect
 
 from tests.browser.conftest import Watched
+from tests.support.browser import readout, settings
 
 pytestmark = pytest.mark.book
 
 LAB = "book/09_deployment.html"
 SET = re.compile(r"#explorer=the-rollout-lab&replicas=4-pods&surgeUnavailable=1/0&readyAfter=2s&")
-
-
-def settings(explorer: Locator) -> list[str]:
-    return [field.input_value() for field in explorer.locator("input, select").all()]
-
-
-def readout(explorer: Locator) -> str:
-    return explorer.locator(".kcm-readout").inner_text()
 
 
 def test_the_address_leads_back_to_the_settings(watched: Watched) -> None:

@@ -3,9 +3,9 @@
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Locator, Page
 
 from tests.browser.conftest import Watched
+from tests.support.browser import MANIFEST, run, says
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -13,17 +13,6 @@ DRAWN = """() => {
   const plots = [...document.querySelectorAll(".kcm-answer .kcm-plot")];
   return plots.length && plots.every((plot) => plot.dataset.drawn);
 }"""
-MANIFEST = """
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: pasted}
-spec:
-  replicas: 4
-  selector: {matchLabels: {app: pasted}}
-  template:
-    metadata: {labels: {app: pasted}}
-    spec: {containers: [{name: app, image: "app:1"}]}
-"""
 JOB = """
 apiVersion: batch/v1
 kind: Job
@@ -42,16 +31,6 @@ spec:
     spec:
       template: {spec: {restartPolicy: Never, containers: [{name: app, image: "app:1"}]}}
 """
-
-
-def run(page: Page) -> None:
-    """Press the button by keyboard."""
-    page.get_by_role("button", name="Run it here").press("Enter")
-
-
-def says(place: Locator, text: str) -> None:
-    """Wait for a text; the machine may be busy."""
-    place.filter(has_text=text).first.wait_for()
 
 
 def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:

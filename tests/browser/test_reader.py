@@ -7,8 +7,7 @@ import pytest
 from playwright.sync_api import BrowserContext, Page, expect
 
 from tests.browser.conftest import Watched
-from tests.browser.test_links import readout, settings
-from tests.browser.test_live import MANIFEST, run, says
+from tests.support.browser import MANIFEST, readout, run, says, settings
 
 pytestmark = pytest.mark.book
 

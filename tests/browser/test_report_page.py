@@ -6,7 +6,8 @@ import pytest
 from playwright.sync_api import Browser
 
 from kcm_lite.viz.report import page
-from tests.support.sim import deployment, job, pod, replica_set, run
+from tests.support.manifests import deployment, job, pod, replica_set
+from tests.support.sim import run
 
 pytestmark = pytest.mark.book
 

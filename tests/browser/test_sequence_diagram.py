@@ -5,7 +5,7 @@ from itertools import combinations
 import pytest
 
 from kcm_lite.viz.spacetime import Step, space_time, steps
-from tests.viz.test_spacetime import RECORDS
+from tests.support.records import RECORDS
 
 pytestmark = pytest.mark.book
 

@@ -10,7 +10,7 @@ import pytest
 
 from kcm_lite.api.yaml import dump
 from kcm_lite.cli import main
-from tests.support.sim import pod
+from tests.support.manifests import pod
 
 
 @pytest.fixture(autouse=True)

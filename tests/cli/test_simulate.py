@@ -19,7 +19,7 @@ from kcm_lite.cli import main
 from kcm_lite.cli._simulate import Meter
 from kcm_lite.sim._analysis.results import truncate
 from tests.golden.replay import OWN
-from tests.support.sim import deployment, pod, replica_set
+from tests.support.manifests import deployment, pod, replica_set
 
 Capture = pytest.CaptureFixture[str]
 
@@ -45,7 +45,10 @@ def test_a_manifest_gives_a_timeline_and_the_final_state(tmp_path: Path, capsys:
     assert (code, err) == (0, "")
     assert "default  (3 nodes, seed 0, QPS 20, burst 30)" in out
     assert "00:02.0  ReplicaSet/web: 3 pods ready" in out
-    assert "stored, not simulated: Secret/web, Widget/api\n" in out
+    assert (
+        "stored, not simulated: Secret/web\nskipped, because the CRD is missing: Widget/api\n"
+        in out
+    )
     assert "after 01:00.0" in out
     assert "NAME   DESIRED   CURRENT   READY   AGE\nweb    3         3         3       60s" in out
     assert out.endswith("ReplicaSet/web is complete\n")

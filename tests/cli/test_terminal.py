@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.cli import main
-from tests.support.sim import Screen, deployment, replica_set
+from tests.support.manifests import deployment, replica_set
+from tests.support.sim import Screen
 
 Show = Callable[..., list[str]]
 

@@ -13,7 +13,7 @@ from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.report.jobs import job_courses
-from tests.support.sim import (
+from tests.support.manifests import (
     cron_job,
     daemon_set,
     deployment,

@@ -7,7 +7,7 @@ from kcm_lite.apiserver import patch
 from kcm_lite.serve import columns, jsonpath, storedcolumns
 from kcm_lite.serve import tables as served_tables
 from kcm_lite.sim.report import services, tables
-from tests.parity.objects import manifest, pod, workload
+from tests.support.manifests import bound_pod, manifest, workload
 
 NOW = datetime(2026, 1, 1, 0, 5, tzinfo=UTC)
 
@@ -24,7 +24,7 @@ def test_views_of_the_wire_format():
     assert (view.name(deployment), deployment.age, deployment.status) == ("a", "5m", {})
     assert columns.workload(deployment.spec) == ("app", "app:1", "app=deployment")
     assert columns.containers(deployment.spec["template"]) == ("app", "app:1")
-    assert served_tables.POD.cells(row(pod())) == ("<none>", "absent", "<none>", "<none>")
+    assert served_tables.POD.cells(row(bound_pod())) == ("<none>", "absent", "<none>", "<none>")
     runtime = row(manifest("node.k8s.io/v1", "RuntimeClass", handler="runc"))
     assert storedcolumns.STORED["RuntimeClass"].cells(runtime) == ("runc", "5m")
     assert storedcolumns.CREATED.cells(runtime) == ("2026-01-01T00:00:00Z",)

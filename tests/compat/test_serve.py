@@ -9,8 +9,8 @@ from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
 from kcm_lite.serve import app, apply, bodies, dryrun, lists, managers, paths, reviews, verbs
-from tests.parity.objects import config_map
 from tests.support.apiserver import Box, config
+from tests.support.manifests import config_map
 from tests.support.serve import served
 
 CREATE = Request(verb="create", type=ConfigMap, namespace="default", name="a", body=config())

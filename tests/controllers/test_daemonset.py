@@ -17,7 +17,7 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.trace import ApiWrite
-from tests.controllers.test_metrics import Lab
+from tests.support.metrics import Lab
 
 
 def manifest(

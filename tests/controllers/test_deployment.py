@@ -46,7 +46,7 @@ from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, index_by_pod_contro
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.trace import ApiWrite, Decision, SyncEnd, Trace
-from tests.controllers.test_rollout import START, deployment, replica_set, template
+from tests.support.rollout import MANIFEST, START, deployment, replica_set, set_image, template
 
 KEY = "ns/web"
 TERMINATING = Forbidden("going", causes=(Cause(reason="NamespaceTerminating"),))
@@ -671,17 +671,6 @@ def test_a_deployment_that_went_while_it_failed_is_dropped_silently() -> None:
 # --- whole runs
 
 
-MANIFEST = """
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: web}
-spec:
-  replicas: %d
-  selector: {matchLabels: {app: web}}
-  template:
-    metadata: {labels: {app: web}}
-    spec: {containers: [{name: c, image: "app:1"}]}
-"""
 QUICK = {"startAfter": 0.2, "readyAfter": 0.2, "terminationGrace": 0.2}
 BAD = {**QUICK, "overrides": [{"match": {"image": "app:bad"}, "neverReady": True}]}
 
@@ -696,12 +685,6 @@ def running(replicas: int = 3, profile: Any = BAD, **options: Any) -> Cluster:
 
 def patch(cluster: Cluster, **spec: Any) -> None:
     cluster.patch("deploy/web", {"spec": spec})
-
-
-def set_image(cluster: Cluster, image: str, wait: float = 0.0) -> None:
-    steps = [{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": image}]
-    cluster.patch("deploy/web", steps, patch_type="json")
-    cluster.run_for(wait)
 
 
 def sets_of(cluster: Cluster) -> dict[str, ReplicaSet]:

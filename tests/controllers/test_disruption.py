@@ -12,7 +12,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.serial import decode
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError
-from tests.support.sim import deployment, pod, stateful_set
+from tests.support.manifests import deployment, pod, stateful_set
 
 BUDGET = {
     "apiVersion": "policy/v1",

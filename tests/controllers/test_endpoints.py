@@ -25,7 +25,8 @@ from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager
 from kcm_lite.trace import ApiWrite
-from tests.support.sim import pod, replica_set, run, service
+from tests.support.manifests import pod, replica_set, service
+from tests.support.sim import run
 
 PORTS: Ports = (EndpointPort(name="", protocol="TCP", port=80),)
 WEB = Service(metadata=ObjectMeta(name="web", namespace="default", uid="u"))

@@ -29,7 +29,7 @@ from kcm_lite.manager.start import gates_for
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import RELEASES
 from kcm_lite.trace import ApiWrite, Decision
-from tests.support.sim import job as manifest
+from tests.support.manifests import job as manifest
 
 FOREGROUND = DeleteOptions(propagation_policy="Foreground")
 

@@ -33,7 +33,7 @@ from kcm_lite.api.core import (
     PodStatus,
     PodTemplateSpec,
 )
-from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.meta import replace
 from kcm_lite.controllers.job.backoff import (
     BackoffRecord,
     finished_time,
@@ -67,6 +67,7 @@ from kcm_lite.controllers.job.pods import (
     past_backoff_limit_on_failure,
 )
 from kcm_lite.controllers.job.policies import match_pod_failure_policy, match_success_policy
+from tests.support.objects import make_pod
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 INDEXES = st.sets(st.integers(0, 40))
@@ -99,18 +100,15 @@ def pod(
     if end is not None:
         terminated = ContainerStateTerminated(exit_code=code, finished_at=at(end))
     status = ContainerStatus(name="c", state=ContainerState(terminated=terminated))
-    return Pod(
-        metadata=ObjectMeta(
-            namespace="ns",
-            name=name,
-            uid=f"uid-{name}",
-            annotations=annotations,
-            creation_timestamp=at(created),
-            deletion_timestamp=None if deleted is None else at(deleted),
-            finalizers=(TRACKING_FINALIZER,) if tracked else (),
-        ),
-        spec=PodSpec(node_name="n"),
-        status=PodStatus(phase=phase, container_statuses=(status,)),
+    return make_pod(
+        name,
+        annotations=annotations,
+        creation_timestamp=at(created),
+        deletion_timestamp=None if deleted is None else at(deleted),
+        finalizers=(TRACKING_FINALIZER,) if tracked else (),
+        node="n",
+        phase=phase,
+        status={"container_statuses": (status,)},
     )
 
 

@@ -22,7 +22,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.trace import ApiWrite, QueueOp, SyncStart
 from tests.convergence.points import KINDS, faults_after
-from tests.support.sim import replica_set, service
+from tests.support.manifests import replica_set, service
 
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"

@@ -12,7 +12,7 @@ from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError
 from kcm_lite.trace import ApiWrite
-from tests.support.sim import deployment, pod
+from tests.support.manifests import deployment, pod
 
 
 def config_map(name: str, *finalizers: str) -> dict[str, object]:

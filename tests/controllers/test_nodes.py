@@ -16,7 +16,7 @@ from kcm_lite.controllers.tainteviction import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath
 from kcm_lite.trace import ApiWrite
-from tests.support.sim import deployment, pod, replica_set
+from tests.support.manifests import deployment, pod, replica_set
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 

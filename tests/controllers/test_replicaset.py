@@ -16,7 +16,6 @@ from kcm_lite.api.core import (
     Container,
     Pod,
     PodSpec,
-    PodStatus,
     PodTemplateSpec,
     ReplicationController,
     ReplicationControllerSpec,
@@ -66,6 +65,7 @@ from kcm_lite.reconcile.podutil import (
 )
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite, Decision, Trace
+from tests.support.objects import make_pod, owned_by, ready_condition
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 KEY = "ns/web"
@@ -123,23 +123,15 @@ def pod(
     node: str = "n1",
     version: str = "7",
 ) -> Pod:
-    ref = OwnerReference(kind=kind, name=owner_name, uid=owner, controller=True)
-    status = "True" if ready is not None else "False"
-    return Pod(
-        metadata=ObjectMeta(
-            name=name,
-            namespace="ns",
-            uid=f"uid-{name}",
-            labels={"app": "web"} if labels is None else labels,
-            owner_references=(ref,) if owner else (),
-            resource_version=version,
-            deletion_timestamp=START if deleting else None,
-        ),
-        spec=PodSpec(node_name=node),
-        status=PodStatus(
-            phase=phase,
-            conditions=(Condition(type="Ready", status=status, last_transition_time=ready),),
-        ),
+    return make_pod(
+        name,
+        labels={"app": "web"} if labels is None else labels,
+        owner_references=owned_by(owner, owner_name, kind),
+        resource_version=version,
+        deletion_timestamp=START if deleting else None,
+        node=node,
+        phase=phase,
+        conditions=(ready_condition(ready),),
     )
 
 

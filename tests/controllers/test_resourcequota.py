@@ -10,7 +10,8 @@ from kcm_lite.api.core import PersistentVolumeClaim, ResourceQuota
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import SyncStart
-from tests.support.sim import pod, replica_set, run, service
+from tests.support.manifests import pod, replica_set, service
+from tests.support.sim import run
 
 
 def quota(hard: dict[str, str], **spec: Any) -> dict[str, Any]:

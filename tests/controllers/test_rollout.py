@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 from hypothesis import given
@@ -13,17 +11,12 @@ from hypothesis import strategies as st
 
 from kcm_lite.api.apps import (
     Deployment,
-    DeploymentSpec,
     DeploymentStatus,
-    DeploymentStrategy,
     ReplicaSet,
-    ReplicaSetSpec,
-    ReplicaSetStatus,
-    RollingUpdateDeployment,
 )
-from kcm_lite.api.core import Container, PodSpec, PodTemplateSpec
+from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.intstr import IntOrString
-from kcm_lite.api.meta import LabelSelector, ObjectMeta, replace
+from kcm_lite.api.meta import LabelSelector, replace
 from kcm_lite.api.names import ALPHABET
 from kcm_lite.controllers.deployment.history import by_revision, rollback_to
 from kcm_lite.controllers.deployment.limits import (
@@ -68,55 +61,7 @@ from kcm_lite.controllers.deployment.templates import (
     find_new_replica_set,
     new_replica_set,
 )
-
-START = datetime(2026, 1, 1, tzinfo=UTC)
-QUARTER = "25%"
-
-
-def template(image: str = "app:1", **labels: str) -> PodTemplateSpec:
-    spec = PodSpec(containers=(Container(name="c", image=image),))
-    return PodTemplateSpec(metadata=ObjectMeta(labels={"app": "web", **labels}), spec=spec)
-
-
-def deployment(
-    replicas: int = 10,
-    surge: IntOrString | None = QUARTER,
-    unavailable: IntOrString | None = QUARTER,
-    kind: str = "RollingUpdate",
-    **meta: Any,
-) -> Deployment:
-    rolling = RollingUpdateDeployment(max_surge=surge, max_unavailable=unavailable)
-    strategy = DeploymentStrategy(type=kind, rolling_update=rolling if kind[:1] != "Re" else None)
-    return Deployment(
-        metadata=ObjectMeta(name="web", namespace="ns", uid="d", generation=1, **meta),
-        spec=DeploymentSpec(
-            replicas=replicas,
-            strategy=strategy,
-            selector=LabelSelector(match_labels={"app": "web"}),
-            template=template(),
-        ),
-    )
-
-
-def replica_set(
-    replicas: int, available: int = 0, age: int = 0, name: str = "", **annotations: str
-) -> ReplicaSet:
-    """A set of so many pods, made ``age`` seconds before the start."""
-    named = {
-        k if "/" in k else f"deployment.kubernetes.io/{k.replace('_', '-')}": v
-        for k, v in annotations.items()
-    }
-    return ReplicaSet(
-        metadata=ObjectMeta(
-            name=name or f"web-{age}",
-            uid=f"uid-{name or age}",
-            creation_timestamp=START - timedelta(seconds=age),
-            annotations=named,
-        ),
-        spec=ReplicaSetSpec(replicas=replicas, template=template()),
-        status=ReplicaSetStatus(available_replicas=available),
-    )
-
+from tests.support.rollout import QUARTER, deployment, replica_set, template
 
 # --- limits
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -27,13 +26,6 @@ def certificate() -> str:
     return self_signed("test", ["127.0.0.1"], NOW, elliptic=True)[0].decode()
 
 
-@pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    made = Cluster(controllers=())
-    yield made
-    made.close()
-
-
 def managed(cluster: Cluster, *flags: str) -> ManagerContext:
     """Run a manager in a cluster."""
     config = answer(["--secure-port=0", *flags], now=NOW).config
@@ -55,18 +47,18 @@ def writes(cluster: Cluster) -> list[tuple[str, str, int]]:
     return [(w.verb, w.namespace, w.code) for w in cluster.trace.of(ApiWrite, agent=AGENT)]
 
 
-def test_every_namespace_has_it(cluster: Cluster, certificate: str, tmp_path: Path) -> None:
+def test_every_namespace_has_it(bare_cluster: Cluster, certificate: str, tmp_path: Path) -> None:
     (tmp_path / "ca.crt").write_text(certificate)
-    managed(cluster, f"--root-ca-file={tmp_path}/ca.crt")
-    cluster.run_for(1)
-    cluster.ensure_namespace("team")
-    cluster.run_for(1)
-    found = published(cluster)
-    assert found.keys() == {n.metadata.name for n in cluster.objects(Namespace)} >= {"team"}
+    managed(bare_cluster, f"--root-ca-file={tmp_path}/ca.crt")
+    bare_cluster.run_for(1)
+    bare_cluster.ensure_namespace("team")
+    bare_cluster.run_for(1)
+    found = published(bare_cluster)
+    assert found.keys() == {n.metadata.name for n in bare_cluster.objects(Namespace)} >= {"team"}
     for config_map in found.values():
         assert config_map.data == {"ca.crt": certificate}
         assert config_map.metadata.annotations == {ANNOTATION: DESCRIPTION}
-    assert len(writes(cluster)) == len(found), "one write for each"
+    assert len(writes(bare_cluster)) == len(found), "one write for each"
 
 
 @pytest.mark.parametrize(
@@ -79,42 +71,42 @@ def test_every_namespace_has_it(cluster: Cluster, certificate: str, tmp_path: Pa
     ],
 )
 def test_what_others_change_is_put_right(
-    patch: dict[str, object], cluster: Cluster, certificate: str, tmp_path: Path
+    patch: dict[str, object], bare_cluster: Cluster, certificate: str, tmp_path: Path
 ) -> None:
     (tmp_path / "ca.crt").write_text(certificate)
-    managed(cluster, f"--root-ca-file={tmp_path}/ca.crt", f"--controllers={PUBLISHER}")
-    cluster.run_for(1)
-    before = published(cluster)["default"]
-    cluster.patch(f"configmap/{NAME}", {"metadata": {"labels": {"mine": "stays"}}})
-    cluster.patch(f"configmap/{NAME}", patch)
-    cluster.run_for(1)
-    after = published(cluster)["default"]
+    managed(bare_cluster, f"--root-ca-file={tmp_path}/ca.crt", f"--controllers={PUBLISHER}")
+    bare_cluster.run_for(1)
+    before = published(bare_cluster)["default"]
+    bare_cluster.patch(f"configmap/{NAME}", {"metadata": {"labels": {"mine": "stays"}}})
+    bare_cluster.patch(f"configmap/{NAME}", patch)
+    bare_cluster.run_for(1)
+    after = published(bare_cluster)["default"]
     assert (after.data, after.metadata.annotations) == (before.data, before.metadata.annotations)
     assert after.metadata.labels == {"mine": "stays"}
 
 
 def test_it_comes_back_and_ends_with_its_namespace(
-    cluster: Cluster, certificate: str, tmp_path: Path
+    bare_cluster: Cluster, certificate: str, tmp_path: Path
 ) -> None:
     (tmp_path / "ca.crt").write_text(certificate)
-    cluster.ensure_namespace("team")
-    managed(cluster, f"--root-ca-file={tmp_path}/ca.crt")
-    cluster.run_for(1)
-    cluster.delete(f"configmap/{NAME}")
-    cluster.run_for(1)
-    assert "default" in published(cluster)
-    cluster.delete("namespace/team")
-    cluster.run_for(30)
-    assert "team" not in published(cluster)
-    assert "team" not in {n.metadata.name for n in cluster.objects(Namespace)}
-    assert [w for w in writes(cluster) if w[1] == "team"] == [("create", "team", 201)]
+    bare_cluster.ensure_namespace("team")
+    managed(bare_cluster, f"--root-ca-file={tmp_path}/ca.crt")
+    bare_cluster.run_for(1)
+    bare_cluster.delete(f"configmap/{NAME}")
+    bare_cluster.run_for(1)
+    assert "default" in published(bare_cluster)
+    bare_cluster.delete("namespace/team")
+    bare_cluster.run_for(30)
+    assert "team" not in published(bare_cluster)
+    assert "team" not in {n.metadata.name for n in bare_cluster.objects(Namespace)}
+    assert [w for w in writes(bare_cluster) if w[1] == "team"] == [("create", "team", 201)]
 
 
-def test_without_a_certificate_it_starts_nothing(cluster: Cluster) -> None:
-    context = managed(cluster, f"--controllers={PUBLISHER}")
-    cluster.run_for(10)
+def test_without_a_certificate_it_starts_nothing(bare_cluster: Cluster) -> None:
+    context = managed(bare_cluster, f"--controllers={PUBLISHER}")
+    bare_cluster.run_for(10)
     assert context.skipped[PUBLISHER] == "disabled because there is no root certificate"
-    assert not context.controllers.informers.informers and not published(cluster)
+    assert not context.controllers.informers.informers and not published(bare_cluster)
 
 
 def test_a_cluster_in_a_variable_has_none() -> None:
@@ -128,13 +120,13 @@ def test_a_cluster_in_a_variable_has_none() -> None:
 
 @pytest.mark.parametrize("content", ["", "no PEM", "-----BEGIN CERTIFICATE-----\nAAAA\n"])
 def test_a_file_without_certificates_ends_the_start(
-    content: str, cluster: Cluster, tmp_path: Path
+    content: str, bare_cluster: Cluster, tmp_path: Path
 ) -> None:
     flag = f"--root-ca-file={tmp_path}/ca.crt"
     with pytest.raises(InvalidOptions, match="no such file"):
-        managed(cluster, flag)
+        managed(bare_cluster, flag)
     (tmp_path / "ca.crt").write_text(content)
     with pytest.raises(InvalidOptions, match="does not contain any valid RSA or ECDSA cert"):
-        managed(cluster, flag)
-    context = managed(cluster, flag, "--controllers=job")
+        managed(bare_cluster, flag)
+    context = managed(bare_cluster, flag, "--controllers=job")
     assert context.skipped[PUBLISHER] == "disabled", "nobody reads it"

@@ -15,7 +15,7 @@ from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile._owners import controlling_owner
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
-from tests.controllers.test_metrics import Lab
+from tests.support.metrics import Lab
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 

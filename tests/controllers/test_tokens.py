@@ -70,13 +70,6 @@ def key_file(rsa_key: rsa.RSAPrivateKey, tmp_path: Path) -> Path:
     return path
 
 
-@pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    made = Cluster(controllers=())
-    yield made
-    made.close()
-
-
 def managed(cluster: Cluster, *flags: str) -> ManagerContext:
     """Run a manager in a cluster; a minus alone leaves only the token controller."""
     config = answer(["--secure-port=0", "--controllers=-job", *flags], now=NOW).config
@@ -163,15 +156,15 @@ def key_id(public: Any) -> str:
 
 
 def test_a_secret_gets_what_programs_wait_for(
-    cluster: Cluster, rsa_key: rsa.RSAPrivateKey, key_file: Path, tmp_path: Path
+    bare_cluster: Cluster, rsa_key: rsa.RSAPrivateKey, key_file: Path, tmp_path: Path
 ) -> None:
     certificate = self_signed("test", ["127.0.0.1"], NOW, elliptic=True)[0]
     (tmp_path / "ca.crt").write_bytes(certificate)
-    managed(cluster, f"{FLAG}={key_file}", f"--root-ca-file={tmp_path}/ca.crt")
-    uid = account(cluster).metadata.uid
-    ask(cluster, data={"mine": "c3RheXM="})  # at once: the cache does not have the account yet
-    cluster.run_for(1)
-    found = there(cluster)
+    managed(bare_cluster, f"{FLAG}={key_file}", f"--root-ca-file={tmp_path}/ca.crt")
+    uid = account(bare_cluster).metadata.uid
+    ask(bare_cluster, data={"mine": "c3RheXM="})  # at once: the cache does not have the account yet
+    bare_cluster.run_for(1)
+    found = there(bare_cluster)
     assert found["metadata"]["annotations"] == {ACCOUNT: "bot", ACCOUNT_UID: uid}
     data = {key: b64decode(value) for key, value in found["data"].items()}
     assert data.keys() == {"ca.crt", "mine", "namespace", "token"}
@@ -187,23 +180,23 @@ def test_a_secret_gets_what_programs_wait_for(
         "kubernetes.io/serviceaccount/service-account.name": "bot",
         "kubernetes.io/serviceaccount/service-account.uid": uid,
     }
-    assert writes(cluster) == [("update", "bot-token", 200)], "one write"
+    assert writes(bare_cluster) == [("update", "bot-token", 200)], "one write"
     with pytest.raises(InvalidSignature):
         verified(found, rsa.generate_private_key(65537, 2048).public_key())
 
 
 @pytest.mark.parametrize("algorithm", CURVES)
-def test_keys_on_curves(algorithm: str, cluster: Cluster, tmp_path: Path) -> None:
+def test_keys_on_curves(algorithm: str, bare_cluster: Cluster, tmp_path: Path) -> None:
     key = ec.generate_private_key(CURVES[algorithm][0])
     parameters = b"-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
     (tmp_path / "key").write_bytes(parameters + pem(key, PrivateFormat.TraditionalOpenSSL))
-    managed(cluster, f"{FLAG}={tmp_path}/key")
-    account(cluster)
+    managed(bare_cluster, f"{FLAG}={tmp_path}/key")
+    account(bare_cluster)
     for name in ("one", "two"):
-        ask(cluster, name)
-    cluster.run_for(1)
+        ask(bare_cluster, name)
+    bare_cluster.run_for(1)
     for name in ("one", "two"):
-        header, claims = verified(there(cluster, name), key.public_key())
+        header, claims = verified(there(bare_cluster, name), key.public_key())
         assert header["alg"] == algorithm
         assert part(header["kid"]).hex() == key_id(key.public_key())
         assert claims["kubernetes.io/serviceaccount/secret.name"] == name
@@ -232,118 +225,126 @@ def test_the_same_run_gives_the_same_token(
 
 @pytest.mark.parametrize("lost", ["token", "namespace", "ca.crt"])
 def test_what_a_secret_loses_comes_back(
-    lost: str, cluster: Cluster, key_file: Path, tmp_path: Path
+    lost: str, bare_cluster: Cluster, key_file: Path, tmp_path: Path
 ) -> None:
     (tmp_path / "ca.crt").write_bytes(self_signed("test", ["127.0.0.1"], NOW, elliptic=True)[0])
-    managed(cluster, f"{FLAG}={key_file}", f"--root-ca-file={tmp_path}/ca.crt")
-    account(cluster)
-    ask(cluster)
-    cluster.run_for(1)
-    before = there(cluster)["data"]
-    patch(cluster, {"data": {lost: None}, "metadata": {"labels": {"mine": "stays"}}})
-    assert lost not in there(cluster)["data"]
-    cluster.run_for(1)
-    after = there(cluster)
+    managed(bare_cluster, f"{FLAG}={key_file}", f"--root-ca-file={tmp_path}/ca.crt")
+    account(bare_cluster)
+    ask(bare_cluster)
+    bare_cluster.run_for(1)
+    before = there(bare_cluster)["data"]
+    patch(bare_cluster, {"data": {lost: None}, "metadata": {"labels": {"mine": "stays"}}})
+    assert lost not in there(bare_cluster)["data"]
+    bare_cluster.run_for(1)
+    after = there(bare_cluster)
     assert after["data"] == before and after["metadata"]["labels"] == {"mine": "stays"}
-    assert len(writes(cluster)) == 2
+    assert len(writes(bare_cluster)) == 2
 
 
-def test_a_token_that_is_there_stays(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
-    account(cluster)
+def test_a_token_that_is_there_stays(bare_cluster: Cluster, key_file: Path) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    account(bare_cluster)
     given = {"token": b64encode(b"of another key").decode()}
-    ask(cluster, data=given)
-    cluster.run_for(1)
-    assert there(cluster)["data"] == {**given, "namespace": b64encode(b"default").decode()}
+    ask(bare_cluster, data=given)
+    bare_cluster.run_for(1)
+    assert there(bare_cluster)["data"] == {**given, "namespace": b64encode(b"default").decode()}
 
 
-def test_other_secrets_are_left_alone(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
-    account(cluster)
-    ask(cluster, "opaque", type="Opaque")
-    ask(cluster, "nobody", "")
-    cluster.run_for(1)
-    assert writes(cluster) == []
-    cluster.delete("serviceaccount/bot")
-    cluster.run_for(1)
-    assert writes(cluster) == []
+def test_other_secrets_are_left_alone(bare_cluster: Cluster, key_file: Path) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    account(bare_cluster)
+    ask(bare_cluster, "opaque", type="Opaque")
+    ask(bare_cluster, "nobody", "")
+    bare_cluster.run_for(1)
+    assert writes(bare_cluster) == []
+    bare_cluster.delete("serviceaccount/bot")
+    bare_cluster.run_for(1)
+    assert writes(bare_cluster) == []
 
 
 # ---- accounts that go
 
 
-def test_a_secret_goes_with_its_account(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
+def test_a_secret_goes_with_its_account(bare_cluster: Cluster, key_file: Path) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
     for name in ("bot", "other"):
-        account(cluster, name)
-        ask(cluster, f"{name}-token", name)
-    ask(cluster, "unknown", "never-there")
-    cluster.run_for(1)
-    assert secret_of(cluster, "unknown") is None
-    cluster.delete("serviceaccount/bot")
-    cluster.run_for(1)
-    assert secret_of(cluster) is None
-    assert there(cluster, "other-token")["data"]["token"]
+        account(bare_cluster, name)
+        ask(bare_cluster, f"{name}-token", name)
+    ask(bare_cluster, "unknown", "never-there")
+    bare_cluster.run_for(1)
+    assert secret_of(bare_cluster, "unknown") is None
+    bare_cluster.delete("serviceaccount/bot")
+    bare_cluster.run_for(1)
+    assert secret_of(bare_cluster) is None
+    assert there(bare_cluster, "other-token")["data"]["token"]
 
 
-def test_an_account_that_came_back_is_another_one(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
-    old = account(cluster).metadata.uid
-    ask(cluster)
-    cluster.run_for(1)
-    cluster.delete("serviceaccount/bot")
-    new = account(cluster).metadata.uid
-    ask(cluster, "stranger", annotations={ACCOUNT_UID: old})
-    ask(cluster, "new", annotations={ACCOUNT_UID: new})
-    cluster.run_for(1)
-    assert old != new and secret_of(cluster) is None and secret_of(cluster, "stranger") is None
-    assert there(cluster, "new")["metadata"]["annotations"][ACCOUNT_UID] == new
+def test_an_account_that_came_back_is_another_one(bare_cluster: Cluster, key_file: Path) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    old = account(bare_cluster).metadata.uid
+    ask(bare_cluster)
+    bare_cluster.run_for(1)
+    bare_cluster.delete("serviceaccount/bot")
+    new = account(bare_cluster).metadata.uid
+    ask(bare_cluster, "stranger", annotations={ACCOUNT_UID: old})
+    ask(bare_cluster, "new", annotations={ACCOUNT_UID: new})
+    bare_cluster.run_for(1)
+    assert (
+        old != new
+        and secret_of(bare_cluster) is None
+        and secret_of(bare_cluster, "stranger") is None
+    )
+    assert there(bare_cluster, "new")["metadata"]["annotations"][ACCOUNT_UID] == new
 
 
-def test_an_account_that_came_back_unseen_is_another_one(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
-    account(cluster)
-    ask(cluster)
-    cluster.run_for(1)
-    cluster.inject(DropWatch(resource="serviceaccounts", at=cluster.now, lasts=5, expired=True))
-    cluster.run_for(1)
-    cluster.delete("serviceaccount/bot")
-    account(cluster)
-    cluster.run_for(1)
-    assert secret_of(cluster) is not None, "nobody has told the manager"
-    cluster.run_for(60)
-    assert secret_of(cluster) is None
+def test_an_account_that_came_back_unseen_is_another_one(
+    bare_cluster: Cluster, key_file: Path
+) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    account(bare_cluster)
+    ask(bare_cluster)
+    bare_cluster.run_for(1)
+    bare_cluster.inject(
+        DropWatch(resource="serviceaccounts", at=bare_cluster.now, lasts=5, expired=True)
+    )
+    bare_cluster.run_for(1)
+    bare_cluster.delete("serviceaccount/bot")
+    account(bare_cluster)
+    bare_cluster.run_for(1)
+    assert secret_of(bare_cluster) is not None, "nobody has told the manager"
+    bare_cluster.run_for(60)
+    assert secret_of(bare_cluster) is None
 
 
 def test_what_happened_while_no_manager_ran_is_made_up_for(
-    cluster: Cluster, key_file: Path
+    bare_cluster: Cluster, key_file: Path
 ) -> None:
-    account(cluster)
-    ask(cluster)
-    ask(cluster, "old", annotations={ACCOUNT_UID: "of-a-deleted-one"})
-    cluster.run_for(1)
-    managed(cluster, f"{FLAG}={key_file}")
-    assert there(cluster)["data"]["token"] and secret_of(cluster, "old") is None
+    account(bare_cluster)
+    ask(bare_cluster)
+    ask(bare_cluster, "old", annotations={ACCOUNT_UID: "of-a-deleted-one"})
+    bare_cluster.run_for(1)
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    assert there(bare_cluster)["data"]["token"] and secret_of(bare_cluster, "old") is None
 
 
-def test_an_account_forgets_a_secret_that_is_gone(cluster: Cluster, key_file: Path) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
+def test_an_account_forgets_a_secret_that_is_gone(bare_cluster: Cluster, key_file: Path) -> None:
+    managed(bare_cluster, f"{FLAG}={key_file}")
     refs = tuple(ObjectReference(name=name) for name in ("bot-token", "mine"))
-    cluster.server.update(replace(account(cluster), secrets=refs))
-    ask(cluster)
-    cluster.run_for(1)
-    cluster.server.delete(kind_of(cluster), "default", "bot-token")
-    cluster.run_for(1)
-    found = cluster.server.get(ServiceAccount, "default", "bot")
+    bare_cluster.server.update(replace(account(bare_cluster), secrets=refs))
+    ask(bare_cluster)
+    bare_cluster.run_for(1)
+    bare_cluster.server.delete(kind_of(bare_cluster), "default", "bot-token")
+    bare_cluster.run_for(1)
+    found = bare_cluster.server.get(ServiceAccount, "default", "bot")
     assert [ref.name for ref in found.secrets] == ["mine"]
 
 
 def test_a_write_that_fails_comes_again(
-    cluster: Cluster, key_file: Path, monkeypatch: pytest.MonkeyPatch
+    bare_cluster: Cluster, key_file: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    managed(cluster, f"{FLAG}={key_file}")
-    account(cluster)
-    call, failures = cluster.transport.call, 0
+    managed(bare_cluster, f"{FLAG}={key_file}")
+    account(bare_cluster)
+    call, failures = bare_cluster.transport.call, 0
 
     async def fails(request: Any) -> Any:
         nonlocal failures
@@ -352,17 +353,17 @@ def test_a_write_that_fails_comes_again(
             raise InternalError("no luck")
         return await call(request)
 
-    monkeypatch.setattr(cluster.transport, "call", fails)
-    ask(cluster)
-    cluster.run_for(120)
-    assert failures == 12 and there(cluster)["data"]["token"]
+    monkeypatch.setattr(bare_cluster.transport, "call", fails)
+    ask(bare_cluster)
+    bare_cluster.run_for(120)
+    assert failures == 12 and there(bare_cluster)["data"]["token"]
 
 
 # ---- whether it runs
 
 
-def test_without_a_key_it_starts_nothing(cluster: Cluster) -> None:
-    context = managed(cluster)
+def test_without_a_key_it_starts_nothing(bare_cluster: Cluster) -> None:
+    context = managed(bare_cluster)
     assert context.skipped[CONTROLLER] == "disabled because there is no private key"
     assert not context.controllers.informers.informers
 
@@ -401,12 +402,12 @@ def test_a_bad_key_ends_the_start(
     make: Callable[[rsa.RSAPrivateKey], bytes],
     message: str,
     rsa_key: rsa.RSAPrivateKey,
-    cluster: Cluster,
+    bare_cluster: Cluster,
     tmp_path: Path,
 ) -> None:
     (tmp_path / "key").write_bytes(make(rsa_key))
     with pytest.raises(InvalidOptions) as caught:
-        managed(cluster, f"{FLAG}={tmp_path}/key")
+        managed(bare_cluster, f"{FLAG}={tmp_path}/key")
     assert str(caught.value) == f"error reading private key file {tmp_path}/key: {message}"
 
 

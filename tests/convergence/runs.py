@@ -22,7 +22,6 @@ from kcm_lite.sim.checks.endstate import EndState, end_state
 from kcm_lite.sim.checks.invariants import Violation, violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.sim.input.manifests import Inert, live_owners
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of
 from kcm_lite.sim.scenario.steps import ActionFailed, perform
@@ -144,7 +143,7 @@ def play(cluster: Cluster, scenario: Scenario) -> tuple[tuple[str, float], ...]:
         ActionFailed: It could not be done later, either.
     """
     for obj in scenario.objects:
-        cluster.put(obj if isinstance(obj, Inert) else live_owners(obj, cluster.server))
+        cluster.put(obj)
     moved = []
     for step in scenario.actions:
         if step.at > scenario.until:

@@ -14,7 +14,6 @@ from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.input.kinds import is_simulated
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.golden.compare import Part, Verdict, compare
@@ -132,7 +131,7 @@ def missing_parts(raw: Mapping[str, Any], golden: Run) -> list[str]:
     actions = raw.get("actions") or ()
     manifests = [*(raw.get("objects") or ()), *(a["object"] for a in actions if "object" in a)]
     kinds = [m["kind"] for m in manifests] + [a["kind"] for a in actions if "kind" in a]
-    built = {r.kind for r in RESOURCES if is_simulated(r)}
+    built = {r.kind for r in RESOURCES}
     out = [f"kind {kind}" for kind in dict.fromkeys(kinds) if kind not in built]
     about = raw.get("controller", "")
     if about and f"{about}-controller" not in CONTROLLERS:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import fields
 from datetime import UTC, datetime
 from itertools import pairwise
@@ -41,7 +41,7 @@ from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite, Note, SyncStart
-from tests.support.sim import replica_set
+from tests.support.manifests import replica_set
 
 OLD_NAMES = """
 attachdetach bootstrapsigner cloud-node-lifecycle clusterrole-aggregation cronjob csrapproving
@@ -136,19 +136,11 @@ def test_only_the_first_mention_counts(entries: list[str]) -> None:
 # ---- building
 
 
-@pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    """A cluster without controllers."""
-    made = Cluster(controllers=())
-    yield made
-    made.close()
-
-
 Managed = Callable[..., ManagerContext]
 
 
 @pytest.fixture
-def managed(cluster: Cluster) -> Managed:
+def managed(bare_cluster: Cluster) -> Managed:
     """What a command line's controllers are built from in that cluster."""
 
     def manage(*args: str, seed: int = 0) -> ManagerContext:
@@ -156,7 +148,7 @@ def managed(cluster: Cluster) -> Managed:
         assert completed is not None
         rng = random.Random(seed)
         return new_context(
-            completed, cluster.transport, cluster.clock, rng=rng, trace=cluster.trace
+            completed, bare_cluster.transport, bare_cluster.clock, rng=rng, trace=bare_cluster.trace
         )
 
     return manage
@@ -247,69 +239,69 @@ def test_the_order_of_descriptors_does_not_matter_for_the_special_one(
 # ---- running
 
 
-def test_nothing_starts_when_one_cannot_be_built(cluster: Cluster, managed: Managed) -> None:
-    cluster.apply(replica_set(2))
+def test_nothing_starts_when_one_cannot_be_built(bare_cluster: Cluster, managed: Managed) -> None:
+    bare_cluster.apply(replica_set(2))
     context = managed("--service-account-private-key-file=/nowhere")
     with pytest.raises(InvalidOptions):
-        cluster.clock.run(run(context))
-    cluster.run_for(5)
+        bare_cluster.clock.run(run(context))
+    bare_cluster.run_for(5)
     assert not context.informers_started.is_set()
-    assert not list(cluster.trace.of(ApiWrite, resource="pods"))
+    assert not list(bare_cluster.trace.of(ApiWrite, resource="pods"))
 
 
 def test_a_run_says_how_many_it_built_and_signals_its_informers(
-    cluster: Cluster, managed: Managed
+    bare_cluster: Cluster, managed: Managed
 ) -> None:
     context = managed("--controllers=replicaset")
-    cluster.clock.run(run(context))
+    bare_cluster.clock.run(run(context))
     assert context.informers_started.is_set()
-    (note,) = cluster.trace.of(Note, source="kube-controller-manager")
+    (note,) = bare_cluster.trace.of(Note, source="kube-controller-manager")
     assert note.text == "1 controllers built, 51 skipped"
     assert note.data == context.skipped
 
 
 @pytest.mark.parametrize("workers", [1, 3])
 def test_the_flag_is_the_number_of_workers(
-    workers: int, cluster: Cluster, managed: Managed
+    workers: int, bare_cluster: Cluster, managed: Managed
 ) -> None:
     context = managed(f"--concurrent-replicaset-syncs={workers}")
-    cluster.clock.run(run(context))
+    bare_cluster.clock.run(run(context))
     for i in range(6):
-        cluster.apply(replica_set(2, f"web-{i}"))
-    cluster.run_for(5)
-    syncs = cluster.trace.of(SyncStart, controller="replicaset-controller")
+        bare_cluster.apply(replica_set(2, f"web-{i}"))
+    bare_cluster.run_for(5)
+    syncs = bare_cluster.trace.of(SyncStart, controller="replicaset-controller")
     assert {sync.worker for sync in syncs} == set(range(workers))
 
 
-def test_no_workers_no_work(cluster: Cluster, managed: Managed) -> None:
-    cluster.clock.run(run(managed("--concurrent-replicaset-syncs=-3")))
-    cluster.apply(replica_set(2))
-    cluster.run_for(5)
-    assert not list(cluster.trace.of(ApiWrite, resource="pods"))
+def test_no_workers_no_work(bare_cluster: Cluster, managed: Managed) -> None:
+    bare_cluster.clock.run(run(managed("--concurrent-replicaset-syncs=-3")))
+    bare_cluster.apply(replica_set(2))
+    bare_cluster.run_for(5)
+    assert not list(bare_cluster.trace.of(ApiWrite, resource="pods"))
 
 
-def test_the_limits_of_clients_are_the_flags(cluster: Cluster, managed: Managed) -> None:
+def test_the_limits_of_clients_are_the_flags(bare_cluster: Cluster, managed: Managed) -> None:
     args = ["--kube-api-qps=1", "--kube-api-burst=1", "--controllers=replicaset"]
-    cluster.clock.run(run(managed(*args)))
-    cluster.apply(replica_set(4))
-    cluster.run_for(20)
+    bare_cluster.clock.run(run(managed(*args)))
+    bare_cluster.apply(replica_set(4))
+    bare_cluster.run_for(20)
     times = [
-        w.t for w in cluster.trace.of(ApiWrite, verb="create", resource="pods", subresource="")
+        w.t for w in bare_cluster.trace.of(ApiWrite, verb="create", resource="pods", subresource="")
     ]
     assert len(times) == 4 and all(b - a > 0.9 for a, b in pairwise(times))
 
 
 @pytest.mark.parametrize("seed", range(4))
 def test_a_start_interval_delays_the_controllers(
-    cluster: Cluster, managed: Managed, seed: int
+    bare_cluster: Cluster, managed: Managed, seed: int
 ) -> None:
     rng = random.Random(seed)
     resync, jitter = rng.random(), rng.random()  # one controller: the second number is its own
     args = ["--controllers=replicaset", "--controller-start-interval=10s"]
-    cluster.clock.run(run(managed(*args, seed=seed)))
-    cluster.apply(replica_set(2))
-    cluster.run_for(30)
-    first = min(w.t for w in cluster.trace.of(ApiWrite, verb="create", resource="pods"))
+    bare_cluster.clock.run(run(managed(*args, seed=seed)))
+    bare_cluster.apply(replica_set(2))
+    bare_cluster.run_for(30)
+    first = min(w.t for w in bare_cluster.trace.of(ApiWrite, verb="create", resource="pods"))
     assert 10 * (1 + jitter) <= first <= 10 * (1 + jitter) + 0.1 and resync != jitter
 
 

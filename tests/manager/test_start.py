@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -32,28 +32,22 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from kcm_lite.trace import ApiWrite, QueueOp, SyncStart
-from tests.support.sim import deployment, replica_set
+from tests.support.manifests import deployment, replica_set
 
 Managed = Callable[..., ManagerContext]
 
 
 @pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    """A cluster without controllers."""
-    made = Cluster(controllers=())
-    yield made
-    made.close()
-
-
-@pytest.fixture
-def managed(cluster: Cluster) -> Managed:
+def managed(bare_cluster: Cluster) -> Managed:
     """What a command line's controllers are built from in that cluster."""
 
     def manage(*args: str, seed: int = 0, clock: Any = None) -> ManagerContext:
-        completed = answer(["--secure-port=0", *args], now=cluster.clock.now()).config
+        completed = answer(["--secure-port=0", *args], now=bare_cluster.clock.now()).config
         assert completed is not None
-        clock, rng = clock or cluster.clock, random.Random(seed)
-        return new_context(completed, cluster.transport, clock, rng=rng, trace=cluster.trace)
+        clock, rng = clock or bare_cluster.clock, random.Random(seed)
+        return new_context(
+            completed, bare_cluster.transport, clock, rng=rng, trace=bare_cluster.trace
+        )
 
     return manage
 
@@ -69,13 +63,15 @@ IDLE = {"root-ca-certificate-publisher-controller", "serviceaccount-token-contro
 # ---- the context
 
 
-def test_a_context_starts_nothing_and_asks_nobody(cluster: Cluster, managed: Managed) -> None:
-    before = len(cluster.trace.records)
+def test_a_context_starts_nothing_and_asks_nobody(bare_cluster: Cluster, managed: Managed) -> None:
+    before = len(bare_cluster.trace.records)
     context = managed()
-    cluster.run_for(10)
+    bare_cluster.run_for(10)
     assert not context.crew.tasks and not informers(context)
     assert not context.informers_started.is_set() and context.skipped == {}
-    assert [r for r in cluster.trace.records[before:] if getattr(r, "agent", "") != "kubelet"] == []
+    assert [
+        r for r in bare_cluster.trace.records[before:] if getattr(r, "agent", "") != "kubelet"
+    ] == []
 
 
 def test_two_contexts_share_nothing(managed: Managed) -> None:
@@ -97,20 +93,20 @@ def test_the_time_between_reminders_is_one_to_two_periods(managed: Managed) -> N
 
 @pytest.mark.parametrize("broken", sorted(CONTROLLERS))
 def test_a_build_error_starts_nothing_whichever_it_is(
-    broken: str, cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
+    broken: str, bare_cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def refuse(context: ControllerContext) -> Run:
         raise InvalidOptions([Problem("no luck", "controllers")])
 
     monkeypatch.setitem(controllers_context.CONTROLLERS, broken, refuse)
-    cluster.apply(replica_set(2))
+    bare_cluster.apply(replica_set(2))
     context, checks = managed(), list[str]()
     with pytest.raises(InvalidOptions, match="no luck"):
-        cluster.clock.run(run(context, add_health_check=checks.append))
-    cluster.run_for(10)
+        bare_cluster.clock.run(run(context, add_health_check=checks.append))
+    bare_cluster.run_for(10)
     assert not context.crew.tasks and checks == []
     assert not any(informer.tasks for informer in informers(context))
-    assert not context.informers_started.is_set() and not cluster.objects(Pod)
+    assert not context.informers_started.is_set() and not bare_cluster.objects(Pod)
 
 
 def test_health_checks_are_those_of_what_was_built(managed: Managed) -> None:
@@ -147,7 +143,7 @@ def test_a_name_that_is_asked_for_twice_is_built_once(managed: Managed) -> None:
 
 
 def test_informers_start_when_all_have_been_built_and_before_any_controller_runs(
-    cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
+    bare_cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     events: list[str] = []
     context = managed()
@@ -170,10 +166,10 @@ def test_informers_start_when_all_have_been_built_and_before_any_controller_runs
 
     for name, build in CONTROLLERS.items():
         monkeypatch.setitem(controllers_context.CONTROLLERS, name, spy(name, build))
-    cluster.clock.run(run(context))
+    bare_cluster.clock.run(run(context))
     names = [task.get_name() for task in context.crew.tasks]
     assert names[-len(CONTROLLERS) :] == [n for n in new_controller_descriptors() if n in names]
-    cluster.run_for(1)
+    bare_cluster.run_for(1)
     assert events == ["build"] * len(CONTROLLERS) + ["run"] * len(CONTROLLERS)
     assert all(len(informer.tasks) <= 2 for informer in informers(context))  # started once
     tasks = [informer.tasks[:] for informer in informers(context)]
@@ -181,14 +177,14 @@ def test_informers_start_when_all_have_been_built_and_before_any_controller_runs
     assert [informer.tasks for informer in informers(context)] == tasks
 
 
-def test_nobody_works_before_its_caches_are_filled(cluster: Cluster, managed: Managed) -> None:
-    cluster.apply(replica_set(2))
-    cluster.clock.run(run(managed()))
-    cluster.run_for(10)
-    filled = max(t for t, kind in cache_times(cluster) if kind in ("pods", "replicasets"))
-    syncs = [s.t for s in cluster.trace.of(SyncStart, controller="replicaset-controller")]
+def test_nobody_works_before_its_caches_are_filled(bare_cluster: Cluster, managed: Managed) -> None:
+    bare_cluster.apply(replica_set(2))
+    bare_cluster.clock.run(run(managed()))
+    bare_cluster.run_for(10)
+    filled = max(t for t, kind in cache_times(bare_cluster) if kind in ("pods", "replicasets"))
+    syncs = [s.t for s in bare_cluster.trace.of(SyncStart, controller="replicaset-controller")]
     assert syncs and min(syncs) >= filled
-    assert len(cluster.objects(Pod)) == 2
+    assert len(bare_cluster.objects(Pod)) == 2
 
 
 def cache_times(cluster: Cluster) -> list[tuple[float, str]]:
@@ -200,14 +196,14 @@ def cache_times(cluster: Cluster) -> list[tuple[float, str]]:
 
 @pytest.mark.parametrize("flag", ["true", "false"])
 def test_each_controller_writes_under_its_own_name(
-    flag: str, cluster: Cluster, managed: Managed
+    flag: str, bare_cluster: Cluster, managed: Managed
 ) -> None:
-    cluster.clock.run(run(managed(f"--use-service-account-credentials={flag}")))
-    cluster.apply(deployment(2))
-    cluster.run_for(5)
+    bare_cluster.clock.run(run(managed(f"--use-service-account-credentials={flag}")))
+    bare_cluster.apply(deployment(2))
+    bare_cluster.run_for(5)
     creators = {
         w.resource: w.agent
-        for w in cluster.trace.of(ApiWrite, verb="create", subresource="")
+        for w in bare_cluster.trace.of(ApiWrite, verb="create", subresource="")
         if w.resource in ("pods", "replicasets")
     }
     assert creators == {"pods": "replicaset-controller", "replicasets": "deployment-controller"}
@@ -219,36 +215,36 @@ def test_each_controller_writes_under_its_own_name(
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("interval", [0, 1, 30])
 def test_the_pause_is_between_one_interval_and_two(
-    interval: int, seed: int, cluster: Cluster, managed: Managed
+    interval: int, seed: int, bare_cluster: Cluster, managed: Managed
 ) -> None:
     begun: dict[str, float] = {}
 
     def noted(name: str) -> Run:
         async def begin() -> None:
-            begun[name] = cluster.now
+            begun[name] = bare_cluster.now
 
         return begin
 
     context = managed(f"--controller-start-interval={interval}s", seed=seed)
     run_controllers(context, {name: noted(name) for name in "abcdefgh"})
-    cluster.run_for(100)
+    bare_cluster.run_for(100)
     times = list(begun.values())
     assert sorted(begun) == list("abcdefgh")
     assert all(interval <= t <= 2 * interval for t in times)
     assert len(set(times)) == (8 if interval else 1)
 
 
-def test_the_same_seed_gives_the_same_pauses(managed: Managed, cluster: Cluster) -> None:
+def test_the_same_seed_gives_the_same_pauses(managed: Managed, bare_cluster: Cluster) -> None:
     def pauses(seed: int) -> list[float]:
         found: list[float] = []
 
         async def begin() -> None:
-            found.append(round(cluster.now - start, 6))
+            found.append(round(bare_cluster.now - start, 6))
 
-        start = cluster.now
+        start = bare_cluster.now
         context = managed("--controller-start-interval=9s", seed=seed)
         run_controllers(context, dict.fromkeys("abc", begin))
-        cluster.run_for(20)
+        bare_cluster.run_for(20)
         return found
 
     assert pauses(1) == pauses(1) != pauses(2)
@@ -258,35 +254,35 @@ def test_the_same_seed_gives_the_same_pauses(managed: Managed, cluster: Cluster)
 
 
 def test_after_the_end_nothing_is_left_and_nothing_is_done(
-    cluster: Cluster, managed: Managed
+    bare_cluster: Cluster, managed: Managed
 ) -> None:
     context = managed()
-    cluster.clock.run(run(context))
-    cluster.apply(replica_set(2))
-    cluster.run_for(5)
-    before = cluster.now
-    cluster.clock.run(shut_down(context))
-    assert cluster.now == before and not context.crew.tasks
-    cluster.delete(f"pod/{cluster.objects(Pod)[0].metadata.name}")
-    cluster.apply(replica_set(2, "more"))
-    records = len(cluster.trace.records)
-    cluster.run_for(120)
-    assert len(cluster.objects(Pod)) == 1
-    after = cluster.trace.records[records:]
+    bare_cluster.clock.run(run(context))
+    bare_cluster.apply(replica_set(2))
+    bare_cluster.run_for(5)
+    before = bare_cluster.now
+    bare_cluster.clock.run(shut_down(context))
+    assert bare_cluster.now == before and not context.crew.tasks
+    bare_cluster.delete(f"pod/{bare_cluster.objects(Pod)[0].metadata.name}")
+    bare_cluster.apply(replica_set(2, "more"))
+    records = len(bare_cluster.trace.records)
+    bare_cluster.run_for(120)
+    assert len(bare_cluster.objects(Pod)) == 1
+    after = bare_cluster.trace.records[records:]
     assert not [r for r in after if isinstance(r, SyncStart | QueueOp)]
 
 
-def test_the_end_of_what_never_ran(cluster: Cluster, managed: Managed) -> None:
-    cluster.clock.run(shut_down(managed()))
-    assert cluster.now == 0
+def test_the_end_of_what_never_ran(bare_cluster: Cluster, managed: Managed) -> None:
+    bare_cluster.clock.run(shut_down(managed()))
+    assert bare_cluster.now == 0
 
 
-def test_the_end_in_the_middle_of_a_pause(cluster: Cluster, managed: Managed) -> None:
+def test_the_end_in_the_middle_of_a_pause(bare_cluster: Cluster, managed: Managed) -> None:
     context = managed("--controller-start-interval=1m")
-    cluster.clock.run(run(context))
-    cluster.run_for(1)
-    cluster.clock.run(shut_down(context))
-    assert cluster.now == 1 and not context.crew.tasks
+    bare_cluster.clock.run(run(context))
+    bare_cluster.run_for(1)
+    bare_cluster.clock.run(shut_down(context))
+    assert bare_cluster.now == 1 and not context.crew.tasks
 
 
 async def stubborn(clock: VirtualClock, seconds: float) -> None:
@@ -307,30 +303,32 @@ async def stubborn(clock: VirtualClock, seconds: float) -> None:
     ],
 )
 def test_who_does_not_end_in_time_is_named(
-    flags: tuple[str, ...], takes: float, late: bool, cluster: Cluster, managed: Managed
+    flags: tuple[str, ...], takes: float, late: bool, bare_cluster: Cluster, managed: Managed
 ) -> None:
     context = managed("--controllers=job", *flags)
-    cluster.clock.run(run(context))
-    context.crew.spawn(stubborn(cluster.clock, takes), name="slow-controller")
-    cluster.run_for(1)
+    bare_cluster.clock.run(run(context))
+    context.crew.spawn(stubborn(bare_cluster.clock, takes), name="slow-controller")
+    bare_cluster.run_for(1)
     if late:
         text = "controller shutdown timeout reached, still running: slow-controller$"
         with pytest.raises(RuntimeError, match=text):
-            cluster.clock.run(shut_down(context))
-        assert cluster.now == 1 + context.config.controller_shutdown_timeout
+            bare_cluster.clock.run(shut_down(context))
+        assert bare_cluster.now == 1 + context.config.controller_shutdown_timeout
     else:
-        cluster.clock.run(shut_down(context))
-        assert cluster.now == 1 + takes
+        bare_cluster.clock.run(shut_down(context))
+        assert bare_cluster.now == 1 + takes
 
 
-def test_the_timeout_goes_by_the_clock_of_the_process(cluster: Cluster, managed: Managed) -> None:
-    process = Process(cluster.clock, cluster.transport, "fast", rate=2.0)
+def test_the_timeout_goes_by_the_clock_of_the_process(
+    bare_cluster: Cluster, managed: Managed
+) -> None:
+    process = Process(bare_cluster.clock, bare_cluster.transport, "fast", rate=2.0)
     context = managed("--controllers=job", clock=process.clock)
-    context.crew.spawn(stubborn(cluster.clock, 60), name="slow-controller")
-    cluster.run_for(1)
+    context.crew.spawn(stubborn(bare_cluster.clock, 60), name="slow-controller")
+    bare_cluster.run_for(1)
     with pytest.raises(RuntimeError, match="still running: fast: slow-controller"):
-        cluster.clock.run(shut_down(context))
-    assert cluster.now == 1 + 10 / 2
+        bare_cluster.clock.run(shut_down(context))
+    assert bare_cluster.now == 1 + 10 / 2
 
 
 def test_a_crew_remembers_its_own_tasks_only_and_forgets_those_that_ended() -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
-from tests.parity.objects import manifest
+from tests.support.manifests import manifest
 
 NUMBERS = itertools.count()
 

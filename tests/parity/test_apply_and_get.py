@@ -12,12 +12,11 @@ import yaml
 from kcm_lite import Cluster
 from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api.core import Node
-from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.serial import encode
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
 from tests.parity.conftest import prepared
-from tests.parity.objects import crd, manifest, widget
+from tests.support.manifests import crd, manifest, widget
 from tests.support.programs import require
 from tests.support.serve import STRATEGIC, collection_of
 
@@ -146,9 +145,7 @@ def test_cells(servers, obj):
 def test_a_cluster_prints_what_kubectl_prints(servers, cluster, kubectl, wide):
     status = servers.real.request("GET", f"/api/v1/nodes/{NAME}").json()["status"]
     cluster.server.patch(Node, "", NAME, {"status": status}, subresource="status")
-    # Cluster.get supports only the kinds that have a class; see book/deviations.md.
-    kinds = {resource.kind for resource in RESOURCES} - NEW_COLUMNS
-    objects = [obj for obj in manifests(1) if obj["kind"] in kinds]
+    objects = [obj for obj in manifests(1) if obj["kind"] not in NEW_COLUMNS]
     output = kubectl(servers.real, "get", "-f-", *["-owide"] * wide, objects=objects)
     tables = re.sub(rf"\S+/{NAME}", NAME, output).split("\n\n")
     ours, real = {}, {}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.parity.objects import crd, widget
+from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, TABLE, collection_of
 
 STRING = {"type": "string"}

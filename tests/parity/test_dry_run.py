@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from kcm_lite.api.catalog import catalog
 
-from tests.parity.objects import config_map, crd, manifest, pod, widget, workload
+from tests.support.manifests import bound_pod, config_map, crd, manifest, widget, workload
 from tests.support.programs import require
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of
 
@@ -28,7 +28,7 @@ def new_object(api, namespace, kind):
         "CustomResourceDefinition": definition,
         "Deployment": workload("Deployment"),
         "Namespace": manifest("v1", "Namespace", f"{namespace}-other"),
-        "Pod": pod(),
+        "Pod": bound_pod(),
         "Secret": manifest("v1", "Secret"),
         "Service": manifest("v1", "Service", spec={"ports": [{"port": 80}]}),
         "Widget": widget(namespace, spec={"replicas": 1}),
@@ -136,7 +136,7 @@ def test_finalize(api, namespace):
 
 
 def test_binding(api, namespace):
-    path = api.create(pod(nodeName=""), namespace)
+    path = api.create(bound_pod(nodeName=""), namespace)
     binding = manifest("v1", "Binding", target={"name": "absent"})
     for query, node in (("?dryRun=All", None), ("", "absent")):
         assert api.request("POST", f"{path}/binding{query}", binding).status == 201
@@ -144,7 +144,7 @@ def test_binding(api, namespace):
 
 
 def test_eviction_leaves_the_pod_and_its_budget_alone(api, namespace):
-    path = api.create(pod(), namespace)
+    path = api.create(bound_pod(), namespace)
     ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
     api.request("PATCH", f"{path}/status", {"status": ready}, MERGE)
     spec = {"selector": {}, "maxUnavailable": 1}

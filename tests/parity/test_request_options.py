@@ -16,7 +16,7 @@ from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.clock import VirtualClock
 from kcm_lite.remote.requests import call_of
 from kcm_lite.remote.transport import HttpTransport
-from tests.parity.objects import config_map, manifest, pod
+from tests.support.manifests import bound_pod, config_map, manifest
 
 
 class Remote(Verbs):
@@ -81,7 +81,7 @@ def test_dry_run(server, namespace):
 def test_eviction(server, namespace):
     server.create(ServiceAccount(metadata=ObjectMeta(namespace=namespace, name="default")))
     request = Request(verb="create", type=Pod, namespace=namespace, name="a")
-    stored = server.handle(replace(request, body=decode(pod(), Pod)))
+    stored = server.handle(replace(request, body=decode(bound_pod(), Pod)))
     request = replace(
         request, subresource="eviction", options=DeleteOptions(grace_period_seconds=0)
     )

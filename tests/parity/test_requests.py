@@ -5,7 +5,7 @@ from datetime import datetime
 
 import pytest
 
-from tests.parity.objects import CONTAINER, config_map, manifest, pod, workload
+from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, TABLE, collection_of
 
 
@@ -90,7 +90,10 @@ SPREAD = {
 }
 NULLS = {
     "account": (manifest("v1", "ServiceAccount", imagePullSecrets=[None]), 201),
-    "matchLabelKeys": (pod(topologySpreadConstraints=[SPREAD | {"matchLabelKeys": [None]}]), 422),
+    "matchLabelKeys": (
+        bound_pod(topologySpreadConstraints=[SPREAD | {"matchLabelKeys": [None]}]),
+        422,
+    ),
     "peer": (
         manifest("networking.k8s.io/v1", "NetworkPolicy", spec={"egress": [{"to": [None]}]}),
         422,
@@ -99,13 +102,13 @@ NULLS = {
         manifest("v1", "ResourceQuota", spec={"scopeSelector": {"matchExpressions": [None]}}),
         422,
     ),
-    "imagePullSecrets": (pod(imagePullSecrets=[None]), 201),
-    "args": (pod(containers=[CONTAINER | {"args": [None]}]), 201),
-    "limits": (pod(containers=[CONTAINER | {"resources": {"limits": {"cpu": None}}}]), 201),
-    "env": (pod(containers=[CONTAINER | {"env": [None]}]), 422),
-    "volumeMounts": (pod(containers=[CONTAINER | {"volumeMounts": [None]}]), 422),
-    "volumes": (pod(volumes=[None]), 422),
-    "spread": (pod(topologySpreadConstraints=[None]), 422),
+    "imagePullSecrets": (bound_pod(imagePullSecrets=[None]), 201),
+    "args": (bound_pod(containers=[CONTAINER | {"args": [None]}]), 201),
+    "limits": (bound_pod(containers=[CONTAINER | {"resources": {"limits": {"cpu": None}}}]), 201),
+    "env": (bound_pod(containers=[CONTAINER | {"env": [None]}]), 422),
+    "volumeMounts": (bound_pod(containers=[CONTAINER | {"volumeMounts": [None]}]), 422),
+    "volumes": (bound_pod(volumes=[None]), 422),
+    "spread": (bound_pod(topologySpreadConstraints=[None]), 422),
     "rules": (manifest("networking.k8s.io/v1", "Ingress", spec={"rules": [None]}), 201),
     "stringData": (manifest("v1", "Secret", stringData={"a": None}), 201),
 }
@@ -137,7 +140,7 @@ def test_the_work_of_a_json_patch_is_limited(api, namespace):
 
 
 def test_a_huge_grace_period_wraps_around(api, namespace):
-    path = api.create(pod(terminationGracePeriodSeconds=999_999_999_999), namespace)
+    path = api.create(bound_pod(terminationGracePeriodSeconds=999_999_999_999), namespace)
     meta = api.request("DELETE", path).json()["metadata"]
     created, due = (datetime.fromisoformat(meta[f"{k}Timestamp"]) for k in ("creation", "deletion"))
     assert ((due - created).days // 365, meta["deletionGracePeriodSeconds"]) == (122, 10**12 - 1)

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api.core import Pod, PodStatus
+from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, ObjectMeta, OwnerReference, controller_of, object_key
 from kcm_lite.client.cache import Indexer
 from kcm_lite.reconcile.podtally import ACTIVE, ENDED, TERMINATING, PodTally, state_of
@@ -21,6 +21,7 @@ from kcm_lite.reconcile.podutil import (
     is_pod_available,
     is_pod_ready,
 )
+from tests.support.objects import make_pod
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 OWNERS = {
@@ -39,15 +40,15 @@ def pod(
     since = None if ready == 0 else NOW - timedelta(seconds=ready)
     conditions = (Condition(type="Ready", status=status, last_transition_time=since),)
     ref = OWNERS[owner]
-    return Pod(
-        metadata=ObjectMeta(
-            name=name,
-            namespace=namespace,
-            labels={"app": app} if app else {},
-            owner_references=(ref,) if ref else (),
-            deletion_timestamp=NOW if going else None,
-        ),
-        status=PodStatus(phase=phase, conditions=() if ready == -3 else conditions),
+    return make_pod(
+        name,
+        namespace=namespace,
+        uid="",
+        labels={"app": app} if app else {},
+        owner_references=(ref,) if ref else (),
+        deletion_timestamp=NOW if going else None,
+        phase=phase,
+        conditions=() if ready == -3 else conditions,
     )
 
 

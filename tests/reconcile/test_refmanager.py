@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Forbidden, Invalid, NotFound
-from kcm_lite.api.meta import LabelSelector, ObjectMeta, OwnerReference
+from kcm_lite.api.meta import LabelSelector, ObjectMeta
 from kcm_lite.api.selectors import label_selector_as_selector
 from kcm_lite.reconcile.refmanager import (
     Claim,
@@ -22,6 +22,7 @@ from kcm_lite.reconcile.refmanager import (
     claim_objects,
     classify,
 )
+from tests.support.objects import make_pod, owned_by
 
 SELECTOR = label_selector_as_selector(LabelSelector(match_labels={"app": "x"}))
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
@@ -32,9 +33,7 @@ def owner(**meta: Any) -> ReplicaSet:
 
 
 def pod(name: str, app: str, owner_uid: str = "", **meta: Any) -> Pod:
-    refs = (OwnerReference(kind="ReplicaSet", name="o", uid=owner_uid, controller=True),)
-    meta = {"namespace": "ns", "uid": f"uid-{name}", "labels": {"app": app}} | meta
-    return Pod(metadata=ObjectMeta(name=name, owner_references=refs if owner_uid else (), **meta))
+    return make_pod(name, labels={"app": app}, owner_references=owned_by(owner_uid), **meta)
 
 
 def manager(

@@ -16,7 +16,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes import kubelet
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.parity.objects import CONTAINER, config_map, manifest, pod, workload
+from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
 from tests.support.serve import MERGE, collection_of, served_cluster
 
 HUGE = 1_000_000_000
@@ -83,9 +83,9 @@ def test_an_exception_in_a_kubelet_costs_only_its_pod(monkeypatch, caplog):
     async def test(wire):
         with monkeypatch.context() as patch:
             patch.setitem(kubelet.TRANSITIONS, "start", broken)
-            await create(wire, pod(nodeName=""), "first")
+            await create(wire, bound_pod(nodeName=""), "first")
             await until(lambda: "injected" in caplog.text)
-        await create(wire, pod(nodeName=""), "second")
+        await create(wire, bound_pod(nodeName=""), "second")
         await until(lambda: running(wire) == ["second"])
 
     run(test, speed=50)
@@ -95,7 +95,7 @@ def test_a_failing_event_handler_hides_no_event_from_clients(monkeypatch):
     async def test(wire):
         watch = await wire.ask("GET", "/api/v1/pods?watch=true")
         monkeypatch.setattr(kubelet, "demands_of", broken)
-        assert (await create(wire, pod())).status == 201
+        assert (await create(wire, bound_pod())).status == 201
         assert json.loads(await watch.content.readline())["type"] == "ADDED"
         watch.close()
 
@@ -107,7 +107,9 @@ def test_the_fixture_warns_of_an_internal_error(tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text(sabotage)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     with pytest.warns(UserWarning, match="(?s)1 internal error.*TypeError"), served() as cluster:
-        response = Client(cluster.kubeconfig).request("POST", collection_of(pod()), pod())
+        response = Client(cluster.kubeconfig).request(
+            "POST", collection_of(bound_pod()), bound_pod()
+        )
     assert response.status == 500
 
 
@@ -115,8 +117,8 @@ def test_the_number_of_pods_is_limited(monkeypatch):
     monkeypatch.setattr(_live, "MAX_PODS", 1)
 
     async def test(wire):
-        assert (await create(wire, pod())).status == 201
-        response = await create(wire, pod(), "b")
+        assert (await create(wire, bound_pod())).status == 201
+        response = await create(wire, bound_pod(), "b")
         assert response.status == 403
         assert "scale down or delete a workload" in await response.text()
 

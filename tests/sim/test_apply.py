@@ -21,7 +21,8 @@ from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.apply import three_way
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError
-from tests.support.sim import deployment, replica_set, run
+from tests.support.manifests import deployment, replica_set
+from tests.support.sim import run
 
 # ---- the patch, as documents
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -12,47 +11,38 @@ import pytest
 from kcm_lite.cli import main
 from kcm_lite.sim._analysis.assumptions import assumption_lines, assumptions_of
 from kcm_lite.sim.cluster import Cluster
+from tests.support.manifests import pod_with
 
 PREFERENCE = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "preference": {}}]}
-
-
-def pod(container: Mapping[str, Any] = {}, **spec: Any) -> dict[str, Any]:
-    containers = [{"name": "c", "image": "app:1", **container}]
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": "p"},
-        "spec": {"containers": containers, **spec},
-    }
 
 
 @pytest.mark.parametrize(
     ("made", "line"),
     [
-        (pod(), []),
-        (pod({"livenessProbe": {"tcpSocket": {"port": 1}}}), ["assumed: probes succeed"]),
+        (pod_with(), []),
+        (pod_with({"livenessProbe": {"tcpSocket": {"port": 1}}}), ["assumed: probes succeed"]),
         (
-            pod({"envFrom": [{"secretRef": {"name": "db"}}]}, priorityClassName="high"),
+            pod_with({"envFrom": [{"secretRef": {"name": "db"}}]}, priorityClassName="high"),
             [
                 "assumed: PriorityClass/high, Secret/db exist; "
                 "ignored: priorities (nobody is preempted)"
             ],
         ),
-        (pod(serviceAccountName="deployer"), ["assumed: ServiceAccount/deployer exists"]),
-        (pod(serviceAccountName="default"), []),
+        (pod_with(serviceAccountName="deployer"), ["assumed: ServiceAccount/deployer exists"]),
+        (pod_with(serviceAccountName="default"), []),
         (
-            pod(
+            pod_with(
                 initContainers=[
                     {"name": "i", "image": "a", "envFrom": [{"secretRef": {"name": "db"}}]}
                 ]
             ),
             ["assumed: Secret/db exists"],
         ),
-        (pod({"envFrom": [{"secretRef": {"name": "db", "optional": True}}]}), []),
-        (pod(schedulerName="volcano"), ["ignored: the scheduler volcano"]),
-        (pod(volumes=[{"name": "v", "emptyDir": {}}]), []),
+        (pod_with({"envFrom": [{"secretRef": {"name": "db", "optional": True}}]}), []),
+        (pod_with(schedulerName="volcano"), ["ignored: the scheduler volcano"]),
+        (pod_with(volumes=[{"name": "v", "emptyDir": {}}]), []),
         (
-            pod(
+            pod_with(
                 volumes=[
                     {"name": "v", "persistentVolumeClaim": {"claimName": "data"}},
                     {"name": "w", "configMap": {"name": "a"}},
@@ -77,13 +67,13 @@ def test_what_the_manifests_hold_is_not_assumed() -> None:
     priority = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 1}
     cluster.apply({**priority, "metadata": {"name": "d"}})
     sources = [{"configMapRef": {"name": "a"}}, {"secretRef": {"name": "b"}}]
-    cluster.apply(pod({"envFrom": sources}, serviceAccountName="c", priorityClassName="d"))
+    cluster.apply(pod_with({"envFrom": sources}, serviceAccountName="c", priorityClassName="d"))
     assert assumptions_of(cluster)["missing"] == []
 
 
 def test_the_report_and_the_data_say_it(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     path, data = tmp_path / "pod.json", tmp_path / "run.json"
-    path.write_text(json.dumps(pod(affinity={"nodeAffinity": PREFERENCE})))
+    path.write_text(json.dumps(pod_with(affinity={"nodeAffinity": PREFERENCE})))
     assert main(["simulate", str(path), "--json", str(data)]) == 0
     assert "\nignored: preferred nodes\n" in capsys.readouterr().out
     assert json.loads(data.read_text())["assumed"]["ignored"] == ["preferred nodes"]

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.sim._analysis.results import verdicts
-from tests.support.sim import daemon_set, deployment, job, replica_set, run, stateful_set
+from tests.support.manifests import daemon_set, deployment, job, replica_set, stateful_set
+from tests.support.sim import run
 
 SELECTED = {"nodeSelector": {"disk": "ssd"}}
 

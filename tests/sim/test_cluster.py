@@ -15,7 +15,7 @@ from kcm_lite.api.yaml import ManifestError, dump
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.trace import ApiWrite, Decision, QueueOp
-from tests.support.sim import pod, replica_set
+from tests.support.manifests import pod, replica_set
 
 
 def test_three_lines_are_enough() -> None:
@@ -264,7 +264,7 @@ def test_a_typed_object_works_as_well_as_yaml() -> None:
 TELL = """
 import hashlib, sys
 from kcm_lite.sim.cluster import Cluster
-from tests.support.sim import replica_set
+from tests.support.manifests import replica_set
 cluster = Cluster(seed=int(sys.argv[1]))
 cluster.apply([replica_set(8), replica_set(5, name="api")])
 cluster.run_for(4)

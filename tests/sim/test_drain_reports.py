@@ -8,7 +8,8 @@ import pytest
 
 from kcm_lite.cli._report import report
 from kcm_lite.sim._analysis.blockers import drain_lines, drain_reports
-from tests.support.sim import deployment, run
+from tests.support.manifests import deployment
+from tests.support.sim import run
 
 
 def budget(name: str = "web", **spec: Any) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import decode
 from kcm_lite.sim.checks.endstate import EndState, differences, end_state, state_of
 from kcm_lite.sim.cluster import Cluster
-from tests.support.sim import deployment, job, service
+from tests.support.manifests import deployment, job, service
 
 JOB = job("job", completions=2)
 

@@ -7,7 +7,8 @@ import pytest
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.run import run_scenario
-from tests.support.sim import replica_set, run, scenario
+from tests.support.manifests import replica_set
+from tests.support.sim import run, scenario
 
 SET = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "xyz"}}
 

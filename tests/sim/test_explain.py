@@ -30,7 +30,8 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report import explain
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite, Decision
-from tests.support.sim import deployment, job, pod, replica_set, run, scenario
+from tests.support.manifests import deployment, job, pod, replica_set
+from tests.support.sim import run, scenario
 
 KCM = Path(explain.__file__).parents[2]
 

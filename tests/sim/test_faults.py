@@ -33,7 +33,8 @@ from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, Delivery, Note, QueueOp, SyncEnd
-from tests.support.sim import deployment, job, replica_set, scenario
+from tests.support.manifests import deployment, job, replica_set
+from tests.support.sim import scenario
 
 RS = "replicaset-controller"
 

@@ -27,7 +27,8 @@ from kcm_lite.sim.faults.types import (
 )
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.scenario.run import run_scenario
-from tests.support.sim import deployment, job, replica_set, scenario
+from tests.support.manifests import deployment, job, replica_set
+from tests.support.sim import scenario
 
 CALM = 20.0
 """When everything that was wrong is over."""

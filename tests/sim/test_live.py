@@ -15,7 +15,7 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from kcm_lite.api.yaml import dump
-from tests.support.sim import replica_set
+from tests.support.manifests import replica_set
 
 pytest.importorskip("cryptography")
 

@@ -8,7 +8,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.trace import Trace
 from kcm_lite.viz.rollouts import STATES, rollout_figure
-from tests.controllers.test_deployment import MANIFEST, set_image
+from tests.support.rollout import MANIFEST, set_image
 
 SLOW = {
     "readyAfter": 2,

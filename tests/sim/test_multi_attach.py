@@ -8,7 +8,8 @@ import pytest
 
 from kcm_lite.cli._report import report
 from kcm_lite.sim._analysis.assumptions import multi_attach_warnings
-from tests.support.sim import deployment, run
+from tests.support.manifests import deployment
+from tests.support.sim import run
 
 NEW = {"at": 10, "do": "setImage", "kind": "Deployment", "name": "web", "image": "app:2"}
 

@@ -18,13 +18,13 @@ from kcm_lite.sim.nodes.profile import (
     behaviour_of,
     parse_profile,
 )
+from tests.support.objects import make_pod
 
 LOTS = Chance("0")
 
 
 def pod(name: str = "web-1", *, image: str = "app:1", **meta: Any) -> Pod:
-    spec = PodSpec(containers=(Container(name="c", image=image),))
-    return Pod(metadata=ObjectMeta(name=name, **meta), spec=spec)
+    return make_pod(name, image=image, **meta)
 
 
 def test_an_empty_profile_has_the_documented_defaults() -> None:

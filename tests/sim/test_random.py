@@ -20,17 +20,17 @@ from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.scenario.run import cluster_of, run_scenario
 from kcm_lite.sim.scenario.steps import ActionFailed
 from tests.convergence.runs import play
-from tests.support.sim import (
+from tests.support.manifests import (
     autoscaler,
     cron_job,
     daemon_set,
     deployment,
     job,
     replica_set,
-    scenario,
     service,
     stateful_set,
 )
+from tests.support.sim import scenario
 
 Raw = dict[str, Any]
 few = st.integers(0, 6)

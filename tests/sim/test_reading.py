@@ -18,7 +18,8 @@ from kcm_lite.sim.input.durations import parse_duration, stamp
 from kcm_lite.sim.report.tables import table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.trace import Decision
-from tests.support.sim import deployment, pod, replica_set, run
+from tests.support.manifests import deployment, pod, replica_set
+from tests.support.sim import run
 
 
 def lines(cluster: Cluster) -> list[str]:
@@ -150,7 +151,8 @@ def test_the_pods_table_is_kubectls() -> None:
     )
     text = str(cluster.get("po", wide=True))
     assert text.splitlines() == [
-        "NAME   READY   STATUS      RESTARTS   AGE     IP         NODE     NOMINATED NODE   READINESS GATES",
+        "NAME   READY   STATUS      RESTARTS   AGE     IP         NODE     NOMINATED NODE"
+        "   READINESS GATES",
         "a      0/1     Error       0          2m10s   10.1.0.2   node-1   <none>           <none>",
         "b      0/1     Completed   0          2m10s   10.1.0.3   node-2   <none>           <none>",
         "c      0/1     Error       0          2m10s   10.1.0.4   node-3   <none>           <none>",

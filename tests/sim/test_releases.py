@@ -15,7 +15,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.manifests import Inert, read_manifest
 from kcm_lite.sim.input.releases import admission_of, api_note
-from tests.support.sim import job, stateful_set
+from tests.support.manifests import job, stateful_set
 
 
 def cluster(release: str) -> Cluster:

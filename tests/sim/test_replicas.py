@@ -16,7 +16,7 @@ from kcm_lite.manager.leading import RELEASE_ON_EXIT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from kcm_lite.trace import ApiWrite
-from tests.support.sim import replica_set
+from tests.support.manifests import replica_set
 
 MAIN = "kube-controller-manager"
 CALL = 0.01  # a request and its answer

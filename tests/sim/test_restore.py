@@ -25,7 +25,7 @@ from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite
-from tests.support.sim import daemon_set, deployment, stateful_set
+from tests.support.manifests import daemon_set, deployment, stateful_set
 
 JOB: dict[str, Any] = {
     "apiVersion": "batch/v1",

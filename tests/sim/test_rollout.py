@@ -14,7 +14,8 @@ from kcm_lite.controllers.deployment.templates import equal_ignore_hash
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.trace import ApiWrite, Note
-from tests.support.sim import deployment, pod, replica_set, run
+from tests.support.manifests import deployment, pod, replica_set
+from tests.support.sim import run
 
 WEB = "deployment/web"
 

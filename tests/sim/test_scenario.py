@@ -16,9 +16,8 @@ from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.sim.scenario.steps import ActionFailed, perform
 from kcm_lite.trace import ApiWrite, Note
 from tests.golden.replay import OWN
-from tests.support.sim import pod, replica_set, run, scenario
-
-GADGET = {**pod(), "apiVersion": "example.com/v1", "kind": "Gadget"}
+from tests.support.manifests import pod, replica_set
+from tests.support.sim import run, scenario
 
 
 def test_defaults() -> None:
@@ -168,10 +167,6 @@ def test_an_owner_in_another_namespace(uid: str, live: bool) -> None:
         (
             {"actions": [{"at": 1, "do": "scale", "kind": "Widget", "name": "w", "replicas": 2}]},
             'actions[0].kind: scale: kind "Widget" is not simulated',
-        ),
-        (
-            {"actions": [{"at": 1, "do": "create", "object": GADGET}]},
-            'actions[0].object.kind: create: kind "Gadget" is not simulated',
         ),
         (
             {"actions": [{"at": 1, "do": "scale", "kind": "rs", "name": "w"}]},

@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim.cluster import Cluster
-from tests.support.sim import deployment, service
+from tests.support.manifests import deployment, service
 
 
 def web(replicas: int = 1) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.verdicts import verdict_of
-from tests.support.sim import daemon_set, stateful_set
+from tests.support.manifests import daemon_set, stateful_set
 
 BROKEN = {"overrides": [{"match": {"image": "app:bad"}, "neverReady": True}]}
 

@@ -8,9 +8,10 @@ from typing import Any
 
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import AlreadyExists, Conflict, Expired, NotFound
-from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, object_key, replace
+from kcm_lite.api.meta import Object, ObjectMeta, object_key, replace
 from kcm_lite.api.request import ObjectList, Request, WatchClosed, WatchEvent
 from kcm_lite.clock import Clock
+from tests.support.objects import make_pod, owned_by
 
 
 def pod(
@@ -22,18 +23,13 @@ def pod(
     version: str = "",
     **labels: str,
 ) -> Pod:
-    refs = (
-        (OwnerReference(kind="ReplicaSet", name="o", uid=owner, controller=True),) if owner else ()
-    )
-    return Pod(
-        metadata=ObjectMeta(
-            name=name,
-            namespace=namespace,
-            uid=uid or f"uid-{name}",
-            owner_references=refs,
-            labels=labels,
-            resource_version=version,
-        )
+    return make_pod(
+        name,
+        namespace=namespace,
+        uid=uid or f"uid-{name}",
+        owner_references=owned_by(owner),
+        labels=labels,
+        resource_version=version,
     )
 
 

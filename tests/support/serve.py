@@ -12,9 +12,8 @@ from typing import Any
 
 from aiohttp import ClientResponse
 from aiohttp.test_utils import TestClient, TestServer
-from kcm_lite.api.catalog import catalog
 
-from kcm_lite.api._catalog import APIResource
+from kcm_lite.api._catalog import BUILT_IN, APIResource
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
@@ -36,8 +35,7 @@ TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
 def collection_of(manifest, namespace="default"):
     """Return the path to POST a manifest to. Custom kinds are assumed to be namespaced."""
     version, kind = manifest["apiVersion"], manifest["kind"]
-    known = (e for e in catalog().values() if (e.api_version, e.kind) == (version, kind))
-    entry = next(known, APIResource(version, f"{kind.lower()}s", kind))
+    entry = BUILT_IN.get((version, kind)) or APIResource(version, f"{kind.lower()}s", kind)
     scope = f"/namespaces/{namespace}" if entry.namespaced else ""
     return f"/{'apis' if '/' in version else 'api'}/{version}{scope}/{entry.plural}"
 

@@ -19,7 +19,8 @@ from kcm_lite.viz.cases import (
 )
 from kcm_lite.viz.show import WIDTH
 from tests.cases_page import PAGE, linked, page
-from tests.support.sim import replica_set, run
+from tests.support.manifests import replica_set
+from tests.support.sim import run
 
 QUOTA = {
     "apiVersion": "v1",

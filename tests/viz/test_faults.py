@@ -31,7 +31,8 @@ from kcm_lite.viz.faults import (
     pod_counts,
 )
 from kcm_lite.viz.show import WIDTH
-from tests.support.sim import deployment, job, replica_set, scenario
+from tests.support.manifests import deployment, job, replica_set
+from tests.support.sim import scenario
 
 WEB = "ReplicaSet/web"
 

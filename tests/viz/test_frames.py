@@ -6,7 +6,8 @@ pd = pytest.importorskip("pandas")
 
 from kcm_lite.viz import frames  # noqa: E402
 from kcm_lite.viz.report import page  # noqa: E402
-from tests.support.sim import deployment, job, pod, replica_set, run  # noqa: E402
+from tests.support.manifests import deployment, job, pod, replica_set  # noqa: E402
+from tests.support.sim import run  # noqa: E402
 
 RUN = run(
     objects=[replica_set(3), pod()],

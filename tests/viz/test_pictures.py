@@ -11,13 +11,15 @@ import pytest
 
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.viz.pictures import pictures
-from tests.support.sim import deployment, job, pod, replica_set, run
+from tests.support.manifests import deployment, job, pod, replica_set
+from tests.support.sim import run
 
 BARE = """
 import sys
 sys.modules.update(dict.fromkeys(["IPython", "ipywidgets", "numpy", "pandas", "plotly"]))
 from kcm_lite.viz.pictures import pictures
-from tests.support.sim import replica_set, run
+from tests.support.manifests import replica_set
+from tests.support.sim import run
 print(*(picture.key for picture in pictures(run(objects=[replica_set(2)]))))
 """
 

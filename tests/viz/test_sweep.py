@@ -23,7 +23,7 @@ from kcm_lite.sim.input.check import BadInput  # noqa: E402
 from kcm_lite.viz import meter as meter_module  # noqa: E402
 from kcm_lite.viz import sweep as module  # noqa: E402
 from kcm_lite.viz.sweep import PointFailed, is_worth, points_of, sweep, sweep_scenario  # noqa: E402
-from tests.support.sim import deployment, job, pod  # noqa: E402
+from tests.support.manifests import deployment, job, pod  # noqa: E402
 from tests.viz.sweep_functions import both, dies, late_first, odd_fails, product  # noqa: E402
 
 METHODS = multiprocessing.get_all_start_methods()

@@ -1,0 +1,34 @@
+"""Read and operate the book's widgets in a browser."""
+
+from playwright.sync_api import Locator, Page
+
+
+def settings(explorer: Locator) -> list[str]:
+    return [field.input_value() for field in explorer.locator("input, select").all()]
+
+
+def readout(explorer: Locator) -> str:
+    return explorer.locator(".kcm-readout").inner_text()
+
+
+MANIFEST = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: pasted}
+spec:
+  replicas: 4
+  selector: {matchLabels: {app: pasted}}
+  template:
+    metadata: {labels: {app: pasted}}
+    spec: {containers: [{name: app, image: "app:1"}]}
+"""
+
+
+def run(page: Page) -> None:
+    """Press the button by keyboard."""
+    page.get_by_role("button", name="Run it here").press("Enter")
+
+
+def says(place: Locator, text: str) -> None:
+    """Wait for a text; the machine may be busy."""
+    place.filter(has_text=text).first.wait_for()
