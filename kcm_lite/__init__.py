@@ -4,8 +4,8 @@
 >>> queue = WorkQueue()
 
 Importing this package starts nothing and prints nothing. Subpackages are loaded lazily, when you
-first use one of the names below. Other names are available from their modules, such as
-``kcm_lite.api.core``.
+first use one of the names below. The rest of the public API is in the subpackages, such as
+``kcm_lite.api``.
 """
 
 from __future__ import annotations
@@ -101,9 +101,10 @@ def __dir__() -> list[str]:
     return sorted({*globals(), *__all__})
 
 
-class _OldPaths:
-    """A fallback import finder that resolves the old paths of moved modules."""
+# These two hooks keep old import paths working. They load _compat only with the first submodule.
 
+
+class _OldPaths:
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if not name.startswith("kcm_lite."):
@@ -113,21 +114,14 @@ class _OldPaths:
         return find_spec(name)
 
 
-class _Package(ModuleType):
-    """A package that gives each submodule its moved names when the import system attaches it."""
-
+class _Root(ModuleType):
     def __setattr__(self, name: str, value: object) -> None:
         super().__setattr__(name, value)
-        if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+        if isinstance(value, ModuleType) and value.__name__ == f"{__name__}.{name}":
             from kcm_lite._compat import add_moved_names
 
-            if "__path__" in vars(value):
-                value.__class__ = _Package
-                # Its __init__.py may have imported submodules already.
-                for child in [*vars(value).items()]:
-                    setattr(value, *child)
             add_moved_names(value)
 
 
 sys.meta_path.append(_OldPaths)
-sys.modules[__name__].__class__ = _Package
+sys.modules[__name__].__class__ = _Root

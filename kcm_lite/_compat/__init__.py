@@ -31,6 +31,17 @@ class Moved:
         self.names: dict[str, tuple[str, str]] = {}
         self.modules: list[str] = []
         self.is_package = False
+        self._found: dict[str, tuple[str, str]] = {}
+
+    def locate(self, name: str) -> tuple[ModuleType, str] | None:
+        """Return the current module and name, or None if the name did not move from here."""
+        found = self.names.get(name) or self._found.get(name)
+        if found is None and not name.startswith("__"):
+            homes = (new for new in self.modules if hasattr(import_module(new), name))
+            if home := next(homes, None):
+                # mock.patch deletes a name before it restores it, so the result must be kept.
+                found = self._found[name] = home, name
+        return found and (import_module(found[0]), found[1])
 
 
 def _read_tables() -> dict[str, Moved]:
@@ -57,35 +68,62 @@ def _read_tables() -> dict[str, Moved]:
 MOVED = _read_tables()
 
 
+class _Module(ModuleType):
+    """A package, or a module that names have moved out of.
+
+    Assigning to an old name changes the current one, so that tests can still patch it.
+    """
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+            super().__setattr__(name, value)  # the import system attaches a submodule
+            add_moved_names(value)
+        elif not isinstance(value, ModuleType) and (target := _current_place(self, name)):
+            setattr(*target, value)
+        else:
+            super().__setattr__(name, value)
+
+    def __delattr__(self, name: str) -> None:
+        if target := _current_place(self, name):
+            delattr(*target)
+        else:
+            super().__delattr__(name)
+
+
+def _current_place(module: ModuleType, name: str) -> tuple[ModuleType, str] | None:
+    moved = MOVED.get(module.__name__)
+    return None if moved is None or name in vars(module) else moved.locate(name)
+
+
 def add_moved_names(module: ModuleType) -> None:
     """Let a module supply the names and submodules that have moved out of it."""
     path, namespace = module.__name__, vars(module)
     moved = MOVED.get(path)
+    if isinstance(module, _Module) or (moved is None and "__path__" not in namespace):
+        return
+    module.__class__ = _Module
+    for name, value in [*namespace.items()]:  # __init__.py may have imported submodules already
+        if isinstance(value, ModuleType) and value.__name__ == f"{path}.{name}":
+            add_moved_names(value)
     if moved is None:
         return
     if moved.is_package:
         # Python does not look for a submodule unless the parent has this attribute.
         namespace.setdefault("__path__", [])
     own_lookup = namespace.get("__getattr__")
-    if not (moved.names or moved.modules) or getattr(own_lookup, "__module__", "") == __name__:
-        return
 
     def lookup(name: str) -> object:
         if name == "__all__":  # for ``from module import *``
             others = [key for new in moved.modules for key in vars(import_module(new))]
             return [key for key in (*namespace, *moved.names, *others) if key[0] != "_"]
-        if name in moved.names:
-            new, current = moved.names[name]
-            return getattr(import_module(new), current)
-        if not name.startswith("__"):
-            for new in moved.modules:
-                if hasattr(found := import_module(new), name):
-                    return getattr(found, name)
+        if target := moved.locate(name):
+            return getattr(*target)
         if own_lookup is not None:
             return own_lookup(name)
         raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name)
 
-    namespace["__getattr__"] = lookup
+    if moved.names or moved.modules:
+        namespace["__getattr__"] = lookup
 
 
 def find_spec(path: str) -> ModuleSpec | None:
@@ -100,7 +138,7 @@ class _AliasLoader:
         """Use the default module object."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Substitute the new module if there is just one, so that patching either affects both."""
+        """Substitute the new module if there is just one and no name has changed."""
         moved = MOVED[module.__name__]
         if len(moved.modules) == 1 and not moved.names and not moved.is_package:
             sys.modules[module.__name__] = import_module(*moved.modules)

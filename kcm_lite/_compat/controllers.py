@@ -53,7 +53,7 @@ from kcm_lite.controllers.deployment import sync as deployment
 from kcm_lite.controllers.deployment import types as deployment_types
 from kcm_lite.controllers.endpointslice import handlers as endpointslice
 from kcm_lite.controllers.endpointslice import types as endpointslice_types
-from kcm_lite.controllers.endpointslice.sync import record_plan, sync_service
+from kcm_lite.controllers.endpointslice.sync import _record_plan, sync_service
 from kcm_lite.controllers.garbagecollector import attempts
 from kcm_lite.controllers.garbagecollector import sync as garbagecollector
 from kcm_lite.controllers.horizontalpodautoscaler import sync as autoscaler
@@ -376,6 +376,6 @@ def told(context: ControllerContext) -> Told:
 
 
 def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Any) -> None:
-    record_plan(
+    _record_plan(
         SimpleNamespace(trace=trace, clock=SimpleNamespace(time=lambda: t)), agent, key, plan
     )

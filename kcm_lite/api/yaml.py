@@ -20,7 +20,6 @@ from kcm_lite.api.documents import Document, Node, Part, parts
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode, to_wire
-from kcm_lite.api.yamlreader import DEEPEST as DEEPEST  # released under this module too
 from kcm_lite.api.yamlreader import TAG, Unreadable, read_value
 from kcm_lite.api.yamlreader import TOO_DEEP as TOO_DEEP
 from kcm_lite.api.yamlscalars import means_itself

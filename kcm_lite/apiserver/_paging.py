@@ -59,6 +59,11 @@ def objects_at(table: Table, version: int) -> dict[str, Object]:
     if version < table.forgotten:
         text = "The provided continue parameter is too old to display a consistent list result."
         raise Expired(text)
+    return rewind(table, version)
+
+
+def rewind(table: Table, version: int) -> dict[str, Object]:
+    """Return a table's objects at a ``resourceVersion``, as far back as its history allows."""
     objects = dict(table.objects)
     for event, old in reversed(table.history):
         if int(event.resource_version) <= version:

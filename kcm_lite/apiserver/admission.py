@@ -42,7 +42,7 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.limitranger import violations, with_defaults
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
-from kcm_lite.apiserver.serviceaddresses import addressed
+from kcm_lite.apiserver.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.store import commit, listing
 
 
@@ -55,7 +55,7 @@ def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
 
 
 # %% book/04b_admission_and_the_wire.ipynb#3b6689df
-def live_namespace(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+def namespace_lifecycle(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Reject create requests in a namespace that does not exist or is terminating."""
     name = obj.metadata.namespace
     if not name:
@@ -89,7 +89,7 @@ UNREACHABLE = replace(NOT_READY, key="node.kubernetes.io/unreachable")
 
 
 @by_identity
-def tolerant(spec: PodSpec) -> PodSpec:
+def with_default_tolerations(spec: PodSpec) -> PodSpec:
     """Return a spec that tolerates a not-ready or unreachable node for 5 minutes."""
     missing = tuple(
         wanted
@@ -104,13 +104,13 @@ def tolerant(spec: PodSpec) -> PodSpec:
 def default_tolerations(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Add the 5-minute not-ready and unreachable tolerations, unless the pod sets its own."""
     assert isinstance(obj, Pod)
-    spec = tolerant(obj.spec)
+    spec = with_default_tolerations(obj.spec)
     return obj if spec is obj.spec else replace(obj, spec=spec)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#d52f14c2
 @by_identity
-def prioritised(spec: PodSpec) -> PodSpec:
+def with_default_priority(spec: PodSpec) -> PodSpec:
     """Return the spec with the default priority for a cluster without PriorityClasses."""
     if spec.priority is not None:
         return spec
@@ -120,11 +120,13 @@ def prioritised(spec: PodSpec) -> PodSpec:
 def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Default a pod's priority to 0."""
     assert isinstance(obj, Pod)
-    return replace(obj, spec=prioritised(obj.spec))
+    return replace(obj, spec=with_default_priority(obj.spec))
 
 
 # %% book/04b_admission_and_the_wire.ipynb#e25a8b14
-def protected(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+def add_protection_finalizer(
+    reg: Registry, request: Request, obj: Object, old: Object | None
+) -> Object:
     """Add the protection finalizer to a new PersistentVolumeClaim."""
     meta = obj.metadata
     if PROTECTION in meta.finalizers:
@@ -164,7 +166,7 @@ def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
 
 
 # %% book/04b_admission_and_the_wire.ipynb#8a41c7d2
-def may_cost(obj: Object, old: Object | None) -> bool:
+def needs_quota_check(obj: Object, old: Object | None) -> bool:
     """Return whether a write needs a quota check: any create, or an update that can add usage."""
     if isinstance(obj, Pod) and isinstance(old, Pod):
         return changes_scope(old, obj)
@@ -184,7 +186,7 @@ def charge(
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
     """Reject a write that exceeds a quota, or record its usage before the object is stored."""
     table, namespace = reg.store.tables[ResourceQuota], obj.metadata.namespace
-    if not table.objects or not namespace or not may_cost(obj, old):
+    if not table.objects or not namespace or not needs_quota_check(obj, old):
         return
     found = [q for q in listing(table, namespace) if isinstance(q, ResourceQuota)]
     found = [q for q in found if matches_scopes(q, obj)]
@@ -199,7 +201,7 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
         if total := total_of(obj, quota, asked, names):
             totals.append((quota, total))
     for quota, total in totals:
-        book(reg, quota, total)
+        record_usage(reg, quota, total)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#c5d1e07b
@@ -231,7 +233,7 @@ def _listed(names: Iterable[str], amounts: Mapping[str, object]) -> str:
 
 
 # %% book/04b_admission_and_the_wire.ipynb#034bfc27
-def book(reg: Registry, found: ResourceQuota, total: Mapping[str, Quantity]) -> None:
+def record_usage(reg: Registry, found: ResourceQuota, total: Mapping[str, Quantity]) -> None:
     """Record the new usage in a quota's status."""
     used = {**found.status.used, **{name: str(amount) for name, amount in total.items()}}
     raised = replace(found, status=replace(found.status, used=used))
@@ -256,11 +258,11 @@ CLAIMS: frozenset[type[Object]] = frozenset({PersistentVolumeClaim})
 SERVICES: frozenset[type[Object]] = frozenset({Service})
 # The admission plugins, in the order that they run. Add new plugins here.
 ADMISSION: tuple[Plugin, ...] = (
-    Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=live_namespace),
+    Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=namespace_lifecycle),
     Plugin("LimitRanger", CREATE, PODS, admit=default_resources, check=within_limits),
     Plugin("Priority", CREATE, PODS, admit=priority),
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),
-    Plugin("StorageObjectInUseProtection", CREATE, CLAIMS, admit=protected),
-    Plugin("ServiceAddresses", WRITE, SERVICES, admit=addressed),
+    Plugin("StorageObjectInUseProtection", CREATE, CLAIMS, admit=add_protection_finalizer),
+    Plugin("ServiceAddresses", WRITE, SERVICES, admit=allocate_addresses),
     Plugin("ResourceQuota", WRITE, check=quotas),
 )

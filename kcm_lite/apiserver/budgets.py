@@ -46,7 +46,7 @@ def budgets_of(reg: Registry, pod: Pod) -> list[PodDisruptionBudget]:
     return out
 
 
-def ask_budget(reg: Registry, request: Request, pod: Pod) -> None:
+def charge_budget(reg: Registry, request: Request, pod: Pod) -> None:
     """Charge an eviction to the pod's PDB, if it has one.
 
     Pending, finished and terminating pods skip this check.
@@ -64,11 +64,11 @@ def ask_budget(reg: Registry, request: Request, pod: Pod) -> None:
             " not support."
         )
     for pdb in budgets:
-        if not is_spare(pod, pdb):
+        if not can_ignore_budget(pod, pdb):
             check_and_decrement(reg, request, pod.metadata.name, pdb)
 
 
-def is_spare(pod: Pod, pdb: PodDisruptionBudget) -> bool:
+def can_ignore_budget(pod: Pod, pdb: PodDisruptionBudget) -> bool:
     """Return whether a pod is unready and can be evicted without charging its PDB."""
     if is_ready(pod):
         return False
@@ -90,7 +90,7 @@ def check_and_decrement(
         why = "DisruptedPods map too big - too many evictions not confirmed by PDB controller"
         raise Forbidden(f'poddisruptionbudgets.policy "{meta.name}" is forbidden: {why}')
     if status.disruptions_allowed == 0:
-        raise refused(why_none(meta.name, status))
+        raise refused(denial_reason(meta.name, status))
     now = reg.clock.timestamp()
     status = replace(
         status,
@@ -118,7 +118,7 @@ def refused(why: str, retry_after: int = 0) -> TooManyRequests:
     return TooManyRequests(VIOLATED, causes=(cause,), retry_after=retry_after)
 
 
-def why_none(name: str, status: PodDisruptionBudgetStatus) -> str:
+def denial_reason(name: str, status: PodDisruptionBudgetStatus) -> str:
     """Explain why a PDB allows no evictions."""
     condition = disruption_condition(status)
     said = condition is not None and condition.status == "False" and condition.message

@@ -220,21 +220,21 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
         op, path, value = step.get("op"), pointer(step.get("path")), step.get("value")
         match op:
             case "add" | "replace":
-                document = put(document, path, value, insert=op == "add")
+                document = set_at(document, path, value, insert=op == "add")
             case "remove":
-                document = cut(document, path)
+                document = remove_at(document, path)
             case "copy":
-                found = look(document, pointer(step.get("from")))
+                found = get_at(document, pointer(step.get("from")))
                 copied += len(repr(found))
                 if copied > 3 << 20:  # each copy can double the document
                     raise JSONPatchError("the patch copies more than 3 MB")
-                document = put(document, path, found, insert=True)
+                document = set_at(document, path, found, insert=True)
             case "move":
                 source = pointer(step.get("from"))
-                found = look(document, source)
-                document = put(cut(document, source), path, found, insert=True)
+                found = get_at(document, source)
+                document = set_at(remove_at(document, source), path, found, insert=True)
             case "test":
-                if look(document, path) != value:
+                if get_at(document, path) != value:
                     raise JSONPatchError(f"testing value {step['path']} failed")
             case _:
                 raise JSONPatchError(f"unexpected kind: {op}")
@@ -249,7 +249,7 @@ def pointer(text: Any) -> list[str]:
     return [part.replace("~1", "/").replace("~0", "~") for part in text.split("/")[1:]]
 
 
-def place(items: Sequence[Any], part: str, *, end: bool) -> int:
+def list_index(items: Sequence[Any], part: str, *, end: bool) -> int:
     """Convert a JSON pointer segment to a list index. ``-1`` is the last position.
 
     Args:
@@ -267,20 +267,20 @@ def place(items: Sequence[Any], part: str, *, end: bool) -> int:
 INDEX = re.compile(r"-?\d{1,9}", re.ASCII)
 
 
-def look(document: Any, path: Sequence[str]) -> Any:
+def get_at(document: Any, path: Sequence[str]) -> Any:
     """Return the value at a path, or None if only the final field is missing."""
     for i, part in enumerate(path, 1):
         if isinstance(document, Mapping) and (part in document or i == len(path)):
             document = document.get(part)
         elif isinstance(document, list | tuple):
-            document = document[place(document, part, end=False)]
+            document = document[list_index(document, part, end=False)]
         else:
             raise JSONPatchError(f"missing path: {part}")
     return document
 
 
 # %% book/04b_admission_and_the_wire.ipynb#8ca4a1a7
-def put(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
+def set_at(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
     """Return a copy of the document with ``value`` at a path.
 
     If ``insert`` is true, a list item is inserted instead of replaced.
@@ -291,32 +291,32 @@ def put(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
     if isinstance(document, Mapping):
         if rest and part not in document:
             raise JSONPatchError(f"missing path: {part}")
-        return {**document, part: put(document.get(part), rest, value, insert=insert)}
+        return {**document, part: set_at(document.get(part), rest, value, insert=insert)}
     if not isinstance(document, list | tuple):
         raise JSONPatchError(f"missing path: {part}")
-    index = place(document, part, end=insert and not rest)
+    index = list_index(document, part, end=insert and not rest)
     items = list(document)
     if rest or not insert:
-        items[index] = put(items[index], rest, value, insert=insert)
+        items[index] = set_at(items[index], rest, value, insert=insert)
     else:
         items.insert(index, value)
     return items
 
 
-def cut(document: Any, path: Sequence[str]) -> Any:
+def remove_at(document: Any, path: Sequence[str]) -> Any:
     """Return a copy of the document with the value at a path removed."""
     if not path:
         raise JSONPatchError("the whole document cannot be removed")
     part, rest = path[0], path[1:]
     if isinstance(document, Mapping) and part in document:
         if rest:
-            return {**document, part: cut(document[part], rest)}
+            return {**document, part: remove_at(document[part], rest)}
         return {key: value for key, value in document.items() if key != part}
     if not isinstance(document, list | tuple):
         raise JSONPatchError(f"missing path: {part}")
-    items, index = list(document), place(document, part, end=False)
+    items, index = list(document), list_index(document, part, end=False)
     if rest:
-        items[index] = cut(items[index], rest)
+        items[index] = remove_at(items[index], rest)
     else:
         del items[index]
     return items

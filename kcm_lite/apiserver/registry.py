@@ -198,7 +198,9 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
         obj = change(reg, request, obj, None)
     if request.field_manager:
         obj = FieldManager(request, reg.clock.timestamp()).update(None, obj)
-    obj = strategy.prepare_for_create(replace(obj, metadata=born(reg, table, obj.metadata)))
+    obj = strategy.prepare_for_create(
+        replace(obj, metadata=with_system_fields(reg, table, obj.metadata))
+    )
     meta = obj.metadata
     if causes := strategy.validate(obj):
         raise invalid(kind, meta.name, causes)
@@ -236,7 +238,7 @@ def in_namespace(resource: Resource, namespace: str, obj: Object) -> Object:
 GENERATE_NAME_ATTEMPTS = 8
 
 
-def born(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
+def with_system_fields(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
     """Fill in the server-managed metadata: generated name, UID and creation timestamp."""
     name = meta.name
     if not name and meta.generate_name:
@@ -246,7 +248,7 @@ def born(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
                 break
     return replace(
         meta,
-        owner_references=once(meta.owner_references),
+        owner_references=dedupe_owner_references(meta.owner_references),
         name=name,
         uid=new_uid(reg.rng),
         creation_timestamp=reg.clock.timestamp(),
@@ -256,7 +258,7 @@ def born(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectMeta:
     )
 
 
-def once(refs: tuple[OwnerReference, ...]) -> tuple[OwnerReference, ...]:
+def dedupe_owner_references(refs: tuple[OwnerReference, ...]) -> tuple[OwnerReference, ...]:
     """Remove duplicate owner references."""
     return tuple(dict.fromkeys(refs)) if len(refs) > 1 else refs
 
@@ -275,7 +277,9 @@ def check_uid(resource: Resource, was: ObjectMeta, uid: str) -> None:
         )
 
 
-def succeed(resource: Resource, request: Request, was: ObjectMeta, new: ObjectMeta) -> ObjectMeta:
+def updated_metadata(
+    resource: Resource, request: Request, was: ObjectMeta, new: ObjectMeta
+) -> ObjectMeta:
     """Check an update's metadata against ``was``, and preserve the server-managed fields.
 
     Raises:
@@ -300,7 +304,7 @@ def succeed(resource: Resource, request: Request, was: ObjectMeta, new: ObjectMe
         creation_timestamp=was.creation_timestamp,
         deletion_timestamp=was.deletion_timestamp or new.deletion_timestamp,
         deletion_grace_period_seconds=was.deletion_grace_period_seconds if grace is None else grace,
-        owner_references=once(new.owner_references),
+        owner_references=dedupe_owner_references(new.owner_references),
         self_link="",
     )
 
@@ -352,12 +356,12 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
     """
     kind, was = request.type, old.metadata
     if new.metadata is not was:
-        new = replace(new, metadata=succeed(table.resource, request, was, new.metadata))
-    new, causes = prepared(reg, request, old, new)
+        new = replace(new, metadata=updated_metadata(table.resource, request, was, new.metadata))
+    new, causes = before_update(reg, request, old, new)
     if causes:
         raise invalid(kind, was.name, causes)
     key = key_of(was.namespace, was.name)
-    if was.deletion_timestamp and may_go(was, new):
+    if was.deletion_timestamp and should_delete_during_update(was, new):
         commit(reg.store, table, key, old, None)
         record(reg, request, was.name, old, None)
         return new
@@ -367,7 +371,7 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
 
 
 # %% book/04_api_server.ipynb#86ff1400
-def prepared(
+def before_update(
     reg: Registry, request: Request, old: Object, new: Object
 ) -> tuple[Object, Iterable[Cause]]:
     """Restore the fields that the request may not change, and return the object and any errors."""
@@ -391,7 +395,7 @@ def prepared(
     return new, causes
 
 
-def may_go(was: ObjectMeta, new: Object) -> bool:
+def should_delete_during_update(was: ObjectMeta, new: Object) -> bool:
     """Whether a terminating object has no finalizers and no grace period left."""
     return not (
         new.metadata.finalizers

@@ -35,7 +35,7 @@ def reserve(reg: Registry, objects: Iterable[object]) -> None:
             reg.reserved.update(port.node_port for port in obj.spec.ports)
 
 
-def addressed(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+def allocate_addresses(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Allocate a Service's cluster IP and node ports, keeping any existing allocations."""
     assert isinstance(obj, Service)
     spec = obj.spec

@@ -102,7 +102,7 @@ def commit(store: Store, table: Table, key: str, old: Object | None, new: Object
     history.append((event, old))
     for watcher in table.watchers:
         if watcher.selective:
-            tell(watcher, event, old)
+            send_filtered(watcher, event, old)
         else:
             watcher.sink(event)
     return last
@@ -134,7 +134,7 @@ def selects(namespace: str, labels: Any, fields: Any, obj: Object) -> bool:
     )
 
 
-def tell(watcher: Watcher, event: WatchEvent, old: Object | None) -> None:
+def send_filtered(watcher: Watcher, event: WatchEvent, old: Object | None) -> None:
     """Filter an event for a watcher. An object that stops matching is reported as DELETED."""
     namespace, labels, fields = watcher.namespace, watcher.labels, watcher.fields
     if namespace and event.object.metadata.namespace != namespace:
@@ -229,7 +229,7 @@ def replay(table: Table, watcher: Watcher, version: int) -> None:
         raise Expired(f"too old resource version: {version} ({table.forgotten})")
     for event, old in table.history:
         if int(event.resource_version) > version:
-            tell(watcher, event, old)
+            send_filtered(watcher, event, old)
 
 
 # %% book/04_api_server.ipynb#c934f372

@@ -32,7 +32,7 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver.budgets import ask_budget
+from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patched
 from kcm_lite.apiserver.registry import (
@@ -172,7 +172,7 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
     if why := unbindable(pod, binding.metadata.uid):
         raise conflict("pods/binding", name, why)
     status = scheduled(pod.status, reg.clock.timestamp())
-    bound = replace(pod, spec=placed(pod.spec, target.name), status=status)
+    bound = replace(pod, spec=with_node_name(pod.spec, target.name), status=status)
     new = commit(reg.store, table, key_of(pod.metadata.namespace, name), pod, bound)
     record(reg, request, name, pod, new)
 
@@ -186,7 +186,7 @@ def scheduled(status: PodStatus, now: datetime) -> PodStatus:
 
 
 @by_identity
-def placed(spec: PodSpec, node: str) -> PodSpec:
+def with_node_name(spec: PodSpec, node: str) -> PodSpec:
     """Set ``nodeName`` in a spec. Pods with the same template and node share the result."""
     return replace(spec, node_name=node)
 
@@ -219,7 +219,7 @@ def evict(reg: Registry, table: Table, request: Request) -> Object:
     admitted(reg, request, pod)
     options = request.options or DeleteOptions()
     check_preconditions(pod, options.preconditions)
-    ask_budget(reg, request, pod)
+    charge_budget(reg, request, pod)
     condition = Condition(
         type="DisruptionTarget",
         status="True",

@@ -13,7 +13,7 @@ from typing import Generic, NamedTuple, TypeVar, cast
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.client.cache import Indexer, Tombstone, key_of, last_state
-from kcm_lite.client.processor import SharedProcessor, tell_added, tell_deleted, tell_updated
+from kcm_lite.client.processor import SharedProcessor, notify_added, notify_deleted, notify_updated
 
 # %% book/92_code_of_1_22.ipynb#04a5a51a
 T = TypeVar("T", bound=Object)
@@ -99,8 +99,8 @@ class ByObject(Generic[T]):
             for kind, obj in self.fifo.pop():
                 if kind == "Deleted":
                     self.indexer.delete(obj)
-                    tell_deleted(processor.registrations, obj)
+                    notify_deleted(processor.registrations, obj)
                 elif (old := self.indexer.put(key_of(obj), new := last_state(obj))) is None:
-                    tell_added(processor.registrations, new, not processor.synced.is_set())
+                    notify_added(processor.registrations, new, not processor.synced.is_set())
                 else:
-                    tell_updated(processor.registrations, old, new)
+                    notify_updated(processor.registrations, old, new)

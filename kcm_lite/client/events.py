@@ -52,7 +52,7 @@ class EventNames:
 
 
 # %% book/90_clients_events_metrics.ipynb#4a582c0d
-class Told(msgspec.Struct, frozen=True, gc=False):
+class Occurrence(msgspec.Struct, frozen=True, gc=False):
     """One occurrence of an event, as passed to `EventRecorder.event`.
 
     Attributes:
@@ -80,7 +80,7 @@ class EventLog(msgspec.Struct, frozen=True, gc=False):
     name: str
 
 
-class Similar(msgspec.Struct):
+class AggregateRecord(msgspec.Struct):
     """The distinct messages in a group of similar events, and the time of the latest event."""
 
     messages: dict[str, None]
@@ -91,7 +91,7 @@ class Similar(msgspec.Struct):
 V = TypeVar("V")
 
 
-class Recent(Generic[V]):
+class LRUCache(Generic[V]):
     """A fixed-size cache that evicts the least recently used entry."""
 
     def __init__(self, size: int = 4096) -> None:
@@ -126,9 +126,9 @@ class Correlator:
 
     clock: Clock
     names: EventNames
-    similar: Recent[Similar] = field(default_factory=Recent)
-    seen: Recent[EventLog] = field(default_factory=Recent)
-    buckets: Recent[TokenBucket] = field(default_factory=Recent)
+    similar: LRUCache[AggregateRecord] = field(default_factory=LRUCache)
+    seen: LRUCache[EventLog] = field(default_factory=LRUCache)
+    buckets: LRUCache[TokenBucket] = field(default_factory=LRUCache)
 
 
 # %% book/90_clients_events_metrics.ipynb#a4df71bb
@@ -136,19 +136,19 @@ MAX_SIMILAR = 10  # aggregation starts at this many distinct messages
 SIMILAR_SECONDS = 600.0  # a longer gap between similar events resets aggregation
 
 
-def combine(correlator: Correlator, told: Told) -> tuple[Told, Hashable]:
+def combine(correlator: Correlator, told: Occurrence) -> tuple[Occurrence, Hashable]:
     """Return the event, or the aggregate that replaces it, and its deduplication key."""
     now, group = correlator.clock.time(), (told.about, told.reason)
     record = correlator.similar.get(group)
     if record is None or now - record.last > SIMILAR_SECONDS:
-        record = Similar({}, now)
+        record = AggregateRecord({}, now)
         correlator.similar.put(group, record)
     record.messages[told.message] = None
     record.last = now
     if len(record.messages) < MAX_SIMILAR:
         return told, (*group, told.message)
     del record.messages[next(iter(record.messages))]
-    combined = Told(
+    combined = Occurrence(
         told.about,
         told.obj,
         told.type,
@@ -166,7 +166,7 @@ SPAM_BURST = 25  # per source, object and event type
 SPAM_QPS = 1 / 300  # one token every five minutes
 
 
-def count(correlator: Correlator, told: Told, key: Hashable) -> EventLog:
+def count(correlator: Correlator, told: Occurrence, key: Hashable) -> EventLog:
     """Increment the event's count, and return its updated record."""
     before = correlator.seen.get(key)
     if before is None:
@@ -178,7 +178,7 @@ def count(correlator: Correlator, told: Told, key: Hashable) -> EventLog:
     return seen
 
 
-def is_spam(correlator: Correlator, told: Told) -> bool:
+def is_spam(correlator: Correlator, told: Occurrence) -> bool:
     """Return whether the source has exceeded its event rate limit for this object and type."""
     bucket = correlator.buckets.get(told.about)
     if bucket is None:
@@ -187,7 +187,7 @@ def is_spam(correlator: Correlator, told: Told) -> bool:
     return not bucket.try_accept()
 
 
-def correlate(correlator: Correlator, told: Told) -> tuple[Told, EventLog] | None:
+def correlate(correlator: Correlator, told: Occurrence) -> tuple[Occurrence, EventLog] | None:
     """Count an event and return the data to write, or None if the spam filter drops it."""
     told, key = combine(correlator, told)
     seen = count(correlator, told, key)
@@ -213,7 +213,7 @@ class EventRecorder:
         self.client, self.clock, self.rng = client, clock, rng or random.Random(0)
         self.component = component
         self.correlator = Correlator(clock, EventNames(clock, component))
-        self.waiting: deque[Told] = deque()
+        self.waiting: deque[Occurrence] = deque()
         self.busy, self.dropped = False, 0
 
     def event(self, obj: Object, type: str, reason: str, message: str) -> None:
@@ -231,11 +231,11 @@ class EventRecorder:
         meta, component = obj.metadata, self.component
         about = (component, obj.KIND, meta.namespace, meta.name, meta.uid, obj.API_VERSION, type)
         name = self.correlator.names.next(meta.name)
-        submit(self, Told(about, obj, type, reason, message, name, self.clock.timestamp()))
+        submit(self, Occurrence(about, obj, type, reason, message, name, self.clock.timestamp()))
 
 
 # %% book/90_clients_events_metrics.ipynb#1bc88e79
-def submit(recorder: EventRecorder, told: Told) -> None:
+def submit(recorder: EventRecorder, told: Occurrence) -> None:
     """Start writing an event, or queue it if another write is in progress."""
     if recorder.busy:
         if len(recorder.waiting) < QUEUE_LENGTH:
@@ -247,7 +247,7 @@ def submit(recorder: EventRecorder, told: Told) -> None:
         recorder.clock.spawn(write_all(recorder, *write), name=f"events {recorder.component}")
 
 
-async def write_all(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
+async def write_all(recorder: EventRecorder, told: Occurrence, seen: EventLog) -> None:
     """Write one event, and then drain the queue."""
     await record_to_sink(recorder, told, seen)
     while recorder.waiting:
@@ -262,7 +262,7 @@ MAX_TRIES = 12
 RETRY_SECONDS = 10.0
 
 
-async def record_to_sink(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
+async def record_to_sink(recorder: EventRecorder, told: Occurrence, seen: EventLog) -> None:
     """Write one event. Retry after connection errors, but give up if the server rejects it."""
     for attempt in range(MAX_TRIES):
         if attempt:
@@ -277,7 +277,7 @@ async def record_to_sink(recorder: EventRecorder, told: Told, seen: EventLog) ->
         return
 
 
-async def create_or_patch(recorder: EventRecorder, told: Told, seen: EventLog) -> None:
+async def create_or_patch(recorder: EventRecorder, told: Occurrence, seen: EventLog) -> None:
     """Patch the Event if it is a repeat that still exists on the server. Otherwise, create it."""
     event = make_event(recorder.component, told, seen)
     namespace, name = event.metadata.namespace, seen.name
@@ -293,7 +293,7 @@ async def create_or_patch(recorder: EventRecorder, told: Told, seen: EventLog) -
 
 
 # %% book/90_clients_events_metrics.ipynb#b0afd543
-def make_event(component: str, told: Told, seen: EventLog) -> Event:
+def make_event(component: str, told: Occurrence, seen: EventLog) -> Event:
     """Build the Event object to send to the API server."""
     obj, meta = told.obj, told.obj.metadata
     return Event(

@@ -26,8 +26,8 @@ from kcm_lite.client.processor import (
     OnUpdate,
     Registration,
     SharedProcessor,
-    tell_added,
-    tell_updated,
+    notify_added,
+    notify_updated,
 )
 from kcm_lite.client.reflector import Reflector, Sink, Source
 from kcm_lite.client.transport import Watch
@@ -156,7 +156,7 @@ def subscribe(
     registration = Registration(*handlers, period, due, processor.synced, owner=owner, needs=needs)
     processor.registrations += (registration,)
     for obj in informer.indexer.list():
-        tell_added((registration,), obj, True)
+        notify_added((registration,), obj, True)
     return registration
 
 
@@ -182,10 +182,12 @@ def start(informer: SharedInformer[T]) -> None:
         spawn = informer.clock.spawn
         informer.tasks.append(spawn(informer.reflector.run(), name=f"reflector {informer.name}"))
         if informer.check:
-            informer.tasks.append(spawn(remind(informer), name=f"resync {informer.name}"))
+            informer.tasks.append(
+                spawn(resync_periodically(informer), name=f"resync {informer.name}")
+            )
 
 
-async def remind(informer: SharedInformer[T]) -> None:
+async def resync_periodically(informer: SharedInformer[T]) -> None:
     """Every ``check`` seconds, replay the cache to the subscribers that are due for a resync."""
     while True:
         await informer.clock.sleep(informer.check, background=True)
@@ -197,7 +199,7 @@ async def remind(informer: SharedInformer[T]) -> None:
                 registration.due = now + registration.resync
         if any(registration.syncing for registration in registrations):
             for obj in informer.indexer.list():
-                tell_updated(registrations, obj, obj)
+                notify_updated(registrations, obj, obj)
 
 
 # %% book/05_informers.ipynb#44a607ad

@@ -81,7 +81,7 @@ def owner_kind(obj: Object) -> str:
     return "" if ref is None else ref.kind
 
 
-def concerned(registrations: Registrations[T], owner: str) -> list[Registration[T]]:
+def subscribers_for(registrations: Registrations[T], owner: str) -> list[Registration[T]]:
     """Return the subscribers to notify about an object controlled by the kind ``owner``."""
     return [
         each
@@ -91,14 +91,14 @@ def concerned(registrations: Registrations[T], owner: str) -> list[Registration[
     ]
 
 
-def tell_added(registrations: Registrations[T], obj: T, initial: bool) -> None:
+def notify_added(registrations: Registrations[T], obj: T, initial: bool) -> None:
     """Notify subscribers that an object was added to the cache."""
-    for registration in concerned(registrations, owner_kind(obj)):
+    for registration in subscribers_for(registrations, owner_kind(obj)):
         if registration.on_add is not None:
             registration.on_add(obj, initial)
 
 
-def tell_updated(registrations: Registrations[T], old: T, new: T) -> None:
+def notify_updated(registrations: Registrations[T], old: T, new: T) -> None:
     """Notify subscribers of an update.
 
     If the ``resourceVersion`` is unchanged, notify only those that are resyncing.
@@ -107,14 +107,14 @@ def tell_updated(registrations: Registrations[T], old: T, new: T) -> None:
     kind = owner_kind(new)
     if old.metadata.owner_references is not new.metadata.owner_references:
         kind = kind if kind == owner_kind(old) else ""  # notify both owners' controllers
-    for registration in concerned(registrations, kind):
+    for registration in subscribers_for(registrations, kind):
         if registration.on_update is not None and (changed or registration.syncing):
             registration.on_update(old, new)
 
 
-def tell_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None:
+def notify_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> None:
     """Notify subscribers of a deletion."""
-    for registration in concerned(registrations, owner_kind(last_state(obj))):
+    for registration in subscribers_for(registrations, owner_kind(last_state(obj))):
         if registration.on_delete is not None:
             registration.on_delete(obj)
 
@@ -132,12 +132,12 @@ class Audience(Generic[T]):
         self._chosen: list[Registration[T]] = []
 
     def tell(self, old: T | None, new: T) -> None:
-        """Notify subscribers of an add or update, like `tell_added` and `tell_updated`."""
+        """Notify subscribers of an add or update, like `notify_added` and `notify_updated`."""
         meta, everybody = new.metadata, self._processor.registrations
         owners = meta.owner_references
         if owners is not self._owners or everybody is not self._of:
             self._owners, self._of = owners, everybody
-            self._chosen = concerned(everybody, owner_kind(new))
+            self._chosen = subscribers_for(everybody, owner_kind(new))
         if old is None:
             initial = not self._processor.synced.is_set()
             for each in self._chosen:
@@ -146,7 +146,7 @@ class Audience(Generic[T]):
             return
         was = old.metadata
         if was.owner_references != owners or was.resource_version == meta.resource_version:
-            tell_updated(everybody, old, new)
+            notify_updated(everybody, old, new)
             return
         for each in self._chosen:
             if (on_update := each.on_update) is not None:
@@ -170,7 +170,7 @@ class InOrder(Generic[T]):
             indexer.resource_version = event.resource_version
             if kind == "DELETED":
                 indexer.remove(object_key(obj))
-                tell_deleted(processor.registrations, obj)
+                notify_deleted(processor.registrations, obj)
             elif kind != "BOOKMARK":
                 audience.tell(indexer.put(object_key(obj), obj), obj)
 
@@ -181,11 +181,11 @@ class InOrder(Generic[T]):
         self.indexer.replace(items, resource_version)
         for key, obj in before.items():
             if key not in self.indexer:
-                tell_deleted(registrations, Tombstone(key, obj))
+                notify_deleted(registrations, Tombstone(key, obj))
         for obj in items:
             old = before.get(object_key(obj))
             if old is None:
-                tell_added(registrations, obj, not synced.is_set())
+                notify_added(registrations, obj, not synced.is_set())
             else:
-                tell_updated(registrations, old, obj)
+                notify_updated(registrations, old, obj)
         synced.set()

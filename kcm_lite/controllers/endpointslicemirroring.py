@@ -40,7 +40,7 @@ from kcm_lite.controllers.endpoints import repacked
 from kcm_lite.controllers.endpointslice.content import Ports, slice_owned_by
 from kcm_lite.controllers.endpointslice.handlers import watch_slices
 from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, reuse
-from kcm_lite.controllers.endpointslice.sync import carry_out, record_plan, slices_kept
+from kcm_lite.controllers.endpointslice.sync import _record_plan, execute_plan, slices_kept
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, SERVICE_NAME, Written, service_key
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
@@ -116,12 +116,12 @@ async def sync_endpoints(mc: MirroringController, key: str) -> None:
 async def write(mc: MirroringController, key: str, plan: Plan, *, create: bool) -> None:
     """Apply a plan, ignoring creations that are rejected because the namespace is terminating."""
     try:
-        await carry_out(mc.client, mc.written, plan, create=create)
+        await execute_plan(mc.client, mc.written, plan, create=create)
     except Forbidden as error:
         if "is being terminated" not in error.message:
             raise
     else:
-        record_plan(mc, AGENT, key, plan)
+        _record_plan(mc, AGENT, key, plan)
 
 
 def warn(mc: MirroringController, endpoints: Endpoints, content: Content) -> None:

@@ -151,7 +151,9 @@ def min_toleration_time(tolerations: Sequence[Toleration]) -> float | None:
     return nanoseconds / 10**9 if nanoseconds < 2**63 else None
 
 
-def stay(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> float | None:
+def min_toleration_seconds(
+    taints: Sequence[Taint], tolerations: Sequence[Toleration]
+) -> float | None:
     """Return the seconds that a pod may stay on a tainted node, or None if there is no limit."""
     tolerated, used = matching_tolerations(taints, tolerations)
     return min_toleration_time(used) if tolerated else 0.0

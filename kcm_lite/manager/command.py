@@ -21,21 +21,21 @@ from kcm_lite.manager.validation import InvalidOptions, Problem
 
 
 @dataclass(frozen=True)
-class Answer:
+class ParsedCommand:
     """The result of parsing the command line: lines to print, or a config to run with."""
 
     lines: Sequence[str] = ()
     config: CompletedConfig | None = None
 
 
-def answer(
+def parse_command(
     args: Sequence[str],
     *,
     now: datetime,
     columns: int = 0,
     usage: Sequence[str] = (),
     more: Mapping[str, Flag] | None = None,
-) -> Answer:
+) -> ParsedCommand:
     """Parse and validate the command line.
 
     Flags are checked first, then positional arguments, versions and feature gates, logging options,
@@ -56,16 +56,16 @@ def answer(
     flags = flags_of(options)
     rest = parse({**flags, **(more or {})}, args, normalize=True)
     if options.global_flags.help:
-        return Answer([*usage, *help_lines(flags, columns, _names())])
+        return ParsedCommand([*usage, *help_lines(flags, columns, _names())])
     if any(rest):
         words = " ".join(map(quote, rest))
         raise FlagError(f"{quote(NAME)} does not take any arguments, got [{words}]")
     try:
         gates = feature_gates(options)
         if options.global_flags.version != "false":
-            return Answer([_version(options)])
+            return ParsedCommand([_version(options)])
         check_logs(options, gates)
-        return Answer(config=complete(new_config(options, now=now)))
+        return ParsedCommand(config=complete(new_config(options, now=now)))
     except InvalidOptions as error:
         raise InvalidOptions(_told(p, flags[p.flag]) for p in error.problems) from None
 

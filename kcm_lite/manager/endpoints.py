@@ -60,7 +60,7 @@ class Endpoints:
 
 
 @dataclass(frozen=True)
-class Answer:
+class Response:
     """An HTTP response."""
 
     code: int
@@ -68,7 +68,7 @@ class Answer:
     content_type: str = TEXT
 
 
-def answer(endpoints: Endpoints, target: str, authorization: str = "") -> Answer:
+def handle_get(endpoints: Endpoints, target: str, authorization: str = "") -> Response:
     """Handle a GET request.
 
     Args:
@@ -91,49 +91,49 @@ def answer(endpoints: Endpoints, target: str, authorization: str = "") -> Answer
         return _content(endpoints, url.path, parse_qs(url.query, keep_blank_values=True))
 
 
-def _content(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Answer:
+def _content(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Response:
     if path == "/healthz":
         return healthz(endpoints.checks, "verbose" in query, query.get("exclude", []))
     if path.startswith("/healthz/"):
         return one_check(endpoints.checks, path.removeprefix("/healthz/"))
     if path == "/metrics":
-        return Answer(200, endpoints.metrics(), METRICS)
+        return Response(200, endpoints.metrics(), METRICS)
     if path == "/configz":
-        return Answer(200, json.dumps({CONFIGZ: external(endpoints.config)}), JSON)
+        return Response(200, json.dumps({CONFIGZ: external(endpoints.config)}), JSON)
     debugging = endpoints.config.generic.debugging.enable_profiling
     if path == "/":
         paths = ["/configz", "/healthz", *(f"/healthz/{n}" for n in endpoints.checks), "/metrics"]
         paths += PROFILES if debugging else ()
-        return Answer(200, json.dumps({"paths": sorted(paths)}, indent=2), JSON)
+        return Response(200, json.dumps({"paths": sorted(paths)}, indent=2), JSON)
     if debugging and path.startswith("/debug/"):
         return debug(endpoints, path, query)
     return NOT_FOUND
 
 
-NOT_FOUND = Answer(404, "404 page not found\n")
+NOT_FOUND = Response(404, "404 page not found\n")
 CONTROLLERS = "/debug/controllers/"
 PROFILES = ("/debug/pprof/", "/debug/pprof/goroutine")
 
 
-def debug(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Answer:
+def debug(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Response:
     """Handle a request for a path under ``/debug/``."""
     if path == PROFILES[0]:
-        return Answer(200, "\n".join(["goroutine", ""]))
+        return Response(200, "\n".join(["goroutine", ""]))
     if path == PROFILES[1]:
-        return Answer(200, dump(endpoints.tasks()))
+        return Response(200, dump(endpoints.tasks()))
     name, slash, rest = path.removeprefix(CONTROLLERS).partition("/")
     handler = endpoints.debug_handlers().get(name) if path.startswith(CONTROLLERS) else None
     found = handler(slash + rest, query) if handler is not None else None
-    return NOT_FOUND if found is None else Answer(200, found[1], found[0])
+    return NOT_FOUND if found is None else Response(200, found[1], found[0])
 
 
 def dump(tasks: Iterable[asyncio.Task[Any]]) -> str:
     """Return the stack of every task, the equivalent of upstream's goroutine dump."""
-    lines = [f"task {task.get_name()}\n{''.join(waits_in(task))}" for task in tasks]
+    lines = [f"task {task.get_name()}\n{''.join(stack_frames(task))}" for task in tasks]
     return "\n".join([f"goroutine profile: total {len(lines)}", *lines])
 
 
-def waits_in(task: asyncio.Task[Any]) -> Iterator[str]:
+def stack_frames(task: asyncio.Task[Any]) -> Iterator[str]:
     """Yield a task's stack frames, innermost first."""
     frames: list[str] = []
     coro: Any = task.get_coro()
@@ -144,7 +144,7 @@ def waits_in(task: asyncio.Task[Any]) -> Iterator[str]:
     yield from reversed(frames)
 
 
-def _status(code: int, reason: str, message: str) -> Answer:
+def _status(code: int, reason: str, message: str) -> Response:
     """Return an error response whose body is a Kubernetes Status object."""
     status = {
         "kind": "Status",
@@ -155,10 +155,10 @@ def _status(code: int, reason: str, message: str) -> Answer:
         "reason": reason,
         "code": code,
     }
-    return Answer(code, json.dumps(status, indent=2), JSON)
+    return Response(code, json.dumps(status, indent=2), JSON)
 
 
-def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> Answer:
+def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> Response:
     """Run the health checks and report ``ok`` or the failed checks.
 
     The reasons for failures are withheld, because this endpoint allows anonymous access.
@@ -180,19 +180,19 @@ def healthz(checks: Mapping[str, Check], verbose: bool, exclude: list[str]) -> A
             f"warn: some health checks cannot be excluded: no matches for {', '.join(unknown)}"
         )
     if failed:
-        return Answer(500, "\n".join([*lines, "healthz check failed", ""]))
-    return Answer(200, "\n".join([*lines, "healthz check passed", ""]) if verbose else "ok")
+        return Response(500, "\n".join([*lines, "healthz check failed", ""]))
+    return Response(200, "\n".join([*lines, "healthz check passed", ""]) if verbose else "ok")
 
 
-def one_check(checks: Mapping[str, Check], name: str) -> Answer:
+def one_check(checks: Mapping[str, Check], name: str) -> Response:
     """Run one health check and report the reason if it fails."""
     if name not in checks:
         return NOT_FOUND
     try:
         checks[name]()
     except Exception as error:  # any exception means that the check failed
-        return Answer(500, f"internal server error: {error}\n")
-    return Answer(200, "ok")
+        return Response(500, f"internal server error: {error}\n")
+    return Response(200, "ok")
 
 
 def external(config: KubeControllerManagerConfiguration) -> dict[str, Any]:
@@ -271,7 +271,7 @@ def _handler(endpoints: Endpoints) -> type[BaseHTTPRequestHandler]:
         timeout = 10.0
 
         def do_GET(self) -> None:
-            found = answer(endpoints, self.path, self.headers.get("Authorization", ""))
+            found = handle_get(endpoints, self.path, self.headers.get("Authorization", ""))
             body = found.body.encode()
             self.send_response(found.code)
             self.send_header("Content-Type", found.content_type)

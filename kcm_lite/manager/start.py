@@ -156,7 +156,7 @@ def run_controllers(context: ManagerContext, built: Mapping[str, Run]) -> None:
 T = TypeVar("T")
 
 
-class Crew:
+class TaskTrackingClock:
     """A ``Clock`` that tracks the tasks spawned through it.
 
     Attributes:
@@ -212,7 +212,7 @@ class ManagerContext:
 
     config: Config
     controllers: ControllerContext
-    crew: Crew
+    crew: TaskTrackingClock
     informers_started: asyncio.Event = field(default_factory=asyncio.Event)
     skipped: dict[str, str] = field(default_factory=dict)
 
@@ -228,7 +228,7 @@ def new_context(
     metrics: Registry | None = None,
 ) -> ManagerContext:
     """Connect a config to a cluster, without starting tasks or sending requests."""
-    config, crew = completed.config, Crew(clock)
+    config, crew = completed.config, TaskTrackingClock(clock)
     requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
     accounts = config.component.sa_controller
     controllers = create_controller_context(

@@ -38,8 +38,7 @@ from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle
-from kcm_lite.sim.apply import Applied as Applied  # programs look for it here
-from kcm_lite.sim.apply import apply, outcome
+from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.sim.faults.types import Fault

@@ -42,7 +42,7 @@ _STEP_GAP = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class Arrow:
     """An arrow that represents a message from ``source`` to ``target`` at ``t`` seconds.
 
     If both are the same lane, the step is internal to that component and has no arrow.
@@ -54,7 +54,7 @@ class Step:
     text: str
 
 
-def step_of(record: Record) -> Step | None:
+def step_of(record: Record) -> Arrow | None:
     """Convert a trace record to an arrow, or return None if the record is not drawn."""
     match record:
         case ApiWrite():
@@ -64,30 +64,30 @@ def step_of(record: Record) -> Step | None:
             text = f"{record.verb} {what} {record.name}"
             if record.code >= 300:
                 text += f": rejected, {record.code}"
-            return Step(record.t, record.agent, API, text)
+            return Arrow(record.t, record.agent, API, text)
         case Delivery():
-            return Step(record.t, API, CACHE, f"{record.type} {record.resource} {record.key}")
+            return Arrow(record.t, API, CACHE, f"{record.type} {record.resource} {record.key}")
         case QueueOp(op="add" | "add_after" | "add_rate_limited"):
             late = f" in {record.delay:g} s" if record.delay else ""
-            return Step(record.t, CACHE, QUEUE, f"{record.op} {record.key}{late}")
+            return Arrow(record.t, CACHE, QUEUE, f"{record.op} {record.key}{late}")
         case SyncStart():
-            return Step(
+            return Arrow(
                 record.t, QUEUE, record.controller, f"worker {record.worker} takes {record.key}"
             )
         case SyncEnd():
             how = f"failed: {record.error}" if record.error else "done"
-            return Step(
+            return Arrow(
                 record.t, record.controller, record.controller, f"sync of {record.key} {how}"
             )
         case ExpectationChange():
             text = f"expectation {record.op}: {record.add} to add, {record.dele} to delete"
-            return Step(record.t, record.controller, record.controller, text)
+            return Arrow(record.t, record.controller, record.controller, text)
         case Decision():
-            return Step(
+            return Arrow(
                 record.t, record.controller, record.controller, f"{record.what}: {record.reason}"
             )
         case Note():
-            return Step(record.t, USER, USER, record.text)
+            return Arrow(record.t, USER, USER, record.text)
     return None
 
 
@@ -97,7 +97,7 @@ def steps(
     start: float = 0.0,
     end: float = float("inf"),
     keep: Callable[[Record], bool] = lambda record: True,
-) -> list[Step]:
+) -> list[Arrow]:
     """Convert the trace records between ``start`` and ``end`` seconds to arrows.
 
     A record is included only if the ``keep`` filter accepts it.
@@ -106,14 +106,14 @@ def steps(
     return [step for step in map(step_of, wanted) if step is not None]
 
 
-def lanes_of(arrows: Sequence[Step]) -> list[str]:
+def lanes_of(arrows: Sequence[Arrow]) -> list[str]:
     """Return the lanes in reading order: user, API server, cache, queue, then all others."""
     seen = dict.fromkeys(lane for s in arrows for lane in (s.source, s.target))
     fixed = [lane for lane in (USER, API, CACHE, QUEUE) if lane in seen]
     return fixed + [lane for lane in seen if lane not in fixed]
 
 
-def space_time(arrows: Sequence[Step], *, lanes: Sequence[str] = ()) -> go.Figure:
+def space_time(arrows: Sequence[Arrow], *, lanes: Sequence[str] = ()) -> go.Figure:
     """Draw a sequence diagram, with each step's label above its numbered arrow.
 
     Args:
@@ -219,7 +219,7 @@ def _label(lines: Sequence[str], centre: float, bottom: float) -> dict[str, Any]
     }
 
 
-def _route(step: Step) -> str:
+def _route(step: Arrow) -> str:
     return step.source if step.source == step.target else f"{step.source} > {step.target}"
 
 
@@ -235,7 +235,7 @@ def lane_labels(lanes: Sequence[str]) -> list[str]:
     return ["<br>".join(name + padding if i % 2 else name) for i, name in enumerate(words)]
 
 
-def time_labels(arrows: Sequence[Step]) -> list[str]:
+def time_labels(arrows: Sequence[Arrow]) -> list[str]:
     """Return each step's time, or an empty string if it equals the previous one."""
     labels, last = [], ""
     for arrow in arrows:
@@ -245,7 +245,7 @@ def time_labels(arrows: Sequence[Step]) -> list[str]:
     return labels
 
 
-def listing(arrows: Sequence[Step], width: int = 80) -> str:
+def listing(arrows: Sequence[Arrow], width: int = 80) -> str:
     """Return the steps as a numbered list, wrapped at ``width`` columns."""
     indent = " " * min(12, width // 2)  # continuation lines start after the number and the time
     wrapper = textwrap.TextWrapper(width, subsequent_indent=indent, break_on_hyphens=False)

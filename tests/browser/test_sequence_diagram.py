@@ -4,7 +4,7 @@ from itertools import combinations
 
 import pytest
 
-from kcm_lite.viz.spacetime import Step, space_time, steps
+from kcm_lite.viz.spacetime import Arrow, space_time, steps
 from tests.support.records import RECORDS
 
 pytestmark = pytest.mark.book
@@ -17,7 +17,7 @@ BOXES = """() => [...document.querySelectorAll(
 @pytest.mark.parametrize("width", [340, 800])
 def test_labels_fit_and_overlap_nothing(browser, width):
     long = "a label that is much too long for a single line on the screen of a small phone"
-    arrows = [*steps(RECORDS), Step(1, "user", "user", long)]
+    arrows = [*steps(RECORDS), Arrow(1, "user", "user", long)]
     with browser.new_page(viewport={"width": width, "height": 900}) as tab:
         tab.set_content(space_time(arrows).to_html())
         tab.wait_for_selector(".annotation-text")

@@ -11,7 +11,7 @@ from kcm_lite.api.core import Event, Node, ObjectReference
 from kcm_lite.api.errors import InternalError, TooManyRequests
 from kcm_lite.api.meta import Object, ObjectMeta
 from kcm_lite.client.clientset import Client
-from kcm_lite.client.events import EventNames, EventRecorder, Recent
+from kcm_lite.client.events import EventNames, EventRecorder, LRUCache
 from kcm_lite.clock import VirtualClock
 from tests.support.client import FakeServer
 
@@ -304,7 +304,7 @@ def test_a_programming_error_is_not_swallowed() -> None:
 
 
 def test_memory_is_bounded() -> None:
-    recent: Recent[int] = Recent(3)
+    recent: LRUCache[int] = LRUCache(3)
     for i in range(4):
         recent.put(i, i)
         assert recent.get(0) in (0, None)

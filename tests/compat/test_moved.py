@@ -7,6 +7,9 @@ import re
 import subprocess
 import sys
 from importlib import import_module
+from pathlib import Path
+from symtable import symtable
+from unittest import mock
 
 import pytest
 
@@ -42,10 +45,31 @@ def test_an_old_import_works_as_the_first_import_and_does_not_warn(program):
 
 
 def test_a_moved_module_is_the_same_object_under_both_paths():
-    old = import_module("kcm_lite.controllers.job_types")
-    assert old is import_module("kcm_lite.controllers.job.types")
-    assert old.__spec__.name == old.__name__ == "kcm_lite.controllers.job.types"
-    assert pickle.loads(b"ckcm_lite.controllers.job_types\nJobGates\n.") is old.JobGates
+    old = import_module("kcm_lite.sim.adapt")
+    assert old is import_module("kcm_lite.sim.input.exported")
+    assert old.__spec__.name == old.__name__ == "kcm_lite.sim.input.exported"
+
+
+def test_a_pickle_finds_its_class_at_the_old_path():
+    current = import_module("kcm_lite.controllers.job.types").JobGates
+    assert pickle.loads(b"ckcm_lite.controllers.job_types\nJobGates\n.") is current
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("apiserver.registry.born", "apiserver.registry.with_system_fields"),  # renamed
+        ("controllers.job_types.JobGates", "controllers.job.types.JobGates"),  # moved
+        ("sim.scenario.run_scenario", "sim.scenario.run.run_scenario"),  # now in a package
+    ],
+)
+def test_patching_an_old_name_patches_the_current_one(old, new):
+    module, _, name = f"kcm_lite.{new}".rpartition(".")
+    namespace = vars(import_module(module))
+    original = namespace[name]
+    with mock.patch(f"kcm_lite.{old}") as replacement:
+        assert namespace[name] is replacement
+    assert namespace[name] is original
 
 
 @pytest.mark.parametrize("module", ["sim.scenario", "sim.command", "controllers.serviceaccount"])
@@ -57,7 +81,7 @@ def test_an_unknown_name_is_still_an_error(module):
 def test_every_row_leads_directly_from_a_released_module_to_a_current_name():
     released = {module for record in released_records().values() for module in record}
     for old, moved in MOVED.items():
-        assert old in released
+        assert old in {*released, "kcm_lite"}
         assert set(moved.modules) <= CURRENT, old
         for name, (new, current) in moved.names.items():
             assert new in CURRENT, old
@@ -70,8 +94,8 @@ def test_importing_an_old_submodule_overwrites_no_global():
     for old in set(MOVED) - CURRENT:
         parent, _, child = old.rpartition(".")
         if parent in CURRENT:
-            module = import_module(parent)
-            assert child not in module.__loader__.get_code(parent).co_names, old
+            source = Path(import_module(parent).__file__).read_text(encoding="utf-8")
+            assert child not in symtable(source, parent, "exec").get_identifiers(), old
 
 
 def sources():

@@ -16,6 +16,7 @@ READ_ALIKE = {
     ("tuple", "list"),
     ("dict", "Strategies"),
     ("Look", "OutputStyle"),  # renamed
+    ("Answer", "Response"),  # renamed
     ("Questions", "WhatIf"),  # renamed
 }
 """Types of constants, then and now, that programs read in the same way."""

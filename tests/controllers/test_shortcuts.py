@@ -20,8 +20,8 @@ from kcm_lite.client.processor import (
     InOrder,
     Registration,
     SharedProcessor,
-    tell_added,
-    tell_updated,
+    notify_added,
+    notify_updated,
 )
 
 OWNERS = [(), *((OwnerReference(kind=kind, controller=True),) for kind in ("Job", "DaemonSet"))]
@@ -54,9 +54,9 @@ def test_a_batch_reaches_those_whom_its_events_would_reach_one_by_one(pods: list
     InOrder(Indexer(), processor).apply([WatchEvent("MODIFIED", pod, "1") for pod in pods])
     for pod in pods:
         if old := known.get(pod.metadata.name):
-            tell_updated(subscribers(alone), old, pod)
+            notify_updated(subscribers(alone), old, pod)
         else:
-            tell_added(subscribers(alone), pod, True)
+            notify_added(subscribers(alone), pod, True)
         known[pod.metadata.name] = pod
     assert together == alone
 

@@ -14,9 +14,9 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import VirtualClock
-from kcm_lite.manager.command import answer as command
+from kcm_lite.manager.command import parse_command as command
 from kcm_lite.manager.config import CompletedConfig
-from kcm_lite.manager.endpoints import CONFIGZ, Answer, Endpoints, Server, answer
+from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, Response, Server, handle_get
 
 pytest.importorskip("cryptography")
 
@@ -47,27 +47,27 @@ def told() -> Endpoints:
 
 def test_health_is_open_to_everybody(told: Endpoints) -> None:
     told.checks = {"leaderElection": lambda: None, "job-controller": lambda: None}
-    assert answer(told, "/healthz") == Answer(200, "ok")
-    assert answer(told, "/healthz?verbose").body.splitlines() == [
+    assert handle_get(told, "/healthz") == Response(200, "ok")
+    assert handle_get(told, "/healthz?verbose").body.splitlines() == [
         "[+]leaderElection ok",
         "[+]job-controller ok",
         "healthz check passed",
     ]
-    assert answer(told, "/healthz/job-controller", BEARER) == Answer(200, "ok")
+    assert handle_get(told, "/healthz/job-controller", BEARER) == Response(200, "ok")
 
 
 def test_a_failing_check_is_told_and_its_reason_is_not(told: Endpoints) -> None:
     told.checks = {"leaderElection": broken, "job-controller": lambda: None}
-    found = answer(told, "/healthz")
+    found = handle_get(told, "/healthz")
     assert found.code == 500 and found.body.splitlines() == [
         "[-]leaderElection failed: reason withheld",
         "[+]job-controller ok",
         "healthz check failed",
     ]
-    one = answer(told, "/healthz/leaderElection", BEARER)
+    one = handle_get(told, "/healthz/leaderElection", BEARER)
     assert one.code == 500 and one.body.startswith("internal server error: failed election")
-    assert answer(told, "/healthz?exclude=leaderElection") == Answer(200, "ok")
-    text = answer(told, "/healthz?verbose&exclude=leaderElection&exclude=x").body
+    assert handle_get(told, "/healthz?exclude=leaderElection") == Response(200, "ok")
+    text = handle_get(told, "/healthz?verbose&exclude=leaderElection&exclude=x").body
     assert "[+]leaderElection excluded: ok" in text and 'no matches for "x"' in text
 
 
@@ -92,7 +92,7 @@ def test_a_failing_check_is_told_and_its_reason_is_not(told: Endpoints) -> None:
 def test_who_may_not(
     told: Endpoints, target: str, authorization: str, code: int, message: str | None
 ) -> None:
-    found = answer(told, target, authorization)
+    found = handle_get(told, target, authorization)
     status = json.loads(found.body)
     assert (found.code, status["code"], status["kind"]) == (code, code, "Status")
     assert message is None or status["message"] == message
@@ -100,13 +100,13 @@ def test_who_may_not(
 
 def test_no_token_lets_nobody_in() -> None:
     told = endpoints(config("--secure-port=0"), token="")
-    assert answer(told, "/metrics", "Bearer ").code == 401
-    assert answer(told, "/metrics").code == 403
+    assert handle_get(told, "/metrics", "Bearer ").code == 401
+    assert handle_get(told, "/metrics").code == 403
 
 
 def test_configz_tells_what_the_controllers_read_as_upstream_writes_it() -> None:
     flags = ("--secure-port=0", "--kube-api-qps=7.5", "--leader-elect-lease-duration=90s")
-    body = answer(endpoints(config(*flags)), "/configz", BEARER).body
+    body = handle_get(endpoints(config(*flags)), "/configz", BEARER).body
     found = json.loads(body)[CONFIGZ]
     assert list(found)[:2] == ["kind", "apiVersion"]
     assert found["kind"] == "KubeControllerManagerConfiguration"
@@ -133,19 +133,19 @@ def test_configz_tells_what_the_controllers_read_as_upstream_writes_it() -> None
 
 
 def test_whole_numbers_have_no_fraction() -> None:
-    body = answer(endpoints(config("--secure-port=0")), "/configz", BEARER).body
+    body = handle_get(endpoints(config("--secure-port=0")), "/configz", BEARER).body
     assert '"qps": 20, "burst": 30' in body
 
 
 def test_metrics_can_be_read_by_the_official_client(told: Endpoints) -> None:
-    (family,) = text_string_to_metric_families(answer(told, "/metrics", BEARER).body)
+    (family,) = text_string_to_metric_families(handle_get(told, "/metrics", BEARER).body)
     (sample,) = family.samples
     assert (sample.name, sample.labels, sample.value) == ("requests_total", {"code": "200"}, 3)
 
 
 def test_paths_are_listed_and_others_are_not_found(told: Endpoints) -> None:
     told.checks = {"leaderElection": lambda: None}
-    assert json.loads(answer(told, "/", BEARER).body)["paths"] == [
+    assert json.loads(handle_get(told, "/", BEARER).body)["paths"] == [
         "/configz",
         "/debug/pprof/",
         "/debug/pprof/goroutine",
@@ -154,7 +154,7 @@ def test_paths_are_listed_and_others_are_not_found(told: Endpoints) -> None:
         "/metrics",
     ]
     for path in ("/metrics/", "/healthz/nothing", "/x", "/debug/pprof/heap", "/debug/nothing"):
-        assert answer(told, path, BEARER).code == 404
+        assert handle_get(told, path, BEARER).code == 404
 
 
 GRAPH = "/debug/controllers/garbage-collector-controller/graph"
@@ -165,12 +165,12 @@ def test_a_controllers_debug_handler_gets_path_and_query(told: Endpoints) -> Non
         return ("text/vnd.graphviz", str(query)) if path == "/graph" else None
 
     told.debug_handlers = lambda: {"garbage-collector-controller": handler}
-    found = answer(told, f"{GRAPH}?uid=a&uid=b", BEARER)
-    assert found == Answer(200, "{'uid': ['a', 'b']}", "text/vnd.graphviz")
+    found = handle_get(told, f"{GRAPH}?uid=a&uid=b", BEARER)
+    assert found == Response(200, "{'uid': ['a', 'b']}", "text/vnd.graphviz")
     base = GRAPH.removesuffix("/graph")
     for path in (base, f"{base}/", f"{base}/x", "/debug/controllers/job-controller/graph"):
-        assert answer(told, path, BEARER).code == 404
-    assert answer(told, GRAPH).code == 403
+        assert handle_get(told, path, BEARER).code == 404
+    assert handle_get(told, GRAPH).code == 403
 
 
 def test_tasks_say_where_they_wait(told: Endpoints) -> None:
@@ -185,7 +185,7 @@ def test_tasks_say_where_they_wait(told: Endpoints) -> None:
     task = clock.spawn(outer(), name="job-controller/worker-0")
     clock.run_for(1)
     told.tasks = lambda: [task]
-    lines = answer(told, "/debug/pprof/goroutine", BEARER).body.splitlines()
+    lines = handle_get(told, "/debug/pprof/goroutine", BEARER).body.splitlines()
     assert lines[:2] == ["goroutine profile: total 1", "task job-controller/worker-0"]
     assert "inner (" in lines[2] and "outer (" in lines[3] and lines[4:] == []
     clock.close()
@@ -197,8 +197,8 @@ def test_without_profiling_there_is_nothing_to_debug() -> None:
         "garbage-collector-controller": lambda path, query: ("text/plain", "")
     }
     for path in ("/debug/pprof/", "/debug/pprof/goroutine", GRAPH):
-        assert answer(quiet, path, BEARER) == Answer(404, "404 page not found\n")
-    assert "/debug" not in answer(quiet, "/", BEARER).body
+        assert handle_get(quiet, path, BEARER) == Response(404, "404 page not found\n")
+    assert "/debug" not in handle_get(quiet, "/", BEARER).body
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from kcm_lite.api.catalog import catalog
 
+from kcm_lite.api._catalog import BUILT_IN
 from tests.support.manifests import bound_pod, config_map, crd, manifest, widget, workload
 from tests.support.programs import require
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of
@@ -68,7 +68,7 @@ def check_updates(api, path, subresource, part, field, value):
 
 
 def test_every_subresource_is_covered_here():
-    served = {name for entry in catalog().values() for name in entry.subresources} - {"log"}
+    served = {name for entry in BUILT_IN.values() for name in entry.subresources} - {"log"}
     assert served == {"approval", "binding", "eviction", "finalize", "scale", "status", "token"}
 
 

@@ -48,7 +48,9 @@ def running(wire):
     return [p.metadata.name for p in pods if p.status.phase == "Running"]
 
 
-@pytest.mark.parametrize("place", ["apiserver.registry.born", "serve._rest.read_object"])
+@pytest.mark.parametrize(
+    "place", ["apiserver.registry.with_system_fields", "serve._rest.read_object"]
+)
 def test_an_exception_fails_only_its_request(place, monkeypatch, caplog):
     async def test(wire):
         with monkeypatch.context() as patch:

@@ -70,8 +70,8 @@ def test_a_mistake_in_a_marker_is_named(tmp_path: Path, marker: str, message: st
 
 def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(
-        "import sys\ndef test_it():\n"
-        "    rooms = {m.split('.')[1] for m in sys.modules if m.startswith('kcm_lite.')}\n"
+        "import re, sys\ndef test_it():\n"
+        "    rooms = {m.split('.')[1] for m in sys.modules if re.match(r'kcm_lite[.][a-z]', m)}\n"
         "    assert rooms == {'testing'} and 'msgspec' not in sys.modules\n"
     )
     code, said = run_pytest(tmp_path)

@@ -395,16 +395,6 @@ def test_a_struct_is_shown_by_its_fields_whatever_they_are_annotated_with() -> N
     assert documenter.format_signature() == "(name, kind, size=3, labels=dict(), last)"
 
 
-@pytest.mark.parametrize(("value", "hidden"), [(5, False), (["a long entry"] * 9, True)])
-def test_a_constant_shows_a_value_that_fits_into_a_line(value: object, hidden: bool) -> None:
-    documenter: Any = reference.ConstantDocumenter.__new__(reference.ConstantDocumenter)
-    documenter.object = value
-    documenter.analyzer = None
-    documenter.directive = None
-    documenter.get_doc = lambda: None
-    assert documenter.should_suppress_value_header() is hidden
-
-
 def test_a_signature_is_one_that_sphinx_can_parse() -> None:
     def shown(signature: str | None) -> tuple[str | None, str]:
         return reference.readable(None, "class", "Thing", None, None, signature, "~a.B")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from kcm_lite.trace import (
     ApiWrite,
 )
-from kcm_lite.viz.spacetime import Step, lanes_of, listing, space_time, step_of, steps
+from kcm_lite.viz.spacetime import Arrow, lanes_of, listing, space_time, step_of, steps
 from tests.support.records import RECORDS
 
 
@@ -49,7 +49,7 @@ def test_the_figure_has_one_number_a_step_and_one_arrow_a_message() -> None:
 
 
 def test_heads_point_to_who_is_told() -> None:
-    there, back = Step(0, "user", "API server", "asks"), Step(1, "API server", "user", "answers")
+    there, back = Arrow(0, "user", "API server", "asks"), Arrow(1, "API server", "user", "answers")
     _, heads, *_ = space_time([there, back]).data
     assert list(heads.x) == [1, 0]
     assert list(heads.marker.angle) == [90, -90]
@@ -63,13 +63,13 @@ def test_listing_fits_the_page() -> None:
 
 def test_listing_wraps_without_losing_text():
     text = " ".join(f"pod-{n}" for n in range(30))
-    lines = listing([Step(0, "user", "user", text)], width=40).splitlines()
+    lines = listing([Arrow(0, "user", "user", text)], width=40).splitlines()
     assert max(map(len, lines)) <= 40
     assert " ".join(line[12:] for line in lines) == f"user: {text}"
 
 
 def test_a_label_is_not_interpreted_as_markup():
-    (label,) = space_time([Step(0, "user", "user", "<b>")]).layout.annotations
+    (label,) = space_time([Arrow(0, "user", "user", "<b>")]).layout.annotations
     assert label.text == "&lt;b&gt;"
 
 

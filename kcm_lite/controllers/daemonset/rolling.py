@@ -23,7 +23,7 @@ from kcm_lite.reconcile.podutil import is_pod_available
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-place
-class Place(NamedTuple):
+class NodePods(NamedTuple):
     """A node's pods during a rolling update.
 
     Attributes:
@@ -39,7 +39,7 @@ class Place(NamedTuple):
     clear: bool
 
 
-def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Place:
+def classify_node_pods(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> NodePods:
     """Classify a node's non-terminating pods as new or old."""
     new: list[Pod] = []
     old: list[Pod] = []
@@ -48,8 +48,8 @@ def place_of(name: str, pods: Sequence[Pod], ds: DaemonSet, digest: str) -> Plac
             (new if is_updated(pod, ds, digest) else old).append(pod)
     clear = len(new) <= 1 and len(old) <= 1
     if not clear:
-        return Place(name, None, None, clear)
-    return Place(name, new[0] if new else None, old[0] if old else None, clear)
+        return NodePods(name, None, None, clear)
+    return NodePods(name, new[0] if new else None, old[0] if old else None, clear)
 
 
 def unavailable_count(ds: DaemonSet, nodes: int) -> int:
@@ -67,7 +67,7 @@ def _record_update(dsc: DaemonSetController, view: SyncState, pod: str, why: str
 
 # %% book/15_statefulset_daemonset.ipynb#sd-without-surge
 def without_surge(
-    dsc: DaemonSetController, view: SyncState, places: Sequence[Place], limit: int
+    dsc: DaemonSetController, view: SyncState, places: Sequence[NodePods], limit: int
 ) -> list[str]:
     """Return the old pods to delete: all unavailable ones, plus others up to the limit."""
     min_ready, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
@@ -95,7 +95,7 @@ def without_surge(
 def with_surge(
     dsc: DaemonSetController,
     view: SyncState,
-    places: Sequence[Place],
+    places: Sequence[NodePods],
     nodes: dict[str, Node],
     limit: int,
     wanted: int,
@@ -155,7 +155,7 @@ async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsBy
     if eligible and not max_surge and not max_unavailable:
         max_unavailable = 1  # otherwise the update could never start
     names = dict.fromkeys([*pods, *eligible])
-    places = [place_of(name, pods.get(name, ()), ds, view.digest) for name in names]
+    places = [classify_node_pods(name, pods.get(name, ()), ds, view.digest) for name in names]
     if max_surge:
         to_delete, to_create = with_surge(dsc, view, places, nodes, max_surge, len(eligible))
     else:

@@ -84,7 +84,7 @@ async def rollback(dc: DeploymentController, view: SyncState, wish: int) -> None
     else:
         view.d = rolled_back(view.d, target)
         decide(dc, view.d, "rollback", target, f"restoring the pod template of revision {wish}")
-    await dc.client.update(without_wish(view.d))
+    await dc.client.update(without_rollback_annotation(view.d))
     if target is not None:
         done = f"Rolled back deployment {called} to revision {wish}"
         dc.recorder.event(view.d, "Normal", "DeploymentRollback", done)
@@ -102,7 +102,7 @@ def rolled_back(d: Deployment, rs: ReplicaSet) -> Deployment:
     return replace(d, metadata=meta, spec=replace(d.spec, template=template))
 
 
-def without_wish(d: Deployment) -> Deployment:
+def without_rollback_annotation(d: Deployment) -> Deployment:
     """Return the Deployment without the annotation that asks for a rollback."""
     kept = {k: v for k, v in d.metadata.annotations.items() if k != ROLLBACK_TO}
     return replace(d, metadata=replace(d.metadata, annotations=kept))

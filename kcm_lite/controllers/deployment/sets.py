@@ -112,11 +112,11 @@ async def create_new_replica_set(
     except AlreadyExists as error:
         created, is_new = await own_or_collide(dc, view, rs.metadata.name, error), False
     except (StatusError, OSError) as error:
-        await tell_failure(dc, view, rs, error)
+        await report_create_failure(dc, view, rs, error)
         raise
     name, size = created.metadata.name, wanted(rs)
     if is_new and size > 0:
-        tell_scaled(dc, d, name, 0, size)
+        record_scaling_event(dc, d, name, 0, size)
     if is_new:
         text = f"new pod template; initial replica count {size}"
         decide(dc, d, "create", created, text)
@@ -152,7 +152,7 @@ async def own_or_collide(
 
 
 # %% book/09a_sets_and_status.ipynb#db9583de
-async def tell_failure(
+async def report_create_failure(
     dc: DeploymentController, view: SyncState, rs: ReplicaSet, error: Exception
 ) -> None:
     """Report a failure to create the ReplicaSet in the Deployment's status and in an event."""
@@ -196,13 +196,15 @@ async def scale_replica_set(
     spec = rs.spec if have == size else replace(rs.spec, replicas=size)
     updated = await dc.client.update(replace(rs, metadata=changed, spec=spec))
     if have != size:
-        tell_scaled(dc, d, meta.name, have, size)
+        record_scaling_event(dc, d, meta.name, have, size)
         decide(dc, d, "scale", rs, f"from {have} to {size}: {why}")
     return updated
 
 
 # %% book/09a_sets_and_status.ipynb#e8c52ff1
-def tell_scaled(dc: DeploymentController, d: Deployment, name: str, have: int, size: int) -> None:
+def record_scaling_event(
+    dc: DeploymentController, d: Deployment, name: str, have: int, size: int
+) -> None:
     """Record a ScalingReplicaSet event."""
     way = "up" if have < size else "down"
     since = f"from {have} to {size}" if dc.gates.scaled_from else f"to {size}"

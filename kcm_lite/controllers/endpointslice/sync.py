@@ -146,16 +146,16 @@ async def write(
     alive = service.metadata.deletion_timestamp is None
     for what, step in steps:
         try:
-            await carry_out(ec.client, ec.written, step, create=alive)
+            await execute_plan(ec.client, ec.written, step, create=alive)
         except (StatusError, OSError) as error:
             if is_namespace_terminating(error):
                 return
             why = f"failed to {what} EndpointSlice for Service {object_key(service)}: {error}"
             raise ConnectionError(why) from error
-    record_plan(ec, AGENT, object_key(service), plan)
+    _record_plan(ec, AGENT, object_key(service), plan)
 
 
-async def carry_out(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
+async def execute_plan(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
     """Perform the writes in a plan.
 
     Args:
@@ -181,7 +181,7 @@ def _since(found: EndpointSlice, changed: datetime | None) -> EndpointSlice:
     return replace(found, metadata=replace(found.metadata, annotations=annotations))
 
 
-def record_plan(source: Traced, agent: str, key: str, plan: Plan) -> None:
+def _record_plan(source: Traced, agent: str, key: str, plan: Plan) -> None:
     """Record in the trace which slices a controller wrote for a Service."""
     if source.trace is None or not source.trace.detail:
         return  # counting the endpoints is expensive

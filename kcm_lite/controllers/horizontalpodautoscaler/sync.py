@@ -35,7 +35,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.status import (
     set_replicas,
     update_status,
 )
-from kcm_lite.controllers.horizontalpodautoscaler.target import find_pods, look_at, target_kind
+from kcm_lite.controllers.horizontalpodautoscaler.target import find_pods, read_target, target_kind
 from kcm_lite.controllers.horizontalpodautoscaler.types import (
     AGENT,
     DEFAULT,
@@ -66,7 +66,7 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
         ValueError: The metrics produced no recommendation. The next sync retries.
         StatusError: The target's scale could not be read, or a write was rejected.
     """
-    view = await look_at(hc, hpa)
+    view = await read_target(hc, hpa)
     memory = hc.memory.setdefault(object_key(hpa), Memory())
     current = view.scale.spec.replicas
     if not memory.recommendations:

@@ -32,7 +32,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
 )
 
 
-async def look_at(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:
+async def read_target(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:
     """Read the target's scale."""
     meta, ref = hpa.metadata, hpa.spec.scale_target_ref
     try:

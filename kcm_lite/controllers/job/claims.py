@@ -94,15 +94,15 @@ async def sync_orphan_pod(jc: JobController, key: OrphanKey) -> None:
     if key.name:
         pod = jc.pods.indexer.get(f"{key.namespace}/{key.name}")
         if pod is not None:
-            await free_orphan(jc, pod)
+            await remove_orphan_finalizer(jc, pod)
         return
     selector = parse_selector(key.selector)
     for pod in jc.pods.indexer.by_index(NAMESPACE_INDEX, key.namespace):
         if has_tracking_finalizer(pod) and selector.matches(pod.metadata.labels):
-            await free_orphan(jc, pod)
+            await remove_orphan_finalizer(jc, pod)
 
 
-async def free_orphan(jc: JobController, pod: Pod) -> None:
+async def remove_orphan_finalizer(jc: JobController, pod: Pod) -> None:
     """Remove the finalizer from a pod, unless its owner may still count it."""
     ref, meta = controller_of(pod), pod.metadata
     if ref is not None:

@@ -21,7 +21,7 @@ SYNC_BATCH_PERIOD = 1.0
 """Seconds for which a Job's pod events are batched into one sync."""
 
 
-def wake(jc: JobController, job: Job, *, failed: bool = False) -> None:
+def enqueue_for_pod(jc: JobController, job: Job, *, failed: bool = False) -> None:
     """Enqueue a Job after a pod event.
 
     The sync is delayed by `SYNC_BATCH_PERIOD`. Up to v1.26 it is immediate, unless a pod has
@@ -99,10 +99,10 @@ def add_pod(jc: JobController, pod: Pod, initial: bool = False) -> None:
         if has_tracking_finalizer(pod):
             enqueue_orphan(jc, pod)
         for job in get_pod_jobs(jc, pod):
-            wake(jc, job)
+            enqueue_for_pod(jc, job)
     elif (owner := resolve_controller_ref(jc, pod.metadata.namespace, ref)) is not None:
         jc.expectations.creation_observed(object_key(owner))
-        wake(jc, owner)
+        enqueue_for_pod(jc, owner)
 
 
 def delete_pod(jc: JobController, obj: Pod | Tombstone[Pod], *, final: bool = True) -> None:
@@ -122,7 +122,7 @@ def delete_pod(jc: JobController, obj: Pod | Tombstone[Pod], *, final: bool = Tr
     jc.expectations.deletion_observed(key)
     if final or not tracked:
         jc.removals.observed(key, pod.metadata.uid)
-    wake(jc, owner)
+    enqueue_for_pod(jc, owner)
 
 
 # %% book/08b_job_rules.ipynb#e4f81f65
@@ -147,13 +147,13 @@ def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
         if job is not None:
             if not has_tracking_finalizer(cur):
                 jc.removals.observed(object_key(job), after.uid)
-            wake(jc, job, failed=failed)
+            enqueue_for_pod(jc, job, failed=failed)
     if ref is None:
         if has_tracking_finalizer(cur):
             enqueue_orphan(jc, cur)
         if before.labels != after.labels or old_ref is not None:
             for job in get_pod_jobs(jc, cur):
-                wake(jc, job, failed=failed)
+                enqueue_for_pod(jc, job, failed=failed)
 
 
 # %% book/08b_job_rules.ipynb#091eb8f5

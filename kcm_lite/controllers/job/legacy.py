@@ -28,7 +28,7 @@ from kcm_lite.controllers.job.pods import (
     has_valid_index,
     past_backoff_limit_on_failure,
 )
-from kcm_lite.controllers.job.status import note_suspension, tell_end
+from kcm_lite.controllers.job.status import note_suspension, record_job_finished
 from kcm_lite.controllers.job.types import (
     COMPLETE,
     CRITERIA_MET,
@@ -213,6 +213,6 @@ async def write_counts(jc: JobController, view: SyncState, suspended: bool) -> b
             status = replace(status, completion_time=end.last_transition_time)
     view.status = status
     if end is not None:
-        tell_end(jc, view)
+        record_job_finished(jc, view)
     await write_status(jc, view)
     return True

@@ -254,7 +254,7 @@ async def delete_surplus(
             errors.append(error)
 
     await asyncio.gather(*[delete(pod) for pod in pods])
-    leave(view, len(pods) - len(errors))
+    count_as_terminating(view, len(pods) - len(errors))
     return errors[0] if errors else None
 
 
@@ -279,11 +279,11 @@ async def delete_active_pods(jc: JobController, view: SyncState) -> tuple[int, E
 
     await asyncio.gather(*[delete(pod) for pod in view.active])
     deleted = len(view.active) - len(errors)
-    leave(view, deleted)
+    count_as_terminating(view, deleted)
     return deleted, errors[0] if errors else None
 
 
-def leave(view: SyncState, deleted: int) -> None:
+def count_as_terminating(view: SyncState, deleted: int) -> None:
     """Move just-deleted pods from the active count to the terminating count."""
     view.active_count -= deleted
     view.terminating += deleted

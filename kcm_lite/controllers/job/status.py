@@ -34,7 +34,7 @@ from kcm_lite.controllers.job.types import (
 
 
 # %% book/08_job.ipynb#700f736c
-def judge(jc: JobController, view: SyncState) -> Condition | None:
+def finished_condition_for(jc: JobController, view: SyncState) -> Condition | None:
     """Return the condition with which the Job must stop, or None if it can continue."""
     job, conditions, now = view.job, view.status.conditions, jc.clock.timestamp()
     if (met := true_condition(conditions, CRITERIA_MET)) is not None:
@@ -79,7 +79,7 @@ def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
 
 
 # %% book/08_job.ipynb#c989ff99
-def announce_end(jc: JobController, view: SyncState) -> None:
+def add_interim_condition(jc: JobController, view: SyncState) -> None:
     """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
     end = view.end
     if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
@@ -91,7 +91,7 @@ def announce_end(jc: JobController, view: SyncState) -> None:
     view.end = condition(type, "True", end.reason, end.message, jc.clock.timestamp())
 
 
-def enact_end(jc: JobController, view: SyncState) -> bool:
+def enact_job_finished(jc: JobController, view: SyncState) -> bool:
     """Add Complete or Failed and return True, unless pods are still uncounted or terminating."""
     end, status = view.end, view.status
     if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
@@ -126,7 +126,7 @@ def note_suspension(jc: JobController, view: SyncState) -> bool:
 
 
 # %% book/08_job.ipynb#b6d07301
-def tell_end(jc: JobController, view: SyncState) -> None:
+def record_job_finished(jc: JobController, view: SyncState) -> None:
     """Record a finished Job's events and metrics, and exclude the Job from further syncs."""
     job, end = view.job, view.end
     assert end is not None

@@ -46,7 +46,7 @@ from kcm_lite.controllers.job.pods import (
     succeeded_indexes,
 )
 from kcm_lite.controllers.job.policies import match_pod_failure_policy
-from kcm_lite.controllers.job.status import judge, note_suspension
+from kcm_lite.controllers.job.status import finished_condition_for, note_suspension
 from kcm_lite.controllers.job.tracking import track
 from kcm_lite.controllers.job.types import (
     AGENT,
@@ -77,7 +77,7 @@ from kcm_lite.trace import Trace
 
 
 # %% book/08_job.ipynb#6d260209
-def look(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
+def new_sync_state(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
     """Build a sync's view from the Job's status and the pods that are not yet recorded in it."""
     active, status = filter_active_pods(pods), job.status
     uncounted = status.uncounted_terminated_pods or NOTHING
@@ -113,7 +113,9 @@ def look(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
 
 
 # %% book/08_job.ipynb#6c3b93bc
-async def go_on(jc: JobController, view: SyncState, may_act: bool) -> tuple[Exception | None, bool]:
+async def manage_running_job(
+    jc: JobController, view: SyncState, may_act: bool
+) -> tuple[Exception | None, bool]:
     """Create or delete pods, then check whether the Job is complete, suspended or resumed.
 
     Returns:
@@ -135,19 +137,19 @@ async def go_on(jc: JobController, view: SyncState, may_act: bool) -> tuple[Exce
 
 
 # %% book/08_job.ipynb#b2a55883
-async def step(jc: JobController, job: Job) -> None:
+async def reconcile_job(jc: JobController, job: Job) -> None:
     """Reconcile an unfinished Job: read its pods, check its limits, manage pods, update status."""
     # Check before listing pods, or a pod that arrives in between would be created twice.
     may_act = jc.expectations.satisfied_expectations(object_key(job))
     if not may_act:
         record_wait(jc, object_key(job))
-    view = look(jc, job, await claim_pods(jc, job))
-    view.end = judge(jc, view)
+    view = new_sync_state(jc, job, await claim_pods(jc, job))
+    view.end = finished_condition_for(jc, view)
     before, suspended = view.status, False
     if view.end is not None:
         error = await stop(jc, view, may_act)
     else:
-        error, suspended = await go_on(jc, view, may_act)
+        error, suspended = await manage_running_job(jc, view, may_act)
     status = replace(
         view.status, active=view.active_count, ready=view.ready, terminating=view.terminating
     )
@@ -190,7 +192,7 @@ async def sync_job(jc: JobController, key: str) -> None:
         message = "Skipped Job sync because completion mode is unknown"
         jc.recorder.event(job, "Warning", "UnknownCompletionMode", message)
     elif job.metadata.uid not in jc.finished:
-        await measured(jc.metrics, jc.clock, job, key, step(jc, job))
+        await measured(jc.metrics, jc.clock, job, key, reconcile_job(jc, job))
 
 
 # %% book/08_job.ipynb#stop

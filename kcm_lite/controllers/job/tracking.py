@@ -24,7 +24,11 @@ from kcm_lite.controllers.job.indexes import completion_index, format_indexes, h
 from kcm_lite.controllers.job.metrics import count_ended_pods, count_policy_actions
 from kcm_lite.controllers.job.pods import has_tracking_finalizer, has_valid_index, is_pod_failed
 from kcm_lite.controllers.job.policies import match_pod_failure_policy
-from kcm_lite.controllers.job.status import announce_end, enact_end, tell_end
+from kcm_lite.controllers.job.status import (
+    add_interim_condition,
+    enact_job_finished,
+    record_job_finished,
+)
 from kcm_lite.controllers.job.types import (
     CRITERIA_MET,
     NOTHING,
@@ -58,7 +62,7 @@ def note_ended_pods(view: SyncState, waiting: Container[str]) -> tuple[list[Pod]
         if uid not in waiting:
             continue
         bad = is_pod_failed(pod, job)
-        if not may_free(view, pod, bad):
+        if not can_remove_finalizer(view, pod, bad):
             continue
         free.append(pod)
         if pod.status.phase == "Succeeded" and uid not in known_bad:
@@ -150,7 +154,7 @@ async def track(jc: JobController, view: SyncState, *, flush: bool) -> None:
     view.status = with_counted(view.status, waiting)
     ended, full, new = note_ended_pods(view, waiting)
     note_indexes(view)
-    announce_end(jc, view)
+    add_interim_condition(jc, view)
     if flush or new or view.status != before:
         await write_and_count(jc, view, before)  # write 1
         jc.backoff[view.key] = view.record
@@ -164,15 +168,15 @@ async def track(jc: JobController, view: SyncState, *, flush: bool) -> None:
         if view.status is not written:
             await write_status(jc, view)
         raise error
-    finished = not full and enact_end(jc, view)
+    finished = not full and enact_job_finished(jc, view)
     if view.status is not written:
         await write_and_count(jc, view, before)  # write 3
         if finished:
-            tell_end(jc, view)
+            record_job_finished(jc, view)
 
 
 # %% book/08_job.ipynb#f5e6a102
-def may_free(view: SyncState, pod: Pod, failed: bool) -> bool:
+def can_remove_finalizer(view: SyncState, pod: Pod, failed: bool) -> bool:
     """Whether a pod's finalizer can be removed, because the pod or its whole Job is done."""
     if view.job.metadata.deletion_timestamp is not None or view.end is not None:
         return True

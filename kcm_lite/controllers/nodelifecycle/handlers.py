@@ -10,7 +10,11 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
-from kcm_lite.controllers.nodelifecycle.sync import in_trouble, monitor_node_health, process_pod
+from kcm_lite.controllers.nodelifecycle.sync import (
+    is_on_unready_node,
+    monitor_node_health,
+    process_pod,
+)
 from kcm_lite.controllers.nodelifecycle.taints import (
     do_no_execute_tainting_pass,
     no_schedule_taints,
@@ -58,7 +62,7 @@ def on_lease(nc: NodeLifecycleController, lease: Lease) -> None:
 def on_pod(nc: NodeLifecycleController, old: Pod | None, pod: Pod) -> None:
     """Enqueue a pod that was just bound to a node that is not ready."""
     node = pod.spec.node_name
-    if node and (old is None or old.spec.node_name != node) and in_trouble(nc, pod):
+    if node and (old is None or old.spec.node_name != node) and is_on_unready_node(nc, pod):
         nc.pod_queue.add(object_key(pod))
 
 

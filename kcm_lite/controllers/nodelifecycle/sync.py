@@ -167,11 +167,11 @@ async def process_pod(nc: NodeLifecycleController, key: str) -> None:
         ConnectionError: The pod's status could not be updated.
     """
     pod = nc.pods.indexer.get(key)
-    if pod is not None and in_trouble(nc, pod) and not await mark_pods_not_ready(nc, [pod]):
+    if pod is not None and is_on_unready_node(nc, pod) and not await mark_pods_not_ready(nc, [pod]):
         raise ConnectionError(f"pod {key} cannot be marked")
 
 
-def in_trouble(nc: NodeLifecycleController, pod: Pod) -> bool:
+def is_on_unready_node(nc: NodeLifecycleController, pod: Pod) -> bool:
     """Whether a pod's node was not ready at the last health check."""
     health = nc.health.get(pod.spec.node_name)
     ready = node_condition(health.status, "Ready") if health else None

@@ -113,7 +113,7 @@ def _is_stale(claim: PersistentVolumeClaim, obj: Object) -> bool:
     return any(ref.uid != obj.metadata.uid for ref in refs)
 
 
-def has_stranger(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> bool:
+def has_unexpected_controller(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> bool:
     """Whether another controller owns a PVC that the retention policy would delete."""
     if policy_of(sts) == RETAIN_ALL:
         return False
@@ -131,7 +131,7 @@ def with_owner(claim: PersistentVolumeClaim, sts: StatefulSet, pod: Pod) -> Pers
         return claim  # left to the garbage collector
     refs = claim.metadata.owner_references
     others = tuple(ref for ref in refs if not (_means(ref, sts) or _means(ref, pod)))
-    owner = None if has_stranger(claim, sts, pod) else wanted_owner(sts, pod)
+    owner = None if has_unexpected_controller(claim, sts, pod) else wanted_owner(sts, pod)
     new = others if owner is None else (*others, new_controller_ref(owner))
     if {(r.uid, r.controller) for r in new} == {(r.uid, r.controller) for r in refs}:
         return claim
@@ -151,7 +151,7 @@ async def set_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
     """
     for claim in known(ssc, sts, pod):
         name = claim.metadata.name
-        if has_stranger(claim, sts, pod):
+        if has_unexpected_controller(claim, sts, pod):
             text = (
                 f"PersistentVolumeClaim {name} has a conflicting OwnerReference that acts as a"
                 " manging controller, the retention policy is ignored for this claim"

@@ -31,7 +31,7 @@ async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
     try:
         await create_claims(ssc, sts, pod)
     except RuntimeError as error:
-        tell(ssc, sts, "Create", pod, error)
+        record_pod_event(ssc, sts, "Create", pod, error)
         raise
     failure: Exception | None = None
     try:
@@ -41,7 +41,7 @@ async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
     except (StatusError, OSError) as error:
         failure = error
     await update_owners(ssc, sts, pod)
-    tell(ssc, sts, "Create", pod, failure)
+    record_pod_event(ssc, sts, "Create", pod, failure)
     if failure is not None:
         raise failure
 
@@ -51,7 +51,7 @@ async def update_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) 
     try:
         await set_owners(ssc, sts, pod)
     except RuntimeError as error:
-        tell(ssc, sts, "Update", pod, error)
+        record_pod_event(ssc, sts, "Update", pod, error)
         raise
 
 
@@ -75,12 +75,12 @@ async def update_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
             wrote(ssc, sts, "pods", await ssc.client.update(orderly))
         except (StatusError, OSError) as error:
             if pause is None or not isinstance(error, Conflict):
-                tell(ssc, sts, "Update", pod, error)
+                record_pod_event(ssc, sts, "Update", pod, error)
                 raise
             await ssc.clock.sleep(pause)
             pod = ssc.pods.indexer.get(object_key(pod)) or pod
         else:
-            tell(ssc, sts, "Update", pod)
+            record_pod_event(ssc, sts, "Update", pod)
             return
 
 
@@ -95,12 +95,12 @@ async def delete_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
     except NotFound:
         pass
     except (StatusError, OSError) as error:
-        tell(ssc, sts, "Delete", pod, error)
+        record_pod_event(ssc, sts, "Delete", pod, error)
         raise
-    tell(ssc, sts, "Delete", pod)
+    record_pod_event(ssc, sts, "Delete", pod)
 
 
-def tell(
+def record_pod_event(
     ssc: StatefulSetController,
     sts: StatefulSet,
     verb: str,

@@ -60,7 +60,7 @@ from kcm_lite.controllers.serviceaccount import AGENT as ACCOUNTS
 from kcm_lite.controllers.statefulset.identity import first_ordinal, ordinal, ordinals
 from kcm_lite.controllers.statefulset.types import AGENT as STATEFUL_SET
 from kcm_lite.controllers.tainteviction import AGENT as TAINT_EVICTION
-from kcm_lite.controllers.tainteviction import no_execute_taints, stay
+from kcm_lite.controllers.tainteviction import min_toleration_seconds, no_execute_taints
 from kcm_lite.controllers.ttlafterfinished import AGENT as TTL
 from kcm_lite.controllers.ttlafterfinished import needs_cleanup
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
@@ -452,7 +452,7 @@ def _check_taint_eviction(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Ob
         return
     node = _node(world, w.old.spec.node_name)
     taints = no_execute_taints(node)
-    if taints and stay(taints, w.old.spec.tolerations) is None:
+    if taints and min_toleration_seconds(taints, w.old.spec.tolerations) is None:
         yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates forever"
 
 

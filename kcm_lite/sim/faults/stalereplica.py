@@ -12,10 +12,11 @@ from collections.abc import Iterable
 from typing import Any
 
 from kcm_lite.api.errors import Invalid
-from kcm_lite.api.meta import Object, object_key
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver.store import Store, Table, selects
+from kcm_lite.apiserver._paging import rewind
+from kcm_lite.apiserver.store import Store, selects
 from kcm_lite.apiserver.transport import Watch
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.trace import ApiWrite, Record
@@ -24,20 +25,6 @@ STREAMED = (
     'ListOptions.meta.k8s.io "" is invalid: sendInitialEvents: Forbidden: '
     "sendInitialEvents is forbidden for watch unless the WatchList feature gate is enabled"
 )
-
-
-def objects_at(table: Table, version: int) -> dict[str, Object]:
-    """Return a table's objects at a ``resourceVersion``, as far back as its history allows."""
-    objects = dict(table.objects)
-    for event, old in reversed(table.history):
-        if int(event.resource_version) <= version:
-            break
-        key = object_key(event.object)
-        if old is None:
-            objects.pop(key, None)
-        else:
-            objects[key] = old
-    return objects
 
 
 def version_at(store: Store, records: Iterable[Record], when: float) -> int:
@@ -84,7 +71,7 @@ class OlderReplica:
         labels, fields = request.label_selector, request.field_selector
         if fields is not None:
             fields.check(request.type)
-        objects = objects_at(self.wire.server.store.tables[request.type], self.version)
+        objects = rewind(self.wire.server.store.tables[request.type], self.version)
         items = (objects[key] for key in sorted(objects))
         chosen = tuple(obj for obj in items if selects(request.namespace, labels, fields, obj))
         return ObjectList(chosen, str(self.version))

@@ -12,7 +12,7 @@ from kcm_lite.api.meta import Condition, ObjectMeta, object_key
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.subresources import with_condition
-from kcm_lite.client.events import EventLog, EventNames, Told, make_event
+from kcm_lite.client.events import EventLog, EventNames, Occurrence, make_event
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.sim.nodes._podstatus import PodState
@@ -175,7 +175,7 @@ class UnschedulableReporter:
         )
         about = (COMPONENT, pod.KIND, pod.metadata.namespace, pod.metadata.name)
         name = self._names.next(pod.metadata.name)
-        told = Told(about, pod, "Warning", "FailedScheduling", why, name, now)
+        told = Occurrence(about, pod, "Warning", "FailedScheduling", why, name, now)
         with suppress(NotFound, Conflict, Forbidden):  # the pod or its namespace is being deleted
             self.server.update(with_condition(pod, condition), subresource="status", agent=AGENT)
             self.server.create(make_event(COMPONENT, told, EventLog(1, now, name)), agent=AGENT)

@@ -19,7 +19,15 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.client.events import Correlator, EventNames, Told, combine, count, is_spam, make_event
+from kcm_lite.client.events import (
+    Correlator,
+    EventNames,
+    Occurrence,
+    combine,
+    count,
+    is_spam,
+    make_event,
+)
 from kcm_lite.clock import Clock
 from kcm_lite.sim.nodes.machines import Machines
 
@@ -192,7 +200,7 @@ class PodEvents:
         path = path_of(pod, what.container)
         about = (source, host, pod.KIND, meta.namespace, meta.name, meta.uid, what.type)
         name = self._correlator.names.next(meta.name)
-        told = Told(about, pod, what.type, what.reason, what.message, name, what.stamp)
+        told = Occurrence(about, pod, what.type, what.reason, what.message, name, what.stamp)
         told, key = combine(self._correlator, told)
         seen = count(self._correlator, told, key if told.combined else (key, path))
         if is_spam(self._correlator, told):

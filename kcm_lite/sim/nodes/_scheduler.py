@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
-from kcm_lite.api.core import Pod, Toleration
+from kcm_lite.api.core import Pod
 from kcm_lite.api.scheduling.hostports import collide
 from kcm_lite.api.scheduling.interpodaffinity import PodTerm, pod_terms
 from kcm_lite.api.scheduling.nodeaffinity import meets
@@ -147,15 +147,6 @@ def _equivalence_key(pod: Pod) -> tuple[object, ...]:
     """Return a key that is equal for pods that fit the same nodes."""
     meta = pod.metadata
     return demands_of(pod.spec), meta.namespace, tuple(sorted(meta.labels.items()))
-
-
-def accepts_pods(machine: Machine, tolerations: tuple[Toleration, ...]) -> bool:
-    """Return whether a node accepts new pods with these tolerations."""
-    if not machine.ready or machine.frozen:
-        return False
-    if machine.unschedulable and not tolerated(UNSCHEDULABLE, tolerations):
-        return False
-    return untolerated(machine.taints, tolerations) is None
 
 
 def _filter_by_node(machine: Machine, demands: Demands) -> str:

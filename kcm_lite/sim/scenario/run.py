@@ -11,7 +11,7 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.apiserver.serviceaddresses import reserve
-from kcm_lite.controllers.tainteviction import stay
+from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
@@ -180,7 +180,7 @@ def is_leaving(cluster: Cluster, seen: PodState) -> bool:
     if machine is None or machine.frozen:
         return True
     taints = [taint for taint in machine.taints if taint.effect == "NoExecute"]
-    return bool(taints) and stay(taints, spec.tolerations) is not None
+    return bool(taints) and min_toleration_seconds(taints, spec.tolerations) is not None
 
 
 def advance(cluster: Cluster, when: float, progress: Progress | None) -> None:

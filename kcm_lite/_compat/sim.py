@@ -1,17 +1,26 @@
-"""Released names for reading and applying manifests that the package no longer uses."""
+"""Released names of `kcm_lite.sim` that the package no longer uses."""
 
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.api.core import Namespace
+from kcm_lite.api.core import Namespace, Toleration
 from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.apiserver.quiet import quiet
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.apply import apply
+from kcm_lite.sim.checks.invariants import RULES
 from kcm_lite.sim.input.manifests import Inert, _decode
+from kcm_lite.sim.nodes.machines import Machine
+
+CLOCKWORK = {name: RULES[name] for name in ("once", "bounds")}
+NAMESPACES = {name: RULES[name] for name in ("emptied", "account")}
+SETS = {name: RULES[name] for name in ("numbered", "in order", "one a node")}
+NODES = {name: RULES[name] for name in ("vouched", "evicted", "forced", "noted")}
+SERVICES = {name: RULES[name] for name in ("reachable", "within")}
 
 RETAINED = frozenset(
     {"spec.strategy", "spec.volumes", "spec.resourceClaims", "status.resourceClaimStatuses"}
@@ -48,3 +57,12 @@ def store(server: APIServer, inert: Inert) -> Object | None:
                     server.create(Namespace(metadata=ObjectMeta(name=namespace)))
             return apply(server, *decoded)
     return None
+
+
+def takes(machine: Machine, tolerations: tuple[Toleration, ...]) -> bool:
+    """Return whether a node accepts new pods with these tolerations."""
+    if not machine.ready or machine.frozen:
+        return False
+    if machine.unschedulable and not tolerated(UNSCHEDULABLE, tolerations):
+        return False
+    return untolerated(machine.taints, tolerations) is None
