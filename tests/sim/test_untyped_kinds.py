@@ -32,7 +32,7 @@ def test_a_secret_can_be_read_patched_and_deleted(bare_cluster):
 def test_a_custom_resource_has_the_columns_and_defaults_of_its_crd(bare_cluster):
     bare_cluster.apply([WIDGETS, widget("test", spec={})])
     assert list(bare_cluster.get("widgets")) == [{"NAME": "a", "SIZE": "1"}]
-    with pytest.raises(ValueError, match="neither built in nor defined by a known CRD"):
+    with pytest.raises(ValueError, match="or apply its CRD first"):
         Cluster().get("widgets")
 
 
@@ -127,3 +127,8 @@ def test_an_exported_secret_is_not_collected_for_a_stale_owner_uid(
     path = tmp_path / "export.yaml"
     path.write_text("\n---\n".join(map(json.dumps, documents)))
     assert main(["simulate", str(path)]) == 0, capsys.readouterr().out
+
+
+def test_a_scenario_cannot_name_a_custom_kind():
+    with pytest.raises(ValueError, match='kind "Widget" is not simulated'):
+        run(objects=[WIDGETS], expect=[{"object": "Widget/a", "exists": False}])

@@ -24,12 +24,12 @@ def resource_named(name: str, kinds: Kinds | None = None) -> Resource:
     Raises:
         Unknown: No kind has this name.
     """
+    remedy = "; use a built-in kind" + (", or apply its CRD first" if kinds else "")
     kinds = kinds or Kinds()
     found = kinds.named(name)
     if found is None:
         hint = nearest(name, sorted({entry.kind for entry in kinds.entries()}))
-        hint = hint or "; it is neither built in nor defined by a known CRD"
-        raise Unknown(f'kind "{name}" is not simulated{hint}')
+        raise Unknown(f'kind "{name}" is not simulated{hint or remedy}')
     return found
 
 
