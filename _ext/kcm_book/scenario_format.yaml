@@ -310,7 +310,7 @@ action.create:
     Creates an object, like `kubectl create`. The action is rejected if the object already exists.
   shares: [timing]
   keys:
-    object: The manifest. Its kind must be one that kcm-lite simulates.
+    object: The manifest, of any kind.
   example: |
     actions:
     - at: 10
@@ -324,7 +324,7 @@ action.apply:
   text: Creates or updates an object, like `kubectl apply`.
   shares: [timing]
   keys:
-    object: The manifest. Its kind must be one that kcm-lite simulates.
+    object: The manifest, of any kind.
   example: |
     actions:
     - at: 10
