@@ -56,7 +56,7 @@ def test_json_has_what_it_had(arguments: str) -> None:
 
 def test_a_scenario_may_name_its_format() -> None:
     assert parse_scenario(load_documents(SCENARIO % VERSION)[0]).id == "a"
-    with pytest.raises(BadInput, match=r"version: got 99, .* supports versions up to 1; upgrade"):
+    with pytest.raises(BadInput, match=r"version: got 99, .* supports versions up to 2; upgrade"):
         parse_scenario(load_documents(SCENARIO % 99)[0])
     with pytest.raises(BadInput, match=r"version: got \"x\", want a whole number >= 1"):
         parse_scenario(load_documents(SCENARIO % "x")[0])

@@ -90,12 +90,18 @@ class Override(Struct, frozen=True, kw_only=True):
 
 
 class Profile(Struct, frozen=True, kw_only=True):
-    """The default pod settings, their overrides and the minimum gap between transitions."""
+    """The default pod settings, their overrides and the minimum gap between transitions.
+
+    Attributes:
+        version: The version of the scenario format. In version 1, ``exit`` ends a pod whose
+            restart policy is Always, and ``terminationGrace`` can exceed the grace period.
+    """
 
     default: Behaviour = Behaviour()
     ranges: Mapping[str, Range] = {}
     overrides: tuple[Override, ...] = ()
     gap: float = 0.0
+    version: int = 1
 
 
 def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Behaviour:

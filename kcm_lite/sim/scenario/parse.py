@@ -34,6 +34,7 @@ from typing import Any
 
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import replace as changed
 from kcm_lite.api.yaml import Document
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
@@ -66,7 +67,7 @@ from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
 from kcm_lite.sim.scenario.steps import Step, check_action
 
-VERSION = 1
+VERSION = 2
 """The latest supported version of the scenario format. Older versions are also supported."""
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
@@ -225,6 +226,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     raw = {k: _substituted(v, name) if k in written else v for k, v in raw.items()}
     qps, burst, settings, notes = _flags(raw, problems)
     profile = check_profile(raw.get("kubelet"), "kubelet", problems)
+    profile = changed(profile, version=raw.get("version", 1))
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", RELEASES[-1])
     objects = [_manifest(o, f"objects[{i}]", problems, name, now) for i, o in _list(raw, "objects")]
