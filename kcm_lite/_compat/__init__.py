@@ -25,22 +25,21 @@ class Moved:
         names: The current module and name, by old name.
         modules: The modules to search for any other name.
         is_package: Whether old import paths exist below this one.
+        replaced: The values that assignments to each old name have replaced, oldest first.
     """
 
     def __init__(self) -> None:
         self.names: dict[str, tuple[str, str]] = {}
         self.modules: list[str] = []
         self.is_package = False
-        self._found: dict[str, tuple[str, str]] = {}
+        self.replaced: dict[str, list[object]] = {}
 
     def locate(self, name: str) -> tuple[ModuleType, str] | None:
         """Return the current module and name, or None if the name did not move from here."""
-        found = self.names.get(name) or self._found.get(name)
+        found = self.names.get(name)
         if found is None and not name.startswith("__"):
             homes = (new for new in self.modules if hasattr(import_module(new), name))
-            if home := next(homes, None):
-                # mock.patch deletes a name before it restores it, so the result must be kept.
-                found = self._found[name] = home, name
+            found = next(((new, name) for new in homes), None)
         return found and (import_module(found[0]), found[1])
 
 
@@ -79,13 +78,15 @@ class _Module(ModuleType):
             super().__setattr__(name, value)  # the import system attaches a submodule
             add_moved_names(value)
         elif not isinstance(value, ModuleType) and (target := _current_place(self, name)):
+            MOVED[self.__name__].replaced.setdefault(name, []).append(getattr(*target))
             setattr(*target, value)
         else:
             super().__setattr__(name, value)
 
     def __delattr__(self, name: str) -> None:
-        if target := _current_place(self, name):
-            delattr(*target)
+        # mock and pytest undo a patch by deleting the name, since it was not in __dict__ before.
+        if (target := _current_place(self, name)) and MOVED[self.__name__].replaced.get(name):
+            setattr(*target, MOVED[self.__name__].replaced[name].pop())
         else:
             super().__delattr__(name)
 

@@ -69,6 +69,10 @@ def test_patching_an_old_name_patches_the_current_one(old, new):
     original = namespace[name]
     with mock.patch(f"kcm_lite.{old}") as replacement:
         assert namespace[name] is replacement
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(f"kcm_lite.{old}", None)
+            assert namespace[name] is None
+        assert namespace[name] is replacement
     assert namespace[name] is original
 
 
