@@ -158,6 +158,7 @@ LEAF_TYPES: dict[check.Check, ValueType] = {
     actions.patch: _either(MAPPING, _list(MAPPING)),
     load.curve: _either(_named("quantity"), _map(_named("quantity"))),
     profile.exits: _map(_either(_named("exit"), NULL)),
+    profile._never_pull: _either(ValueType("boolean", {"type": "boolean"}), _list(STRING)),
     shape.amounts: _map(_named("quantity")),
     parse.release: ValueType(
         f'`"{parse.RELEASES[0]}"` to `"{parse.RELEASES[-1]}"`', {"enum": list(parse.RELEASES)}

@@ -111,7 +111,8 @@ taintChange:
 kubelet:
   text: >-
     The simulator runs no containers, so `kubelet` defines how pods behave. By default, a pod
-    starts, becomes ready and runs until it is deleted.
+    starts, becomes ready and runs until it is deleted. The pod's spec can change that; see
+    [How pods behave](guide_pods.md).
   keys:
     scheduleAfter: Time from the pod's creation until it is bound to a node.
     neverSchedule: Never bind the pod to a node.
@@ -119,30 +120,39 @@ kubelet:
     startAfter: >-
       How long a pod takes to reach the Running phase after it is bound to a node.
     neverStart: Keep the pod Pending after it is bound.
+    neverPull: >-
+      Make image pulls fail, so that containers wait in `ImagePullBackOff`. Use `true` for all
+      containers, or a list of container names.
     readyAfter: >-
-      How long a running pod takes to become ready. If this is 0, the kubelet reports the pod as
-      running and ready in the same status update. A pod that has probes becomes ready when the
-      probes first succeed after this delay. If its startup probe reaches the failure threshold
-      before then, the pod never becomes ready.
+      How long the application takes to respond after its container starts. Probes fail until then,
+      and a startup or liveness probe that reaches its failure threshold restarts the container. A
+      container without any probe becomes ready after this delay. If this is 0, the kubelet reports
+      the pod as running and ready in the same status update.
     neverReady: Run the pod, but never report it as ready.
     exit: >-
-      When and how the containers exit. If this key is omitted or `null`, the containers keep
-      running, so you must set it for a Job to finish.
+      When and how the containers exit. If this key is omitted or `null`, a trivial command decides,
+      and other containers keep running. With `restartPolicy: Always`, the container restarts with
+      a backoff. In version 1, the pod finishes instead.
     exits: >-
-      Overrides `exit` for individual containers, by name. `null` keeps a container running. Ranges
-      are not allowed here. A pod finishes when its last container exits.
+      Overrides `exit` for individual containers, by name, including init containers. `null` keeps a
+      container running. Ranges are not allowed here. A pod finishes when its last container exits.
     restarts: >-
-      How many times a failing container restarts before it exits with code 0, or -1 to restart
-      forever. Applies to pods whose `restartPolicy` is `OnFailure`.
+      How many times a container restarts before it recovers: it then exits with code 0 or, with
+      `restartPolicy: Always`, keeps running. With 0 or -1, it never recovers. In version 1, a
+      container with `restartPolicy: OnFailure` restarts without a backoff, and 0 means that it
+      succeeds the first time.
     initialRestartCount: The restart count that containers start with.
-    terminationGrace: Time from the pod's deletion until its containers exit.
+    terminationGrace: >-
+      Time from the pod's deletion until its containers exit, unless a preStop hook takes longer.
+      When the grace period ends, they are killed with exit code 137. Version 1 ignores that limit.
     terminationExitCode: >-
       Exit code of containers that the kubelet terminates. Because the default is nonzero, a pod
       that is deleted normally can have the phase Failed just before it is removed.
     gap: >-
       Minimum number of seconds between state transitions of any two pods. A transition occurs when
       a pod becomes ready, exits or terminates. A nonzero value also aligns these transitions to
-      multiples of half a second, so that pods always change in the same order.
+      multiples of half a second, so that pods always change in the same order. Containers that
+      wait or restart with a backoff are not aligned.
     overrides: >-
       Kubelet settings that apply only to particular pods.
   defaults: {gap: 0}
@@ -154,6 +164,7 @@ kubelet:
       initialRestartCount: 1
       terminationGrace: 10s
       terminationExitCode: 0
+      neverPull: [proxy]
       gap: 0.1
 
 exit:
@@ -254,6 +265,10 @@ load:
     total: >-
       A constant value, or a map from times to values. The value is interpolated linearly between
       those times, and is constant before the first time and after the last time.
+    perPod: >-
+      A value that each running pod of `target` has in addition to its share of `total`, so scaling
+      up does not lower it. In a map, times count from the container's start, which can describe a
+      spike during startup. Set `total`, `perPod` or both.
     target: >-
       The workload that receives the load, as `kind/name`. The total is divided equally among its
       ready pods. No pod uses more than its resource limit.
@@ -269,6 +284,7 @@ load:
       target: deployment/web
       container: web
       total: {0: 500m, 5m: 4}
+      perPod: {0: 1, 30s: 50m}
       unmeasured: 1
     - metric: hits
       object: ingress/shop

@@ -25,7 +25,6 @@ from kcm_lite.serve._live import GuardedLive
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes._addresses import NodeAddresses
-from kcm_lite.sim.nodes._podevents import PodEvents
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
@@ -67,13 +66,14 @@ def begin(
     cluster = cluster_of(
         scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
     )
+    cluster.kubelets.config.strict = True
     populate(cluster, scenario)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     if controllers is None or controllers:
         cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
-    PodEvents(cluster.server, cluster.clock, cluster.machines).begin()
+    cluster.kubelets.events.begin()
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)
     return cluster

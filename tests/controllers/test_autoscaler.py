@@ -20,6 +20,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
+from tests.support import manifests
 from tests.support.sim import scenario
 
 TARGETS = {
@@ -364,3 +365,35 @@ def test_a_custom_resource_with_a_scale_can_be_the_target() -> None:
     assert pools is not None
     pool: Any = cluster.server.get(pools.type, "default", "web")
     assert pool.extra["spec"]["size"] == 3
+
+
+def scaled_for(metric, request, per_pod, seconds):
+    """Return the replica counts of a Deployment whose pods each have their own load."""
+    web = manifests.deployment(2)
+    web["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {metric: request}}
+    hpa = manifests.autoscaler()
+    hpa["spec"]["metrics"][0]["resource"]["name"] = metric
+    cluster = Cluster(load=[{"target": "deployment/web", "metric": metric, "perPod": per_pod}])
+    cluster.apply([web, hpa])
+    counts = []
+    for when in seconds:
+        cluster.run_until(when)
+        counts.append(cluster.object("deployment/web").spec.replicas)
+    return counts
+
+
+def test_more_pods_do_not_lower_the_memory_of_each():
+    assert scaled_for("memory", "100Mi", "70Mi", [20, 600]) == [2, 6]
+
+
+def test_a_startup_spike_scales_up_until_it_has_passed():
+    assert scaled_for("cpu", "1", {"90s": 2, "100s": "10m"}, [90, 900]) == [6, 1]
+
+
+@pytest.mark.parametrize(
+    ("load", "problem"),
+    [({"perPod": 1}, "perPod needs a target"), ({}, "set total, perPod or both")],
+)
+def test_a_load_needs_a_value_and_pods_to_put_it_on(load, problem):
+    with pytest.raises(ValueError, match=problem):
+        Cluster(load=[{"metric": "queue", **load}])

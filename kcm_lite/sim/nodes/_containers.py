@@ -1,11 +1,15 @@
-"""Determine whether and when each container of a pod exits."""
+"""Determine whether and when each container of a pod exits, and how long it takes to stop."""
 
 from __future__ import annotations
 
+import math
 import re
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from kcm_lite.api.core import Container, PodSpec
+from kcm_lite.api.memo import by_identity
+from kcm_lite.sim.nodes._commands import Result, interpret
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 SIDECAR_NAME = re.compile(
@@ -13,6 +17,9 @@ SIDECAR_NAME = re.compile(
     r"promtail|vector|shipper)(?:[^a-z]|$)"
 )
 """Matches the names of typical sidecars, which run until they are terminated."""
+
+
+KILLED = 137  # the exit code after SIGKILL
 
 
 class ScheduledExit(NamedTuple):
@@ -27,12 +34,71 @@ def scheduled_exits(spec: PodSpec, behaviour: Behaviour, start: float) -> list[S
     """Return the scheduled exits of a pod's containers, given their start time."""
     together: dict[Exit, list[str]] = {}
     for container in spec.containers:
-        end = behaviour.exits.get(container.name, behaviour.exit)
-        if end is not None:
+        if (end := exit_of(container, behaviour)) is not None:
             together.setdefault(end, []).append(container.name)
     return sorted(
         ScheduledExit(start + end.after, tuple(names), end) for end, names in together.items()
     )
+
+
+@by_identity
+def command_result(container: Container) -> Result | None:
+    """Return how a container's command ends, or None if that depends on the image."""
+    extra = container.extra
+    return interpret([*(extra.get("command") or ()), *(extra.get("args") or ())])
+
+
+def is_scripted(container: Container, behaviour: Behaviour) -> bool:
+    """Return whether the profile sets the exit of a regular container."""
+    return behaviour.exit is not None or container.name in behaviour.exits
+
+
+def exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+    """Return how a regular container exits, or None if it keeps running."""
+    if is_scripted(container, behaviour):
+        return behaviour.exits.get(container.name, behaviour.exit)
+    return _exit_of_command(container, behaviour.default_exit)
+
+
+def init_exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+    """Return how an init container exits. By default, it succeeds unless it is a sidecar."""
+    if container.name in behaviour.exits:
+        return behaviour.exits[container.name]
+    return _exit_of_command(container, None if is_sidecar(container) else Exit(after=0.0))
+
+
+def _exit_of_command(container: Container, default: Exit | None) -> Exit | None:
+    if (result := command_result(container)) is None:
+        return default
+    return None if result.seconds == math.inf else Exit(after=result.seconds, code=result.code)
+
+
+def cannot_pull(container: Container, behaviour: Behaviour) -> bool:
+    """Return whether the profile makes a container's image unpullable."""
+    names = behaviour.never_pull
+    return names if isinstance(names, bool) else container.name in names
+
+
+def stop_of(
+    containers: Iterable[Container], behaviour: Behaviour, grace: float, version: int
+) -> Exit:
+    """Return how long running containers take to stop, and their exit code.
+
+    The time is at least that of the longest preStop hook and at most the grace period. In version 1
+    of the scenario format, ``terminationGrace`` can exceed the grace period.
+    """
+    hook = min(max(map(_pre_stop_seconds, containers), default=0.0), grace)
+    if version > 1 and behaviour.termination_grace > grace:
+        return Exit(after=grace, code=KILLED)
+    return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
+
+
+def _pre_stop_seconds(container: Container) -> float:
+    hook = (container.extra.get("lifecycle") or {}).get("preStop")
+    if not hook:
+        return 0.0
+    result = interpret((hook.get("exec") or {}).get("command") or ())
+    return result.seconds if result else float((hook.get("sleep") or {}).get("seconds") or 0)
 
 
 def is_sidecar(container: Container) -> bool:
@@ -50,5 +116,7 @@ def helpers(spec: PodSpec) -> tuple[str, ...]:
 
 
 def _looks_like_sidecar(container: Container) -> bool:
+    if command_result(container) is not None:
+        return False
     image = container.image.rpartition("/")[2].partition(":")[0]
     return any(SIDECAR_NAME.search(text.lower()) for text in (container.name, image))

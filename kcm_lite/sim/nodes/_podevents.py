@@ -1,7 +1,8 @@
 """Events from the scheduler and the kubelets, as ``kubectl describe pod`` shows them.
 
-The events are derived from pod changes. They are recorded only in a served cluster, so they do not
-slow down other simulations. Upstream: ``pkg/scheduler/schedule_one.go``,
+Every cluster records the events about failures. Routine events, such as Scheduled and Started, are
+derived from pod changes, and only in a served cluster, so they do not slow down other simulations.
+Upstream: ``pkg/scheduler/schedule_one.go``,
 ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
 """
 
@@ -29,6 +30,7 @@ from kcm_lite.client.events import (
     make_event,
 )
 from kcm_lite.clock import Clock
+from kcm_lite.sim.nodes._runtime import BACKOFF_RESET
 from kcm_lite.sim.nodes.machines import Machines
 
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"
@@ -41,9 +43,6 @@ PAUSE = 0.1
 
 MAX_EVENTS = 10_000
 """The limit on both queued and stored events. New events are dropped while the queue is full."""
-
-BACKOFF_RESET = 600.0
-"""A container that fails again within this many seconds is restarted with a backoff."""
 
 DEADLINE = "DeadlineExceeded"
 
@@ -124,13 +123,21 @@ class PodEvents:
     def _follow(self, known: PodState, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""
         pod, status = known.pod, known.pod.status
-        if status.phase == "Running" and before.phase != "Running":
-            self._start(pod, (*pod.spec.init_containers, *pod.spec.containers))
-        elif status.container_statuses is not before.container_statuses:
-            counts = {c.name: c.restart_count for c in before.container_statuses}
-            now = status.container_statuses
-            if failed := {c.name for c in now if c.restart_count > counts.get(c.name, 1 << 31)}:
-                self._restart(known, [c for c in pod.spec.containers if c.name in failed])
+        earlier = {c.name: c for c in (*before.init_container_statuses, *before.container_statuses)}
+        specs = {c.name: c for c in (*pod.spec.init_containers, *pod.spec.containers)}
+        for now in (*status.init_container_statuses, *status.container_statuses):
+            old, container = earlier.get(now.name), specs.get(now.name)
+            if container is None or now.state.waiting is not None:
+                continue
+            if old is None or (old.state.waiting is not None and not old.last_state.terminated):
+                if status.phase != "Failed" or pod.metadata.deletion_timestamp is None:
+                    self._start(pod, (container,))
+            elif now.restart_count > old.restart_count:
+                # With a last state, the kubelet has applied a real backoff and reported it.
+                if now.last_state.terminated:
+                    self._start(pod, (container,))
+                else:
+                    self._restart(known, (container,))
         if status.reason == DEADLINE and before.reason != DEADLINE:
             self._enqueue(pod, DEADLINE, status.message)
             self._stop(known, before)
@@ -166,6 +173,12 @@ class PodEvents:
         for container in (*pod.spec.init_containers, *pod.spec.containers):
             if container.name in running:
                 self._enqueue(pod, "Killing", f"Stopping container {container.name}", container)
+
+    def _record(
+        self, pod: Pod, reason: str, message: str, container: Container | None, type: str
+    ) -> None:
+        """Record an event from a pod's kubelet."""
+        self._enqueue(pod, reason, message, container, type=type)
 
     def _enqueue(
         self,

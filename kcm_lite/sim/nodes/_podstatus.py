@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
@@ -25,6 +25,7 @@ from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.scheduling.hostports import HostPort
 from kcm_lite.sim.nodes._containers import ScheduledExit, is_sidecar
+from kcm_lite.sim.nodes._runtime import ContainerRun, PodRuntime
 from kcm_lite.sim.nodes.demands import NOTHING, Demands
 from kcm_lite.sim.nodes.profile import Behaviour
 
@@ -77,6 +78,7 @@ class PodState(msgspec.Struct, eq=False):
     demands: Demands = NOTHING  # scheduling requirements
     place: NodeUsage | None = None  # the node on which the pod is counted
     gone: bool = False  # removed from the API server
+    runtime: PodRuntime | None = None  # set if the containers run individually
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)
@@ -88,15 +90,20 @@ def _network(number: int) -> str:
     return f"10.{1 + number // 250}.{number % 250}."
 
 
+def _pod_ip(seen: PodState) -> str:
+    high, low = divmod(seen.index, 250)
+    return _network(high) + _HOSTS[low]
+
+
 def started_status(
     seen: PodState, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS
 ) -> PodStatus:
     """Return the status of a pod that has just started on a node with the given addresses."""
-    high, low = divmod(seen.index, 250)
-    ip = _network(high) + _HOSTS[low]
+    ip = _pod_ip(seen)
     state = _running(now)
     return replace(
         seen.pod.status,
+        observed_generation=seen.pod.metadata.generation,
         phase="Running",
         start_time=now,
         host_ip=host_ips[0].ip,
@@ -114,6 +121,7 @@ def running_status(seen: PodState) -> PodStatus:
     state = _running(seen.started)
     return replace(
         seen.pod.status,
+        observed_generation=seen.pod.metadata.generation,
         conditions=_conditions(seen, ""),
         init_container_statuses=_init_containers(seen, state),
         container_statuses=_containers(seen, state),
@@ -127,6 +135,7 @@ def finished_status(
     state = ended_state(seen, code, now)
     return replace(
         seen.pod.status,
+        observed_generation=seen.pod.metadata.generation,
         phase="Failed" if code else "Succeeded",
         conditions=(
             *_conditions(seen, "PodFailed" if code else "PodCompleted"),
@@ -248,3 +257,78 @@ def _kubelet_conditions(
             )
         )
     return tuple(out)
+
+
+# ---- pods whose containers run individually
+
+
+def runtime_status(
+    seen: PodState, now: datetime, host_ips: tuple[PodIP, ...], code: int | None = None
+) -> PodStatus:
+    """Return the status of a pod that has a runtime. ``code`` is set if the pod has finished."""
+    runtime, before = seen.runtime, seen.pod.status
+    assert runtime is not None
+    if code is not None:
+        phase = "Failed" if code else "Succeeded"
+    elif all(run.state.waiting is None or run.last_state.terminated for run in runtime.main):
+        phase = "Running"
+    else:
+        phase = "Pending"
+    extra = seen.behaviour.initial_restart_count
+    ip = _pod_ip(seen) if runtime.mounted else ""
+    conditions = _runtime_conditions(runtime, phase, before.conditions, now)
+    return replace(
+        before,
+        observed_generation=seen.pod.metadata.generation,
+        phase=phase,
+        start_time=before.start_time or now,
+        host_ip=host_ips[0].ip,
+        host_ips=host_ips,
+        pod_ip=ip,
+        pod_ips=(PodIP(ip=ip),) if ip else (),
+        conditions=(*conditions, *_other_conditions(before.conditions)),
+        init_container_statuses=tuple(_status_of(run, 0) for run in runtime.init),
+        container_statuses=tuple(_status_of(run, extra) for run in runtime.main),
+    )
+
+
+def _status_of(run: ContainerRun, earlier_restarts: int) -> ContainerStatus:
+    return ContainerStatus(
+        name=run.spec.name,
+        image=run.spec.image,
+        ready=run.ready,
+        started=run.started,
+        restart_count=run.restarts + earlier_restarts,
+        state=run.state,
+        last_state=run.last_state,
+    )
+
+
+def _runtime_conditions(
+    runtime: PodRuntime, phase: str, before: Iterable[Condition], now: datetime
+) -> Iterator[Condition]:
+    """Yield the kubelet's conditions. Each keeps its transition time until its status changes."""
+    false: dict[str, tuple[str, str]] = {}
+    if not runtime.mounted:
+        false["PodReadyToStartContainers"] = "", ""
+    if runtime.init and not runtime.initialized:
+        names = " ".join(run.spec.name for run in runtime.init if not run.initialized)
+        text = f"containers with incomplete status: [{names}]"
+        false["Initialized"] = "ContainersNotInitialized", text
+    serving = (run for run in runtime.runs if not run.init or is_sidecar(run.spec))
+    if phase in ("Succeeded", "Failed"):
+        reason = "PodFailed" if phase == "Failed" else "PodCompleted"
+        false["Ready"] = false["ContainersReady"] = reason, ""
+    elif names := " ".join(run.spec.name for run in serving if not run.ready):
+        text = f"containers with unready status: [{names}]"
+        false["Ready"] = false["ContainersReady"] = "ContainersNotReady", text
+    since = {(c.type, c.status): c.last_transition_time for c in before}
+    for kind in OWN_CONDITIONS:
+        status, (reason, message) = str(kind not in false), false.get(kind, ("", ""))
+        yield Condition(
+            type=kind,
+            status=status,
+            reason=reason,
+            message=message,
+            last_transition_time=since.get((kind, status)) or now,
+        )

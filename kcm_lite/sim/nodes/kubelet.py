@@ -4,10 +4,14 @@ The transitions are *bind*, *start*, *ready*, *exit*, *deadline* and *term*. Eac
 the time that the kubelet profile specifies. If the profile sets ``gap``, then *ready*, *exit* and
 *term* are aligned to half seconds and run one at a time, so that pods always change in the same
 order. A terminating pod skips every transition except *term*.
+
+These transitions move a pod as a whole. If its containers have to wait or restart, a `PodRuntime`
+takes over, and *sync* replaces *ready* and *exit*.
 """
 
 from __future__ import annotations
 
+import asyncio
 import heapq
 import itertools
 import math
@@ -17,7 +21,7 @@ from contextlib import suppress
 from datetime import datetime
 from functools import lru_cache
 
-from kcm_lite.api.core import Pod, PodIP, PodStatus
+from kcm_lite.api.core import Container, Pod, PodIP, PodStatus
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import (
     Condition,
@@ -26,26 +30,36 @@ from kcm_lite.api.meta import (
     replace,
 )
 from kcm_lite.api.request import Request, WatchEvent
+from kcm_lite.api.scheduling.hostports import collide
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.eventloop import SECOND
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.nodes._binder import Binder
-from kcm_lite.sim.nodes._containers import ScheduledExit, scheduled_exits
+from kcm_lite.sim.nodes._config import ConfigSources, references
+from kcm_lite.sim.nodes._containers import (
+    KILLED,
+    ScheduledExit,
+    scheduled_exits,
+    stop_of,
+)
+from kcm_lite.sim.nodes._podevents import PodEvents
 from kcm_lite.sim.nodes._podstatus import (
     HOST_IPS,
     PodState,
     ended_state,
     finished_status,
     running_status,
+    runtime_status,
     started_status,
 )
-from kcm_lite.sim.nodes._probes import ready_delay
+from kcm_lite.sim.nodes._probes import probe_of, slowest_ready_time
+from kcm_lite.sim.nodes._runtime import SYNC_DELAY, Environment, PodRuntime, needs_runtime
 from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
-from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Profile, behaviour_of
+from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviour_of
 
 Due = tuple[int, int, int, int, str, PodState]
 """A scheduled pod transition. Among simultaneous transitions, the oldest pod's runs first.
@@ -101,8 +115,19 @@ class Agenda:
         return due
 
 
-KILLED = 137  # the exit code after SIGKILL
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
+_ENDS_POD = (
+    "exit ended a pod whose restartPolicy is Always, but a real kubelet restarts the container; "
+    "add version: 2 to the scenario to simulate that"
+)
+_IGNORES_GRACE = (
+    "terminationGrace exceeded a pod's grace period, but a real kubelet kills the pod when that "
+    "period ends; add version: 2 to the scenario to simulate that"
+)
+_PORT_TAKEN = (
+    "Pod was rejected: Predicate NodePorts failed: "
+    "node(s) didn't have free ports for the requested pod ports"
+)
 GRIDDED = frozenset({"ready", "exit", "term"})
 
 
@@ -118,6 +143,11 @@ class Kubelets:
         watch: The watch latency, in seconds.
         call: Seconds until a write is committed.
         heartbeat: The interval between node heartbeats, in seconds.
+
+    Attributes:
+        config: The ConfigMaps and Secrets that pods refer to.
+        events: Records the pods' events.
+        hints: A note for each behavior of format version 1 that was unrealistic in this run.
     """
 
     def __init__(
@@ -151,6 +181,12 @@ class Kubelets:
         self._last = -math.inf  # when the last gridded transition was due
         self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
         self._reporting: PodState | None = None  # the pod whose status is being written
+        self.config = ConfigSources(server, self._on_config)
+        self.events = PodEvents(server, clock, machines)
+        self.hints: dict[str, None] = {}
+        self._environment = Environment(clock, self.config, self.events._record, profile.version)
+        self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
+        self._syncs: dict[str, tuple[float, bool]] = {}  # by uid, the last `next_step` planned
 
     def on_pod(self, event: WatchEvent) -> None:
         """Handle a pod watch event and schedule the resulting transitions."""
@@ -166,6 +202,8 @@ class Kubelets:
             if seen is not None:
                 del self.pods[uid]
                 seen.gone = True
+                if seen.runtime is not None:
+                    self._forget_runtime(seen)
                 self.binder.forget(seen)
             return
         now = self.clock.time() + self._watch
@@ -179,17 +217,56 @@ class Kubelets:
         self.binder.follow(seen, before, now)
         if not seen.bound and spec.node_name:
             seen.bound = True
-            if not seen.behaviour.never_start and pod.status.phase == "Pending":
-                self._plan(now + seen.behaviour.start_after, "start", seen)
+            if pod.status.phase == "Pending":
+                if before is pod and seen.demands.ports and _has_port_conflict(seen):
+                    self._plan(now, "reject", seen)
+                elif not seen.behaviour.never_start:
+                    self._plan(now + seen.behaviour.start_after, "start", seen)
             if (deadline := pod.spec.active_deadline_seconds) is not None:
                 self._plan(now + deadline, "deadline", seen)
+        elif spec is not before.spec and seen.bound and not seen.done and spec != before.spec:
+            self._on_spec_change(seen, before, now)
         if seen.started is not None and not seen.done and is_pod_ready(pod) != seen.ready:
             self._plan(now + 1, "correct", seen)
-        if meta.deletion_timestamp is not None and not seen.deleting:
-            seen.deleting = True
+        if meta.deletion_timestamp is None:
+            return
+        shortened = meta.deletion_timestamp != before.metadata.deletion_timestamp
+        if not seen.deleting or (shortened and not seen.done):
+            again, seen.deleting = seen.deleting, True
             if pod.spec.node_name:
-                grace = 0.0 if is_pod_terminal(pod) else seen.behaviour.termination_grace
-                self._plan(now + grace, "term", seen)
+                seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(seen).after
+                if not again or seconds <= (meta.deletion_grace_period_seconds or 0):
+                    self._plan(now + seconds, "term", seen)
+
+    def _on_spec_change(self, seen: PodState, before: Pod, now: float) -> None:
+        """Apply a new deadline or image, and report the new generation."""
+        spec, old = seen.pod.spec, before.spec
+        deadline = spec.active_deadline_seconds
+        if deadline is not None and deadline != old.active_deadline_seconds:
+            start = seen.pod.status.start_time or self.clock.timestamp()
+            elapsed = (self.clock.timestamp() - start).total_seconds()
+            self._plan(now + max(deadline - elapsed, 0.0), "deadline", seen)
+        if seen.started is None and seen.runtime is None:
+            return
+        if (spec.containers, spec.init_containers) != (old.containers, old.init_containers):
+            self._runtime_of(seen, before).update(seen.pod)
+        self._plan(now, "sync", seen)
+
+    def _stop_of(self, seen: PodState) -> Exit:
+        """Return how the containers of a deleted pod stop."""
+        spec, behaviour = seen.pod.spec, seen.behaviour
+        running: Iterable[Container] = ()
+        if seen.runtime is not None:
+            running = [run.spec for run in seen.runtime.runs if run.state.running]
+            if not running:
+                return Exit(after=0.0, code=behaviour.termination_exit_code)
+        elif seen.started is not None:
+            running = (*spec.init_containers, *spec.containers)
+        grace = seen.pod.metadata.deletion_grace_period_seconds or 0
+        stop = stop_of(running, behaviour, grace, self.profile.version)
+        if stop.after > grace > 0:
+            self.hints[_IGNORES_GRACE] = None
+        return stop
 
     def _plan_binding(self, due: float, seen: PodState) -> None:
         self._plan(due, "bind", seen)
@@ -284,7 +361,7 @@ class Kubelets:
         for seen in list(self.pods.values()):
             if seen.pod.spec.node_name == node and seen.started is not None and not seen.done:
                 with suppress(NotFound, Conflict):
-                    self._report(seen, running_status(seen))
+                    self._report(seen, self._status(seen))
         for kind, seen in missed:
             if not seen.gone:
                 self._plan(now, kind, seen)
@@ -294,42 +371,72 @@ class Kubelets:
     def _bind(self, seen: PodState, due: float) -> None:
         self.binder.bind(seen, due)
 
+    def _reject(self, seen: PodState, due: float) -> None:
+        """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
+        seen.done = True
+        status = replace(seen.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
+        self.events._record(seen.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
+        self._report(seen, replace(status, start_time=self.clock.timestamp()))
+
     def _start(self, seen: PodState, due: float) -> None:
-        behaviour, now = seen.behaviour, self.clock.timestamp()
+        behaviour, now, spec = seen.behaviour, self.clock.timestamp(), seen.pod.spec
+        if seen.done:
+            return
+        refs = references(spec)
+        if needs_runtime(spec, behaviour, self.profile.version) or (
+            refs and self.config.problem(seen.pod.metadata.namespace, refs)
+        ):
+            seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
+            self._sync(seen, due)
+            return
         seen.started = seen.running_since = seen.ready_since = now
-        wait = ready_delay(seen.pod.spec, behaviour.ready_after)
-        seen.ready = wait == 0 and not behaviour.never_ready
-        host_ips = self.host_ips.get(seen.pod.spec.node_name, HOST_IPS)
-        self._report(seen, started_status(seen, now, host_ips))
-        if not seen.ready and not behaviour.never_ready:
+        wait = _ready_delay(seen)
+        seen.ready = wait == 0
+        self._report(seen, started_status(seen, now, self._host_ips(seen)))
+        if 0 < wait < math.inf:
             self._plan(due + wait, "ready", seen)
-        if behaviour.exit or behaviour.exits:
-            seen.endings = scheduled_exits(seen.pod.spec, behaviour, due)
-            for ending in seen.endings:
+        if endings := scheduled_exits(spec, behaviour, due):
+            seen.endings = endings
+            for ending in endings:
                 self._plan(ending.due, "exit", seen)
 
+    def _host_ips(self, seen: PodState) -> tuple[PodIP, ...]:
+        return self.host_ips.get(seen.pod.spec.node_name, HOST_IPS)
+
+    def _status(self, seen: PodState) -> PodStatus:
+        """Return the current status of a pod that has started and not finished."""
+        if seen.runtime is None:
+            return running_status(seen)
+        return runtime_status(seen, self.clock.timestamp(), self._host_ips(seen))
+
     def _ready(self, seen: PodState, due: float) -> None:
-        if seen.done or seen.started is None:
-            return
-        self._set_ready(seen, True)
+        if not seen.done and seen.started is not None and seen.runtime is None:
+            self._set_ready(seen, True)
 
     def _correct(self, seen: PodState, due: float) -> None:
         """Restore a pod's status after another client changed it, as a real kubelet does."""
         if not seen.done and is_pod_ready(seen.pod) != seen.ready:
-            self._report(seen, running_status(seen))
+            self._report(seen, self._status(seen))
 
     def _set_ready(self, seen: PodState, ready: bool) -> None:
+        if seen.runtime is not None:
+            for run in seen.runtime.main:
+                run.ready = ready and run.state.running is not None
+            self._report_runtime(seen)
+            return
         if seen.ready != ready:
             seen.ready, seen.ready_since = ready, self.clock.timestamp()
         self._report(seen, running_status(seen))
 
     def _exit(self, seen: PodState, due: float) -> None:
         """Exit the containers that are due. The pod finishes when its last container exits."""
-        if seen.done:
+        if seen.done or seen.runtime is not None:
             return
         behaviour, spec = seen.behaviour, seen.pod.spec
         ending, *seen.endings = seen.endings
         code, alone = ending.exit.code, len(ending.names) < len(spec.containers)
+        if spec.restart_policy == "Always":
+            self.hints[_ENDS_POD] = None
         if code and spec.restart_policy == "OnFailure":
             restarts = seen.restarted.get(ending.names[0], 0) if alone else seen.restarts
             if restarts < behaviour.restarts or behaviour.restarts < 0:
@@ -365,10 +472,89 @@ class Kubelets:
             seen.restarts += 1
             seen.started = self.clock.timestamp()
             self._set_ready(seen, False)
-            if not seen.behaviour.never_ready:
-                wait = ready_delay(seen.pod.spec, seen.behaviour.ready_after)
+            if (wait := _ready_delay(seen)) < math.inf:
                 self._plan(due + wait, "ready", seen)
         self._plan(again.due, "exit", seen)
+
+    # ---- pods whose containers run individually
+
+    def _sync(self, seen: PodState, due: float) -> None:
+        """Run the container steps that are due, report the result and plan the next sync."""
+        runtime, uid = seen.runtime, seen.pod.metadata.uid
+        if seen.done:
+            return
+        if runtime is None:
+            self._report(seen, running_status(seen))
+            return
+        runtime.pod = seen.pod
+        runtime.advance(due)
+        if (code := runtime.exit_code) is not None:
+            if seen.pod.spec.restart_policy == "Always" and self.profile.version == 1:
+                self.hints[_ENDS_POD] = None
+            runtime.stop(0)  # only sidecars can still be running
+            self.finish(seen, code, conditions=runtime.conditions)
+            return
+        if runtime.blocked:
+            self._blocked[uid] = seen
+        step = when, steady = runtime.next_step()
+        if step != self._syncs.get(uid) and when < math.inf:
+            if steady:
+                self._sync_in_background(seen, when)
+            else:
+                self._plan(when, "sync", seen)
+        self._syncs[uid] = step
+        self._report_runtime(seen)
+
+    def _sync_in_background(self, seen: PodState, when: float) -> None:
+        """Plan a sync that does not keep the simulation from settling."""
+        timer = self.clock.sleep(max(when - self.clock.time(), 0.0), background=True)
+        asyncio.ensure_future(timer).add_done_callback(lambda _: self._plan(when, "sync", seen))
+
+    def _report_runtime(self, seen: PodState) -> None:
+        status = self._status(seen)
+        if seen.started is None and status.phase == "Running":
+            seen.started = seen.running_since = self.clock.timestamp()
+        seen.ready = is_pod_ready(replace(seen.pod, status=status))
+        if status != seen.pod.status:
+            self._report(seen, status)
+
+    def _runtime_of(self, seen: PodState, pod: Pod) -> PodRuntime:
+        """Return a started pod's runtime. If it has none, create one that continues ``pod``."""
+        if seen.runtime is None:
+            assert seen.started is not None
+            seen.runtime = runtime = PodRuntime(pod, seen.behaviour, self._environment)
+            for run in runtime.main:
+                run.restarts = seen.restarts + seen.restarted.get(run.spec.name, 0)
+            runtime.resume(seen.started, ready=seen.ready, ended=dict(seen.ended))
+        return seen.runtime
+
+    def _forget_runtime(self, seen: PodState) -> None:
+        self._blocked.pop(seen.pod.metadata.uid, None)
+        self._syncs.pop(seen.pod.metadata.uid, None)
+
+    def _on_config(self, namespace: str) -> None:
+        """Retry the blocked pods of a namespace in which a ConfigMap or Secret has changed."""
+        for uid, seen in list(self._blocked.items()):
+            if seen.pod.metadata.namespace == namespace and seen.runtime is not None:
+                del self._blocked[uid]
+                seen.runtime.retry_config()
+                self._plan(self.clock.time() + SYNC_DELAY, "sync", seen)
+
+    def _fail_probe(self, seen: PodState, kind: str, seconds: float) -> bool:
+        """Make a running pod's liveness or readiness probes fail. Return False if it has none."""
+        containers = (*seen.pod.spec.init_containers, *seen.pod.spec.containers)
+        if seen.started is None or seen.done or not any(probe_of(c, kind) for c in containers):
+            return False
+        self._runtime_of(seen, seen.pod).fail_probe(kind, seconds)
+        self._plan(self.clock.time(), "sync", seen)
+        return True
+
+    def _is_busy(self) -> bool:
+        """Return whether a container is about to fail or recover, even if its pod is ready."""
+        pending = (uid for uid, (when, steady) in self._syncs.items() if not steady)
+        return any(not self.pods[uid].deleting for uid in pending)
+
+    # ---- termination
 
     def _deadline(self, seen: PodState, due: float) -> None:
         """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
@@ -381,7 +567,7 @@ class Kubelets:
         if is_pod_terminal(seen.pod) or seen.done:
             self._remove(seen, due)
         else:
-            self.finish(seen, seen.behaviour.termination_exit_code)
+            self.finish(seen, self._stop_of(seen).code)
             self._plan(due + 2 * self._call, "remove", seen)
 
     def _remove(self, seen: PodState, due: float) -> None:
@@ -406,7 +592,14 @@ class Kubelets:
         if seen.ready or seen.ready_since is None:
             seen.ready, seen.ready_since = False, now
         seen.done = True
-        status = finished_status(seen, code, now, conditions)
+        if seen.runtime is None:
+            status = finished_status(seen, code, now, conditions)
+        else:
+            self._forget_runtime(seen)
+            seen.runtime.stop(code)
+            status = runtime_status(seen, now, self._host_ips(seen), code)
+            added = (replace(c, last_transition_time=now) for c in conditions)
+            status = replace(status, conditions=(*status.conditions, *added))
         self._report(seen, replace(status, reason=reason, message=message) if reason else status)
 
     def set_phase(self, seen: PodState, phase: str, *, reason: str = "") -> None:
@@ -445,6 +638,20 @@ def _to_nanoseconds(seconds: float) -> float:
     return round(seconds * SECOND) / SECOND
 
 
+def _ready_delay(seen: PodState) -> float:
+    """Return the seconds until a pod that has just started is ready, which can be infinite."""
+    behaviour = seen.behaviour
+    if behaviour.never_ready:
+        return math.inf
+    containers = seen.pod.spec.containers
+    return slowest_ready_time(containers, behaviour.ready_after, behaviour.bare_ready_after)
+
+
+def _has_port_conflict(seen: PodState) -> bool:
+    pods = seen.place.pods.values() if seen.place else ()
+    return any(collide(seen.demands.ports, p.demands.ports) for p in pods if p is not seen)
+
+
 def is_able(seen: PodState, kind: str) -> bool:
     """Return whether a transition still applies to a pod that may have been deleted."""
     return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
@@ -452,7 +659,9 @@ def is_able(seen: PodState, kind: str) -> bool:
 
 TRANSITIONS = {
     "bind": Kubelets._bind,
+    "reject": Kubelets._reject,
     "start": Kubelets._start,
+    "sync": Kubelets._sync,
     "ready": Kubelets._ready,
     "correct": Kubelets._correct,
     "exit": Kubelets._exit,

@@ -4,13 +4,15 @@ A scenario defines each metric over time under ``load``::
 
     load:
     - {target: deployment/web, metric: cpu, total: {0: 500m, 5m: 4, 10m: 500m}}
+    - {target: deployment/web, metric: memory, perPod: 300Mi}
     - {target: deployment/web, metric: requests, total: 300}   # a custom pod metric
     - {object: ingress/shop, metric: hits, total: 900}         # an object metric
     - {metric: queue_length, total: {0: 0, 60: 500}}           # an external metric
 
 Values are interpolated linearly, and are constant before the first point and after the last. The
 target's ready pods share the total equally, up to their resource limits, so scaling up reduces the
-load per pod. See `Load` for the optional keys.
+load per pod. Scaling up does not reduce ``perPod``, whose times count from each container's start.
+See `Load` for the optional keys.
 """
 
 from __future__ import annotations
@@ -59,6 +61,7 @@ class Load(Struct, frozen=True, kw_only=True):
         container: The container that handles the load. Defaults to the first one.
         unmeasured: The number of pods, newest first, that report no metrics.
         namespace: The namespace in which the metric exists. Defaults to all namespaces.
+        per_pod: Like ``total``, but used by each running pod, by the time since it started.
     """
 
     metric: str
@@ -68,14 +71,21 @@ class Load(Struct, frozen=True, kw_only=True):
     container: str = ""
     unmeasured: int = 0
     namespace: str = ""
+    per_pod: tuple[tuple[float, int], ...] = ()
 
     def at(self, t: float) -> int:
-        """Return the value at time ``t``, in milli-units."""
-        i = bisect_right(self.total, t, key=lambda point: point[0])
-        if i in (0, len(self.total)):
-            return self.total[max(i - 1, 0)][1]
-        (t0, a), (t1, b) = self.total[i - 1 : i + 1]
-        return round(a + (b - a) * (t - t0) / (t1 - t0))
+        """Return the total at time ``t``, in milli-units."""
+        return _interpolate(self.total, t)
+
+
+def _interpolate(points: Sequence[tuple[float, int]], t: float) -> int:
+    if not points:
+        return 0
+    i = bisect_right(points, t, key=lambda point: point[0])
+    if i in (0, len(points)):
+        return points[max(i - 1, 0)][1]
+    (t0, a), (t1, b) = points[i - 1 : i + 1]
+    return round(a + (b - a) * (t - t0) / (t1 - t0))
 
 
 # --- reading ------------------------------------------------------------------------------------
@@ -131,13 +141,14 @@ ITEM = record(
     {
         "metric": string,
         "total": curve,
+        "perPod": curve,
         "target": target,
         "object": reference,
         "container": string,
         "unmeasured": integer(0),
         "namespace": string,
     },
-    required=("metric", "total"),
+    required=("metric",),
 )
 
 
@@ -157,8 +168,13 @@ def check_load(value: Any, path: str, problems: list[Problem]) -> tuple[Load, ..
             problems.append(Problem(where, text))
         if raw.get("metric") in RESOURCES and "target" not in raw:
             problems.append(Problem(where, f'"{raw["metric"]}" needs a target workload'))
+        if "perPod" in raw and "target" not in raw:
+            problems.append(Problem(where, "perPod needs a target workload"))
+        if isinstance(item, Mapping) and not {"total", "perPod"} & item.keys():
+            text = "the required key is missing; set total, perPod or both"
+            problems.append(Problem(f"{where}.total", text))
         if len(problems) == before:
-            out.append(Load(**raw))
+            out.append(Load(total=raw.pop("total", ()), per_pod=raw.pop("perPod", ()), **raw))
     return tuple(out)
 
 
@@ -256,12 +272,25 @@ class SimulatedMetrics(MetricsClient):
         pods = [p for p in every if selector.matches(p.metadata.labels)]
         running = [p for p in pods if p.status.phase == "Running"]
         running.sort(key=lambda p: (p.metadata.creation_timestamp, p.metadata.name))
-        serving = [p for p in running if is_pod_ready(p) and p.metadata.deletion_timestamp is None]
+        serving = [pod for pod in running if _is_serving(pod)]
         share = load.at(self.clock.time()) // max(len(serving), 1)
         known = running[: max(len(running) - load.unmeasured, 0)]
         for pod in known:
-            used = share if pod in serving else 0
+            used = share if _is_serving(pod) else 0
+            if load.per_pod and (start := _start_of(pod, load.container)):
+                used += _interpolate(load.per_pod, (self.clock.now() - start).total_seconds())
             yield pod, min(used, _limit(pod, load.metric, used))
+
+
+def _is_serving(pod: Pod) -> bool:
+    return is_pod_ready(pod) and pod.metadata.deletion_timestamp is None
+
+
+def _start_of(pod: Pod, container: str) -> datetime | None:
+    """Return when a container, by default the first, last started; None if it is not running."""
+    name = container or pod.spec.containers[0].name
+    states = (status.state for status in pod.status.container_statuses if status.name == name)
+    return next((state.running.started_at for state in states if state.running), None)
 
 
 def _is_measured(pod: Pod, at: datetime) -> bool:

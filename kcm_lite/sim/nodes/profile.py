@@ -34,8 +34,8 @@ from kcm_lite.sim.input.check import (
     string,
     strings,
 )
-from kcm_lite.sim.nodes._probes import fatal_probe
 
+_VERSION = 2  # of the scenario format
 EXIT_AFTER = "exit.after"  # the one range that is inside another key
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"
 
@@ -49,7 +49,13 @@ class Exit(Struct, frozen=True, kw_only=True):
 
 
 class Behaviour(Struct, frozen=True, kw_only=True):
-    """The effective kubelet settings for one pod."""
+    """The effective kubelet settings for one pod.
+
+    Attributes:
+        never_pull: Whether no image can be pulled, or the containers whose image cannot.
+        default_exit: Applies to containers that have neither ``exit`` nor a trivial command.
+        implicit_probe: Whether ``ready_after`` also delays a container that has no probe at all.
+    """
 
     schedule_after: float = 0.0
     never_schedule: bool = False
@@ -64,6 +70,14 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     initial_restart_count: int = 0
     termination_grace: float = 1.0
     termination_exit_code: int = 143
+    never_pull: bool | tuple[str, ...] = False
+    default_exit: Exit | None = None
+    implicit_probe: bool = True
+
+    @property
+    def bare_ready_after(self) -> float:
+        """Seconds until a running container without any probe is ready."""
+        return self.ready_after if self.implicit_probe else 0.0
 
 
 class Match(Struct, frozen=True, kw_only=True):
@@ -116,8 +130,6 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
         if part is None or chance.wins(place, part):
             out = replace(out, **override.changes)
             out = _drawn(out, override.ranges, place, chance)
-    if fatal_probe(pod.spec, out.ready_after):
-        out = replace(out, never_ready=True)
     return out
 
 
@@ -196,12 +208,18 @@ def exits(value: Any, path: str, problems: list[Problem]) -> dict[str, Exit | No
     return out
 
 
+def _never_pull(value: Any, path: str, problems: list[Problem]) -> Any:
+    """Parse true, false or a list of container names."""
+    return (list_of(string) if isinstance(value, list) else boolean)(value, path, problems)
+
+
 KEYS: dict[str, Check] = {
     "scheduleAfter": span,
     "neverSchedule": boolean,
     "node": optional(integer(1)),
     "startAfter": span,
     "neverStart": boolean,
+    "neverPull": _never_pull,
     "readyAfter": span,
     "neverReady": boolean,
     "exit": optional(EXIT),
@@ -259,14 +277,20 @@ def _override(raw: dict[str, Any]) -> Override:
 def parse_profile(value: Mapping[str, Any] | None) -> Profile:
     """Return the profile that a mapping describes.
 
+    The mapping has the keys of a scenario's ``kubelet`` section, and optionally its ``version``.
+
     Raises:
         BadInput: The profile has unknown keys or invalid values. The error lists them all.
     """
     problems: list[Problem] = []
+    version = 1
+    if isinstance(value, Mapping) and "version" in value:
+        value = dict(value)
+        version = integer(1, _VERSION)(value.pop("version"), "profile.version", problems)
     profile = check_profile(value, "profile", problems)
     if problems:
         raise BadInput(problems)
-    return profile
+    return replace(profile, version=version)
 
 
 def _changes(raw: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Range]]:
