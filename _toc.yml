@@ -11,6 +11,7 @@ parts:
     chapters:
       - file: book/guide_simulate
       - file: book/guide_scenarios
+      - file: book/guide_pods
       - file: book/guide_faults
       - file: book/guide_serve
       - file: book/guide_pytest

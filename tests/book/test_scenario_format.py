@@ -199,7 +199,7 @@ def test_both_reject_unknown_keys_and_wrong_types(name):
             if OPAQUE.intersection(path):
                 continue
             mutations = [[[]], "x" if isinstance(value, bool) else True]
-            if path[-1:] == ("always",):
+            if path[-1:] in (("always",), ("neverPull",)):
                 mutations.remove(True)
             if isinstance(value, dict):
                 mutations.append(value | {"unknownKey": [[]]})

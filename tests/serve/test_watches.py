@@ -46,6 +46,7 @@ def test_idle_watches_get_bookmarks_only_and_end_with_their_clients(
 
     async def gather(transport: HttpTransport) -> None:
         table = begun[0].server.store.tables[ConfigMap]
+        internal = table.watchers
         crowd = [
             await transport.open(
                 Call(
@@ -56,7 +57,7 @@ def test_idle_watches_get_bookmarks_only_and_end_with_their_clients(
             )
             for n in range(CROWD)
         ]
-        assert len(table.watchers) == CROWD
+        assert len(table.watchers) == len(internal) + CROWD
         client = Client(transport, RealClock(), agent="user", qps=0)
         made = await client.create(ConfigMap(metadata=ObjectMeta(name="a", namespace="default")))
         for watch in crowd[::2]:
@@ -69,7 +70,7 @@ def test_idle_watches_get_bookmarks_only_and_end_with_their_clients(
         for watch in crowd:
             watch.close()
         async with asyncio.timeout(20):
-            while table.watchers:
+            while table.watchers != internal:
                 await asyncio.sleep(0.01)
 
     async def main() -> None:
