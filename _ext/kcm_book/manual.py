@@ -28,7 +28,7 @@ from kcm_book.scenario_format import Key, Section
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import own_flag_help
 from kcm_lite.cli._simulate import simulate
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.sim._analysis.results import as_json
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.cluster import Cluster
@@ -96,7 +96,7 @@ def own_manager_flags() -> Iterator[str]:
 
 def manager_flags() -> Iterator[str]:
     """List the kube-controller-manager flags, grouped as in the help."""
-    lines = parse_command(["--help"], now=START, columns=sys.maxsize).lines
+    lines = answer(["--help"], now=START, columns=sys.maxsize).lines
     for title, flag, text in re.findall(r"^(\S.*):$|^ +(-.*)\n +(.*)", "\n".join(lines), re.M):
         yield f"#### {title}" if title else _entry(f"`{flag}`", _prose(text))
 

@@ -22,7 +22,7 @@ from kcm_lite.cli._terminal import (
     print_error,
     print_line,
 )
-from kcm_lite.manager.command import ParsedCommand, parse_command
+from kcm_lite.manager.command import ParsedCommand, answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.flags import FlagError, flags_of
@@ -177,7 +177,7 @@ def command(
     own, said = OwnFlags(), ParsedCommand()
     usage = _usage(columns)
     try:
-        said = parse_command(words, now=now, columns=columns, usage=usage, more=flags_of(own))
+        said = answer(words, now=now, columns=columns, usage=usage, more=flags_of(own))
         if said.config is None:
             return list(said.lines), True
         if remote is not None and said.config.config.client.host and not own.cluster:

@@ -28,7 +28,7 @@ class ParsedCommand:
     config: CompletedConfig | None = None
 
 
-def parse_command(
+def answer(
     args: Sequence[str],
     *,
     now: datetime,

@@ -11,7 +11,7 @@ import pytest
 from kcm_lite.api.core import ConfigMap, Namespace
 from kcm_lite.controllers.rootcacertpublisher import AGENT, ANNOTATION, DESCRIPTION, NAME
 from kcm_lite.manager._pki import self_signed
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.sim.cluster import Cluster
@@ -28,7 +28,7 @@ def certificate() -> str:
 
 def managed(cluster: Cluster, *flags: str) -> ManagerContext:
     """Run a manager in a cluster."""
-    config = parse_command(["--secure-port=0", *flags], now=NOW).config
+    config = answer(["--secure-port=0", *flags], now=NOW).config
     assert config is not None
     context = new_context(
         config, cluster.transport, cluster.clock, rng=random.Random(0), trace=cluster.trace

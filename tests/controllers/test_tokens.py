@@ -33,7 +33,7 @@ from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.controllers.serviceaccounttoken import ACCOUNT, ACCOUNT_UID, AGENT, TYPE
 from kcm_lite.manager._pki import self_signed
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.remote.manager import accounts_of
@@ -72,7 +72,7 @@ def key_file(rsa_key: rsa.RSAPrivateKey, tmp_path: Path) -> Path:
 
 def managed(cluster: Cluster, *flags: str) -> ManagerContext:
     """Run a manager in a cluster; a minus alone leaves only the token controller."""
-    config = parse_command(["--secure-port=0", "--controllers=-job", *flags], now=NOW).config
+    config = answer(["--secure-port=0", "--controllers=-job", *flags], now=NOW).config
     assert config is not None
     context = new_context(
         config, cluster.transport, cluster.clock, rng=random.Random(0), trace=cluster.trace
@@ -422,7 +422,7 @@ def test_without_the_library_the_error_says_what_to_install(key_file: Path) -> N
 def test_it_works_with_the_managers_own_rights() -> None:
     """The others may log in with its tokens."""
     words = ["--secure-port=0", "--use-service-account-credentials"]
-    config = parse_command(words, now=NOW).config
+    config = answer(words, now=NOW).config
     assert config is not None
     found = accounts_of(config)
     assert AGENT not in found and found["deployment-controller"] == "deployment-controller"

@@ -14,7 +14,7 @@ from cryptography import x509
 
 from kcm_lite.cli import main
 from kcm_lite.manager.checks import validate
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import Config, complete, new_config
 from kcm_lite.manager.files import DEFAULT_MIGRATION
 from kcm_lite.manager.flags import FlagError, flags_of, parse
@@ -292,14 +292,14 @@ def test_the_certificate_comes_before_the_kubeconfig() -> None:
 def test_files_of_those_who_ask_must_be_readable(tmp_path: Path, flag: str, text: str) -> None:
     stat = "stat" if text else "open"
     with pytest.raises(InvalidOptions) as caught:
-        parse_command(["--secure-port=10257", f"--{flag}=/nowhere"], now=NOW)
+        answer(["--secure-port=10257", f"--{flag}=/nowhere"], now=NOW)
     (problem,) = caught.value.problems
     assert str(problem) == f"--{flag}=/nowhere: {text}{stat} /nowhere: no such file or directory"
-    assert parse_command(["--secure-port=0", f"--{flag}=/nowhere"], now=NOW).config is not None
+    assert answer(["--secure-port=0", f"--{flag}=/nowhere"], now=NOW).config is not None
     empty = tmp_path / "empty"
     empty.touch()
     with pytest.raises(InvalidOptions, match=r"file is empty|missing content for CA"):
-        parse_command(["--secure-port=10257", f"--{flag}={empty}"], now=NOW)
+        answer(["--secure-port=10257", f"--{flag}={empty}"], now=NOW)
 
 
 def test_durations_of_the_election_come_last() -> None:
@@ -563,14 +563,14 @@ def test_durations_of_the_election(spans: tuple[str, ...], message: str | None) 
 
 
 def test_help_and_version_come_before_the_rest() -> None:
-    lines = parse_command(["--help", "x", "--controllers=no"], now=NOW, usage=["usage"]).lines
+    lines = answer(["--help", "x", "--controllers=no"], now=NOW, usage=["usage"]).lines
     assert lines[0] == "usage" and "Generic flags:" in lines
-    assert parse_command(["--version", "--controllers=no"], now=NOW).lines == ["Kubernetes v1.36"]
-    assert parse_command(["--version=v1.2.3"], now=NOW).lines == ["Kubernetes v1.2.3"]
+    assert answer(["--version", "--controllers=no"], now=NOW).lines == ["Kubernetes v1.36"]
+    assert answer(["--version=v1.2.3"], now=NOW).lines == ["Kubernetes v1.2.3"]
     with pytest.raises(FlagError):
-        parse_command(["--help", "--nope"], now=NOW)
+        answer(["--help", "--nope"], now=NOW)
     with pytest.raises(InvalidOptions):
-        parse_command(["--version", "--feature-gates=NoSuch=true"], now=NOW)
+        answer(["--version", "--feature-gates=NoSuch=true"], now=NOW)
 
 
 @pytest.mark.parametrize(
@@ -590,18 +590,18 @@ def test_help_and_version_come_before_the_rest() -> None:
 )  # fmt: skip
 def test_logs_are_looked_at_before_options(args: list[str], message: str) -> None:
     with pytest.raises(InvalidOptions) as caught:
-        parse_command(["--secure-port=0", *args], now=NOW)
+        answer(["--secure-port=0", *args], now=NOW)
     assert str(caught.value) == message
 
 
 def test_logs_with_their_gate() -> None:
     args = ["--feature-gates=LoggingAlphaOptions=true", "--log-text-split-stream"]
-    assert parse_command(["--secure-port=0", *args], now=NOW).config is not None
+    assert answer(["--secure-port=0", *args], now=NOW).config is not None
 
 
 def test_a_problem_names_flag_and_value_as_they_were_typed() -> None:
     with pytest.raises(InvalidOptions) as caught:
-        parse_command(["--controllers=jobb", "--controllers=ttl"], now=NOW)
+        answer(["--controllers=jobb", "--controllers=ttl"], now=NOW)
     assert str(caught.value.problems[0]) == (
         '--controllers=jobb,ttl: "jobb" is not in the list of known controllers (did you mean job?)'
     )

@@ -14,7 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import VirtualClock
-from kcm_lite.manager.command import parse_command as command
+from kcm_lite.manager.command import answer as command
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, Response, Server, handle_get
 

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from kcm_lite.controllers import context as controllers_context
 from kcm_lite.controllers.context import CONTROLLERS, RELEASE_1_22, TODAY, Gates
 from kcm_lite.manager._pki import self_signed
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates, known_gates
 from kcm_lite.manager.registry import (
     KNOWN_NAMES,
@@ -144,9 +144,7 @@ def managed(bare_cluster: Cluster) -> Managed:
     """What a command line's controllers are built from in that cluster."""
 
     def manage(*args: str, seed: int = 0) -> ManagerContext:
-        completed = parse_command(
-            ["--secure-port=0", *args], now=datetime(2026, 1, 1, tzinfo=UTC)
-        ).config
+        completed = answer(["--secure-port=0", *args], now=datetime(2026, 1, 1, tzinfo=UTC)).config
         assert completed is not None
         rng = random.Random(seed)
         return new_context(

@@ -13,7 +13,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers import context as controllers_context
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.leading import RELEASE_ON_EXIT
 from kcm_lite.manager.registry import ControllerDescriptor, new_controller_descriptors
 from kcm_lite.manager.start import (
@@ -42,7 +42,7 @@ def managed(bare_cluster: Cluster) -> Managed:
     """What a command line's controllers are built from in that cluster."""
 
     def manage(*args: str, seed: int = 0, clock: Any = None) -> ManagerContext:
-        completed = parse_command(["--secure-port=0", *args], now=bare_cluster.clock.now()).config
+        completed = answer(["--secure-port=0", *args], now=bare_cluster.clock.now()).config
         assert completed is not None
         clock, rng = clock or bare_cluster.clock, random.Random(seed)
         return new_context(

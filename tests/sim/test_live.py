@@ -162,13 +162,13 @@ def test_a_lost_lease_ends_the_process_with_1(tmp_path: Path) -> None:
 def test_no_thread_is_left(cluster: str) -> None:
     from datetime import UTC, datetime
 
-    from kcm_lite.manager.command import parse_command
+    from kcm_lite.manager.command import answer
     from kcm_lite.sim._loader.inputs import Options, read_input
     from kcm_lite.sim.manager.realtime import live
 
     before = signal.getsignal(signal.SIGTERM)
     flags = [f"--secure-port={free_port()}", "--leader-elect=false"]
-    config = parse_command(flags, now=datetime.now(UTC)).config
+    config = answer(flags, now=datetime.now(UTC)).config
     assert config is not None
     said: list[str] = []
     scenario = read_input(Options((cluster,), until=0.2))

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from kcm_lite.manager.checks import validate
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates, known_gates, text_of
 from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.groups import SECTIONS
@@ -140,7 +140,7 @@ def _stages(args: list[str]) -> dict[str, Any]:
 def _command(args: list[str]) -> dict[str, Any]:
     """What the command says before it runs; recorded without a port, so that needs no file."""
     try:
-        parse_command(["--secure-port=0", *args], now=NOW)
+        answer(["--secure-port=0", *args], now=NOW)
     except (FlagError, InvalidOptions) as error:
         return {"exit_code": 1, "message": str(error)}
     return {"exit_code": None, "message": None}

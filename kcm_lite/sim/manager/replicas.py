@@ -18,7 +18,7 @@ from dataclasses import dataclass
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.client.leaderelection import check_durations, new_identity
-from kcm_lite.manager.command import parse_command
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.leading import Manager, start, terminate
 from kcm_lite.sim.cluster import Cluster
@@ -45,7 +45,7 @@ def manager_config(
         ValueError: The durations are inconsistent.
     """
     check_durations(lease_duration, renew_deadline, retry_period)
-    said = parse_command(
+    said = answer(
         [
             "--secure-port=0",
             f"--leader-elect-lease-duration={lease_duration}s",
