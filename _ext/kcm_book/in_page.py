@@ -15,28 +15,32 @@ from typing import Any
 from kcm_lite.api.yaml import ManifestError
 from kcm_lite.cli._parser import parser
 from kcm_lite.cli._simulate import options_of, simulate
-from kcm_lite.sim._analysis.results import diagnostics, notes, verdicts
+from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.results import findings, notes, verdicts
 from kcm_lite.sim._loader.inputs import read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.viz.pictures import pictures
 
-FILE = "manifest.yaml"
+FILE, AFTER = "manifest.yaml", "after.yaml"
 MOST_LINES = 2000
 
 
-def answer(manifest: str, options: str, more: str = "") -> str:
+def answer(manifest: str, options: str, more: str = "", after: str = "") -> str:
     """Return what became of a manifest, as JSON.
 
     Args:
         manifest: What the reader pasted.
         options: A JSON list of words, as after ``kcm-lite simulate FILE``.
         more: Further ones in one line, as in a shell.
+        after: The manifests to apply once the first ones have settled, if any.
     """
     Path(FILE).write_text(manifest, encoding="utf-8")
+    upgrade = [f"--apply={AFTER}"] if after.strip() else []
+    Path(AFTER).write_text(after, encoding="utf-8")
     try:
-        words = [FILE, *json.loads(options), *shlex.split(more)]
+        words = [FILE, *upgrade, *json.loads(options), *shlex.split(more)]
     except ValueError as error:  # a quotation mark that is never closed
         return json.dumps({"problems": [f"More options: {error}"]})
     said = io.StringIO()
@@ -60,9 +64,10 @@ def _answer(arguments: Any) -> dict[str, Any]:
     found = verdicts(run)
     lines = timeline(run.cluster.trace)
     return {
+        "changes": [[change.line, *change.facts] for change in changes_of(run.cluster)],
         "verdicts": [[answer.line, *answer.facts] for answer in found],
         "notes": [
-            *diagnostics(run.cluster, found),
+            *findings(run, found),
             *(line for part in notes(run) for line in part),
         ],
         "pictures": [picture._asdict() for picture in pictures(run)],

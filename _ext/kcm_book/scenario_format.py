@@ -326,6 +326,18 @@ def _section(name: str, record: Record, docs: Mapping[str, Any]) -> Section:
 # ---- the schema
 
 
+_EFFECT = {"required": ["effect"]}
+_REMOVES = {"required": ["remove"], "properties": {"remove": {"const": True}}}
+_CONDITIONAL_KEYS: dict[str, Schema] = {
+    "apply": {"oneOf": [{"required": ["object"]}, {"required": ["files"]}]},
+    "addNode": {"allOf": [{"properties": {"taints": {"items": _EFFECT}}}]},
+    "taintNode": {
+        "anyOf": [_REMOVES, {"properties": {"taints": {"items": {"anyOf": [_EFFECT, _REMOVES]}}}}]
+    },
+}
+"""The keys of actions that `check_action` requires depending on other keys."""
+
+
 def _definition(section: Section, **tag: str) -> Schema:
     properties: Schema = {key: {"const": value} for key, value in tag.items()}
     for key in section.keys:
@@ -334,7 +346,8 @@ def _definition(section: Section, **tag: str) -> Schema:
         default = {} if key.default is None else {"default": key.default}
         properties[key.name] = {"description": key.description, **value, **default}
     required = [key.name for key in section.keys if key.required]
-    return {"description": section.description, **_object(properties, required)}
+    rules = _CONDITIONAL_KEYS.get(tag.get("do", ""), {})
+    return {"description": section.description, **_object(properties, required), **rules}
 
 
 def _tagged_union(tag: str, variants: Mapping[str, Section]) -> Schema:

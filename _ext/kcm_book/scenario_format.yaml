@@ -105,6 +105,9 @@ taintChange:
   text: A taint in a `taintNode` or `addNode` action.
   shares: [taint]
   keys:
+    effect: >-
+      The effect on pods that do not tolerate the taint. Required to add a taint. If you omit it
+      when you remove a taint, all taints with the key are removed.
     remove: Remove this taint instead of adding it. Only `taintNode` uses this key.
   defaults: {remove: false}
 
@@ -321,10 +324,15 @@ action.create:
         metadata: {name: settings}
 
 action.apply:
-  text: Creates or updates an object, like `kubectl apply`.
+  text: >-
+    Creates or updates objects, like `kubectl apply`. Set either `object` or `files`.
   shares: [timing]
   keys:
     object: The manifest, of any kind.
+    files: >-
+      Files or directories of manifests, relative to the scenario file. Namespaces and CRDs are
+      applied first, and a rejected object does not stop the others. Helm test hooks are skipped,
+      and placeholders such as `$NS` are not replaced.
   example: |
     actions:
     - at: 10
@@ -704,6 +712,27 @@ action.drain:
       force: true
       gracePeriodSeconds: 10
       timeout: 30s
+
+action.upgradeNodes:
+  text: >-
+    Upgrades the nodes one at a time. Each node is drained as by the `drain` action, goes down,
+    comes back and is uncordoned. A drain that fails or times out stops the upgrade and leaves its
+    node cordoned. Later actions do not wait for the upgrade to finish.
+  shares: [timing]
+  keys:
+    nodes: The numbers or names of the nodes, in order. Defaults to all nodes.
+    downtime: How long each node is down.
+    force: Also evict pods that have no controller. Otherwise, such a pod stops the upgrade.
+    gracePeriodSeconds: Overrides the termination grace period of the pods.
+    timeout: How long to wait for each drain, or 0 to wait forever.
+  defaults: {downtime: 60, force: false, timeout: 3600}
+  example: |
+    actions:
+    - at: 10
+      do: upgradeNodes
+      nodes: [1, 2]
+      downtime: 5s
+      timeout: 5m
 
 action.restartManager:
   text: >-

@@ -31,8 +31,11 @@ Run "kcm-lite COMMAND --help" for more information about a command.
 
 SIMULATE_EPILOG = """\
 examples:
-  # Simulate a manifest for one minute
+  # Simulate a manifest until its workloads settle
   kcm-lite simulate web.yaml
+
+  # Simulate an upgrade, and fail if it hangs, is rejected or causes an outage
+  kcm-lite simulate old/ --apply new/ --fail-on any
 
   # Simulate all manifests in a directory
   kcm-lite simulate k8s/ --until 5m --nodes 10
@@ -49,6 +52,9 @@ examples:
   # Simulate a node failure after 30 seconds
   kcm-lite simulate web.yaml --do "nodeDeath, node: 1" --until 10m
 
+  # Upgrade the nodes one at a time
+  kcm-lite simulate k8s/ --do "upgradeNodes, downtime: 2m"
+
   # Run a Job in which 30% of the pods fail
   kcm-lite simulate job.yaml --fail 30% --duration 20s..40s
 
@@ -62,8 +68,8 @@ A scenario is a YAML document that defines objects, timed actions, pod behavior
 and assertions. See the scenario reference in the book for the format.
 
 exit codes:
-  0  the simulation finished and all assertions passed
-  1  an assertion failed
+  0  the simulation finished and all assertions and checks passed
+  1  an assertion failed, or a check of --fail-on did
   2  the input is invalid
 """
 
@@ -262,6 +268,17 @@ def rate(text: str) -> float:
     return rate
 
 
+_CHECKS = ("stuck", "rejected", "outage")
+
+
+def _checks(text: str) -> list[str]:
+    """Parse a comma-separated list of the checks for ``--fail-on``."""
+    names = [name.strip() for name in text.split(",")]
+    if not {*names} <= {*_CHECKS, "any"}:
+        raise ValueError(f'got "{text}", want any, or one or more of {", ".join(_CHECKS)}')
+    return [*_CHECKS] if "any" in names else names
+
+
 # ---- simulate
 
 
@@ -273,14 +290,35 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
         "scenario; use - for standard input and example:NAME for a built-in example",
     )
+    sim.add_argument(
+        "--apply",
+        nargs="+",
+        action="extend",
+        default=[],
+        metavar="PATH",
+        help="once the cluster has settled, apply these files or directories as kubectl apply "
+        "does, and report on the change; use - for standard input; can be repeated",
+    )
+    _add(
+        sim,
+        "--fail-on",
+        "CHECK[,CHECK...]",
+        "exit with status 1 if a check fails: stuck (a workload, drain or node upgrade does not "
+        "finish, a Job fails, or pods are in a crash loop), rejected (the API server rejects a "
+        "change), outage (a Service loses all ready endpoints, or a workload all available "
+        "pods), or any",
+        _checks,
+        action="extend",
+        default=[],
+    )
     _add(sim, "--scenario", "FILE", "scenario file to run against the manifests")
     _add(
         sim,
         "--until",
         "TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
-        "(default: the scenario's duration, or 60s). With a what-if option or a Job, the "
-        "default is to run until the cluster is idle, for up to one simulated hour. That "
+        "(default: the scenario's duration). Without a scenario, the "
+        "default is to run until the workloads settle, for up to one simulated hour. That "
         "limit is extended if a setting such as --duration needs more time",
         duration,
     )
@@ -387,14 +425,15 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "--at",
         "TIME",
         duration,
-        "simulated time at which to apply --set-image, --scale and --do (default: 30s)",
+        "simulated time of --apply, --set-image, --scale and --do (default: 30s, or the end of "
+        "the first rollout if that is later)",
     ),
     (
         "--fail-ready",
         "PERCENT",
         percentage,
         "percentage of pods that never become ready, e.g. 20%%; with --set-image, only pods "
-        "with the new image are affected",
+        "with the new image are affected, and with --apply only pods with a new template",
     ),
     (
         "--start",

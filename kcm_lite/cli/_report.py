@@ -10,12 +10,13 @@ from textwrap import wrap
 from typing import TextIO
 
 from kcm_lite.cli._terminal import Styled, escape
+from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.results import (
     MAX_LINES,
     assertion_lines,
     describe_settings,
-    diagnostics,
     final_state,
+    findings,
     notes,
     truncate,
     verdicts,
@@ -107,8 +108,12 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
     lines = timeline(cluster.trace)
     found = verdicts(run)
-    ending = outcome_lines(found, scenario.until, every_line=every_line, look=look)
-    ending += [part for line in diagnostics(cluster, found) for part in look.wrapped(line)]
+    ending = []
+    for change in changes_of(cluster, every_line=every_line):
+        ending += map(look.bold, look.wrapped(change.line))
+        ending += [part for fact in change.facts for part in look.wrapped(f"  {fact}")]
+    ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
+    ending += [part for line in findings(run, found) for part in look.wrapped(line)]
     expected = assertion_lines(run.outcomes, lines) if run.outcomes else []
     said = [
         part for paragraph in notes(run) for line in ("", *paragraph) for part in look.wrapped(line)
@@ -177,6 +182,8 @@ FAILED_STATES = ("stuck", "failed")
 
 def common_state(answer: WorkloadOutcome) -> str:
     """Return a workload's state in terms that apply to every kind."""
+    if answer.data.get("stuck") or answer.data.get("crashLoop"):
+        return "stuck"
     return COMMON_STATES.get(answer.state, answer.state)
 
 
@@ -215,7 +222,7 @@ def summary_lines(found: Sequence[WorkloadOutcome], look: OutputStyle) -> list[s
     bad = [a for a in found if common_state(a) in FAILED_STATES]
     for answer in bad[:MAX_LISTED]:
         text = (
-            f"  {answer.subject} is {common_state(answer)}: {answer.reason or 'no reason reported'}"
+            f"  {answer.label} is {common_state(answer)}: {answer.reason or 'no reason reported'}"
         )
         out += [look.paint(part, RED) for part in look.wrapped(text)]
     if len(bad) > MAX_LISTED:

@@ -7,7 +7,7 @@ import json
 import os
 import sys
 import warnings
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import fields
 from io import TextIOWrapper
 from pathlib import Path
@@ -25,9 +25,11 @@ from kcm_lite.cli._terminal import (
     escape_page,
     print_error,
 )
-from kcm_lite.sim._analysis.results import MAX_LINES, as_json
-from kcm_lite.sim._loader.inputs import Options, is_report, read_input
+from kcm_lite.sim._analysis.failures import failures_of
+from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
+from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import WhatIf
+from kcm_lite.sim.input._files import is_report
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
@@ -77,7 +79,18 @@ def main(args: argparse.Namespace) -> int:
         if error.filename is None:  # standard output, which main handles
             raise
         return print_error(f"{error.filename}: {error.strerror}")
-    return 0 if run.ok else 1
+    failed = failed_checks(run, args.fail_on)
+    if failed and sys.stdout is not None:
+        sys.stdout.flush()  # keep the reasons below the report in a CI log
+    return print_error(*failed, code=0 if run.ok and not failed else 1)
+
+
+def failed_checks(run: Run, checks: Collection[str]) -> list[str]:
+    """Return a message for each finding that fails one of the checks of ``--fail-on``."""
+    found = failures_of(run, verdicts(run)) if checks else []
+    return truncate(
+        [f"--fail-on {f.check}: {f.message}" for f in found if f.check in checks], False
+    )
 
 
 def _html_renderer() -> Callable[..., str]:
@@ -122,6 +135,9 @@ class Meter:
 
     def __call__(self, t: float) -> None:
         """Show that the run has reached second ``t``."""
+        if t > self.until:  # the run goes on until the cluster settles
+            self._line.show(stamp(t))
+            return
         self._line.show(f"{stamp(t)} of {stamp(self.until)} ({100 * t / self.until:.0f}%)")
 
     def clear(self) -> None:

@@ -12,6 +12,7 @@ The cluster contains a virtual clock, an API server, the controllers, a schedule
 
 from __future__ import annotations
 
+import math
 import random
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
@@ -168,6 +169,8 @@ class Cluster:
         self.rollout = Rollout(self.server, self.locate, self.clock.now)
         self.inert: list[Inert] = []
         self.draining: set[str] = set()
+        self._upgrading = False
+        self._upgrade_due = -math.inf  # when the node that is being upgraded is back at the latest
         if wanted and "resourcequota-controller" not in wanted:
             QuotaLoop(self.server, self.clock, delay=latency.watch + latency.call / 2)
         self.server.subscribe(Node, self.machines.on_node)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from kcm_lite.sim.report.deployments import _all_courses
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.viz import figures, rows
 from kcm_lite.viz.figures import Figure
@@ -51,9 +53,23 @@ def _axis_start(run: Run) -> float:
     return max(0, change - (scenario.until - change) / 10)
 
 
+def _availability(run: Run) -> list[dict[str, Any]]:
+    """Return the pod counts of each workload, those with the most recent rollout first."""
+    found = _all_courses(run.cluster.trace, run.scenario.until)
+    homes = Counter((c.last.KIND, c.last.metadata.name) for c in found)
+    out = []
+    for course in sorted(found, key=lambda c: -c.changed):  # the figure has only a few panels
+        kind, meta = course.last.KIND, course.last.metadata
+        name = f"{kind}/{meta.name}" + (
+            f" in {meta.namespace}" if homes[kind, meta.name] > 1 else ""
+        )
+        out += [{"workload": name, **point._asdict()} for point in course.points]
+    return out
+
+
 def _pictures(run: Run, start: float) -> Iterator[Picture]:
     trace, end = run.cluster.trace, run.scenario.until
-    if course := rows.rollouts(trace, end=end).named():
+    if course := _availability(run):
         caption = "Available and total pods, with the limits set by maxUnavailable and maxSurge."
         figure = figures.stepped(course, figures.ROLLOUT, end)
         yield Picture("availability", "Availability", caption, figure)

@@ -14,7 +14,14 @@ from typing import Any
 from plotly.offline import get_plotlyjs
 
 from kcm_lite import __version__
-from kcm_lite.sim._analysis.results import describe_settings, final_state, not_simulated, verdicts
+from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.results import (
+    describe_settings,
+    final_state,
+    findings,
+    not_simulated,
+    verdicts,
+)
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run
@@ -111,11 +118,13 @@ def _expectations(run: Run) -> list[str]:
 
 
 def _verdicts(run: Run) -> list[str]:
-    out = []
-    for answer in verdicts(run):
-        facts = "".join(f"<li>{escape(fact)}</li>" for fact in answer.facts)
-        out.append(f'<p class="verdict">{escape(answer.line)}</p>')
-        out += [f"<ul>{facts}</ul>"] if facts else []
+    out, found = [], verdicts(run)
+    changes = changes_of(run.cluster, every_line=True)
+    for line, facts in [*((c.line, c.facts) for c in changes), *((a.line, a.facts) for a in found)]:
+        items = "".join(f"<li>{escape(fact)}</li>" for fact in facts)
+        out.append(f'<p class="verdict">{escape(line)}</p>')
+        out += [f"<ul>{items}</ul>"] if items else []
+    out += [f"<p>{escape(line)}</p>" for line in (*findings(run, found), *run.scenario.notes)]
     return ["<h2>Verdict</h2>", *out] if out else []
 
 

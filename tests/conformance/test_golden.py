@@ -228,10 +228,30 @@ def test_a_file_that_cannot_be_read_fails_its_run_only(
     assert out.endswith("0 passed, 1 failed\n")
 
 
-def test_a_run_that_crashes_fails(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_rejection_that_was_not_recorded_fails(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     gone = {"at": 1, "do": "scale", "kind": "ReplicaSet", "name": "nope", "replicas": 1}
     assert main([str(recording(tmp_path, {"actions": [gone]}))]) == 1
-    assert 'LookupError: scale: replicasets.apps "nope" not found' in capsys.readouterr().out
+    out = capsys.readouterr().out
+    assert "scale at 1 is rejected with 404 only with us" in out
+    assert 'rejected: scale at 1: replicasets.apps "nope" not found' in out
+
+
+def test_an_action_without_a_pod_is_reported_and_the_replay_continues(tmp_path, capsys):
+    none = {"at": 1, "do": "setPodReady", "pick": "nth", "n": 9, "ready": True}
+    assert main([str(recording(tmp_path, {"actions": [none]}))]) == 0
+    assert "rejected: setPodReady at 1: no pod is there to pick" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("name", "code"), [("nope", 0), ("web", 1)])
+def test_a_recorded_rejection_must_happen_here_too(tmp_path, name, code):
+    action = {"at": 1, "do": "scale", "kind": "ReplicaSet", "name": name, "replicas": 3}
+    root = recording(tmp_path, {"actions": [action]})
+    path = root / "golden" / "rs-create-3.json"
+    recorded = json.loads(path.read_text()) | {"actions": [action | {"error": "404: not found"}]}
+    path.write_text(json.dumps(recorded))
+    assert main([str(root)]) == code
 
 
 def test_command_refuses_a_directory_without_runs(

@@ -16,6 +16,7 @@ from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.trace import Refusal
 from tests.golden.compare import Part, Verdict, compare
 from tests.golden.normalize import normalize
 from tests.golden.parts import Run
@@ -56,6 +57,7 @@ class Result:
     controller: str = ""
     verdict: Verdict | None = None
     problems: list[str] = field(default_factory=list)
+    rejected: list[str] = field(default_factory=list)
 
     def line(self) -> str:
         """Sum it up in one line."""
@@ -84,6 +86,7 @@ class Result:
     def differences(self, limit: int) -> Iterator[str]:
         """Yield the first differences, and why a part is exempt."""
         yield from self.problems
+        yield from (f"rejected: {line}" for line in self.rejected)
         if self.verdict is None:
             return
         bad: list[tuple[str, Part]] = [("strict", p) for p in self.verdict.strict if not p.ok]
@@ -161,8 +164,8 @@ def _replay(recording: Recording, result: Result) -> None:
         result.status, result.reason = "skipped", f"not built: {', '.join(missing)}"
         return
     run = run_scenario(parse_scenario(document), detail=False)
-    if run.refused:  # no recorded action was
-        raise LookupError(f"{run.refused[0].action}: {run.refused[0].message}")
+    result.rejected = [f"{r.action} at {r.t:g}: {r.message}" for r in run.refused]
+    result.problems += rejection_differences(golden.get("actions", ()), run.refused)
     watched = {key.partition("/")[0] for key in golden["objects"]}
     ours = normalize(
         run.cluster.trace,
@@ -172,7 +175,23 @@ def _replay(recording: Recording, result: Result) -> None:
     )
     run.cluster.close()
     result.verdict = compare(dict(document.raw), golden, ours)
-    result.status = "passed" if result.verdict.ok else "failed"
+    result.status = "passed" if result.verdict.ok and not result.problems else "failed"
+
+
+def rejection_differences(
+    actions: Sequence[Mapping[str, Any]], refused: Sequence[Refusal]
+) -> list[str]:
+    """Compare the requests that our API server rejected with those that the real one did.
+
+    An action that finds no target sends no request, so a recording has no error for it.
+    """
+    recorded = {(a["do"], a["at"], a["error"].partition(":")[0]) for a in actions if "error" in a}
+    ours = {(r.action, r.t, str(r.code)) for r in refused if r.code}
+    return [
+        f"{do} at {at:g} is rejected with {code} only {where}"
+        for where, only in (("with us", ours - recorded), ("in the recording", recorded - ours))
+        for do, at, code in sorted(only)
+    ]
 
 
 def score_document(results: Sequence[Result]) -> str:

@@ -51,9 +51,9 @@ const does = {
     await zonesFor(python, exported + code);
     return python.pyimport("in_cell").run(code, exported, (json) => postMessage({ id, output: JSON.parse(json) }));
   },
-  async manifest(python, { manifest, options, more }) {
-    await zonesFor(python, manifest);
-    return JSON.parse(python.pyimport("in_page").answer(manifest, JSON.stringify(options), more));
+  async manifest(python, { manifest, options, more, after = "" }) {
+    await zonesFor(python, manifest + after);
+    return JSON.parse(python.pyimport("in_page").answer(manifest, JSON.stringify(options), more, after));
   },
 };
 

@@ -34,7 +34,7 @@
       answer.append(...found.problems.map((line) => make("pre", line, "kcm-problem")));
       return;
     }
-    for (const [line, ...facts] of found.verdicts) {
+    for (const [line, ...facts] of [...found.changes, ...found.verdicts]) {
       const list = make("ul");
       list.append(...facts.map((fact) => make("li", fact)));
       answer.append(make("p", line, "kcm-verdict"), list);
@@ -48,14 +48,29 @@
 
   for (const form of document.querySelectorAll("form.kcm-paste")) {
     const answer = form.nextElementSibling;
-    const run = runner(form.querySelector("button"), form.querySelector("[role=status]"), async (started) => {
-      const { manifest, more, ...questions } = Object.fromEntries(new FormData(form));
+    const { manifest: before, after: changed, "set-image": image } = form.elements;
+    // A new version replaces the new image, which is the example's change.
+    const follow = () => {
+      image.disabled = Boolean(changed.value.trim());
+    };
+    changed.addEventListener("input", follow);
+    form.querySelector(".kcm-copy").addEventListener("click", () => {
+      changed.focus();
+      changed.select();
+      // Unlike an assignment, this can be undone if it replaces the reader's text.
+      if (!document.execCommand("insertText", false, before.value)) changed.value = before.value;
+      changed.setSelectionRange(0, 0);
+      changed.scrollTop = 0;
+      follow();
+    });
+    follow();
+    const run = runner(form.querySelector(".kcm-go button"), form.querySelector("[role=status]"), async (started) => {
+      const { manifest, after, more, ...questions } = Object.fromEntries(new FormData(form));
       // The new image comes with the example; of a Job, say, it would be no question.
-      const image = form.elements["set-image"];
       if (image.value === image.defaultValue && !ROLLED_OUT.test(manifest)) delete questions["set-image"];
       const options = Object.entries(questions).filter(([, value]) => value.trim());
       document.dispatchEvent(new CustomEvent("kcm-draw"));
-      const message = { does: "manifest", manifest, more, options: options.map(([name, value]) => `--${name}=${value.trim()}`) };
+      const message = { does: "manifest", manifest, after, more, options: options.map(([name, value]) => `--${name}=${value.trim()}`) };
       const found = await ask(message, { started });
       show(answer, found);
       return found.problems && "This does not run:";

@@ -5,7 +5,7 @@ A status condition can be out of date, so the diagnosis uses the final objects a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from kcm_lite.api._conditions import find_condition, is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Event, Node, Pod, PodSpec, Taint
+from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, Taint
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.scheduling.interpodaffinity import pod_terms
 from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes, requirement
@@ -24,9 +24,11 @@ from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
+from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.nodes._probes import fatal_probe
+from kcm_lite.sim.scenario._nodeupgrade import node_upgrades
 from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
 from kcm_lite.trace import ApiWrite
 
@@ -64,6 +66,11 @@ class FinalState:
             if (ref := controller_of(rs)) is not None:
                 out.setdefault(ref.uid, []).append(rs)
         return out
+
+    @cached_property
+    def restarts(self) -> dict[str, Restarts]:
+        """The container restarts, indexed by the workload's UID."""
+        return restarts_by_workload(self.cluster.trace, self.cluster.now)
 
     @cached_property
     def refused(self) -> dict[str, str]:
@@ -158,13 +165,36 @@ def _create_error(scene: FinalState, obj: Object, *, short: bool) -> list[str]:
 
 def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -> list[str]:
     """Return one line per pod state, with a count and the first few pod names."""
-    by_state: dict[str, list[str]] = {}
+    groups: dict[str, tuple[str, list[str]]] = {}
     for pod in pods:
-        by_state.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
+        meta, state = pod.metadata, _pod_state(scene, pod)
+        # The kubelet's messages name the pod, which must not give every pod a line of its own.
+        same = state.replace(f"{meta.name}_{meta.namespace}({meta.uid})", "")
+        groups.setdefault(same, (state, []))[1].append(meta.name)
     return [
         f"{len(names)} {adjective}{plural(len(names))} {state} ({_first_names(names)})"
-        for state, names in by_state.items()
+        for state, names in groups.values()
     ]
+
+
+def stuck_pods(
+    scene: FinalState, include: Callable[[tuple[str, str]], bool] = lambda _: True
+) -> list[str]:
+    """Describe the pods without a controller that have not started or are in a crash loop.
+
+    Args:
+        scene: The final state.
+        include: Selects pods by namespace and name.
+    """
+    bare = [p for p in scene.cluster.objects(Pod, namespace="") if controller_of(p) is None]
+    looping = {uid for uid, found in scene.restarts.items() if found.looping} if bare else set()
+    stuck = [
+        pod
+        for pod in bare
+        if pod.status.phase == "Pending" or pod.metadata.uid in looping
+        if include((pod.metadata.namespace, pod.metadata.name))
+    ]
+    return describe_pods(scene, stuck, "standalone ")
 
 
 def _first_names(names: Sequence[str]) -> str:
@@ -197,6 +227,8 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
         return _pending_state(pod)
     if pod.status.phase != "Running":
         return pod.status.phase.lower()
+    if problem := container_problem(pod):
+        return f"in {problem}"
     again = any(s.restart_count for s in pod.status.container_statuses)
     more = ", after restarts" if again else ""
     if (ref := controller_of(pod)) is not None and ref.kind == "Job":
@@ -223,15 +255,51 @@ def _scheduler_message(pod: Pod) -> str:
 
 def _pending_state(pod: Pod) -> str:
     """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
-    for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
-        if waiting := status.state.waiting:
-            said = filter(None, (waiting.get("reason"), waiting.get("message")))
-            return f"not started on {pod.spec.node_name}: {': '.join(said)}"
+    if problem := container_problem(pod):
+        return f"not started on {pod.spec.node_name}: {problem}"
     images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
     return f"not started on {pod.spec.node_name}, image {images}"
 
 
+def terminating_namespaces(cluster: Cluster) -> list[str]:
+    """Describe each namespace that is still being deleted, with the reasons in its status."""
+    out = []
+    for namespace in cluster.objects(Namespace):
+        meta = namespace.metadata
+        if meta.deletion_timestamp is not None:
+            why = [c.message for c in namespace.status.conditions if c.status == "True"]
+            why += [f"held by the finalizer {name}" for name in meta.finalizers]
+            state = f"stuck in Terminating: {'; '.join(why)}" if why else "still Terminating"
+            out.append(f"Namespace/{meta.name} is {state}")
+    return out
+
+
 # ---- node drains
+
+
+def upgrade_reports(cluster: Cluster) -> list[dict[str, Any]]:
+    """Return the outcome of each node upgrade as JSON-compatible data."""
+    out = []
+    for job in node_upgrades(cluster.trace):
+        seconds = (cluster.now if job.ended is None else job.ended) - job.began
+        count = f"{len(job.upgraded)} of {len(job.nodes)} nodes upgraded"
+        if job.ended is None:
+            state, text = "unfinished", f"has not finished after {seconds:.1f} s: {count}"
+            text += "".join(f", {name} in progress" for name in job.nodes[len(job.upgraded) :][:1])
+        elif job.error:
+            state, text = "stopped", f"stopped after {seconds:.1f} s with {count}: {job.error}"
+        else:
+            state, text = "finished", f"finished in {seconds:.1f} s: {count}"
+        out.append(
+            {
+                "state": state,
+                "nodes": [*job.nodes],
+                "upgraded": job.upgraded,
+                "seconds": round(seconds, 3),
+                "text": f"the node upgrade {text}",
+            }
+        )
+    return out
 
 
 def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:

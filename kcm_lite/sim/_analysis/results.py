@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 from typing import Any
 
@@ -10,23 +10,32 @@ from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.serial import encode
 from kcm_lite.api.validation._crd import skipped_checks
+from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._analysis.assumptions import (
     assumption_lines,
     assumptions_of,
     multi_attach_warnings,
 )
 from kcm_lite.sim._analysis.blockers import (
+    FinalState,
     drain_lines,
     drain_reports,
     max_pods_warning,
+    stuck_pods,
+    terminating_namespaces,
     unschedulable_pods,
+    upgrade_reports,
 )
+from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.failures import failures_of
+from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
+from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
 from kcm_lite.sim.report.tables import Table
@@ -55,14 +64,24 @@ MAX_LINES = 40
 
 
 def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]:
-    """Return drain, scheduling, Service and volume diagnostics that the outcomes do not cover."""
+    """Return the outages, drains and other findings that the workloads' outcomes do not cover."""
     said = "\n".join(answer.reason for answer in found)
     groups = [
         group for group in unschedulable_pods(cluster) if group.hints or group.why not in said
     ]
-    lines = [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
+    unplaced = {name for group in groups for name in group.pods}
+    lines = [outage.line() for outage in service_outages(cluster)]
+    lines += [upgrade["text"] for upgrade in upgrade_reports(cluster)]
+    lines += [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
+    lines += stuck_pods(FinalState(cluster), lambda pod: pod[1] not in unplaced)
+    lines += terminating_namespaces(cluster)
     lines += service_warnings(cluster)
     return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
+
+
+def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:
+    """Return the lines that follow the outcomes: diagnostics, and warnings about the input."""
+    return [*diagnostics(run.cluster, found), *run.scenario._warnings]
 
 
 def notes(run: Run) -> list[Sequence[str]]:
@@ -79,8 +98,8 @@ def notes(run: Run) -> list[Sequence[str]]:
         out.append(said)
     if count := cluster.faults.waiting:
         out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
-    if run.refused:
-        count, what = len(run.refused), ", ".join(f"{r.action} at {r.t:g}" for r in run.refused)
+    if refused := [r for r in run.refused if r.where != "--apply"]:  # those have their own lines
+        count, what = len(refused), ", ".join(f"{r.action} at {r.t:g}" for r in refused)
         out.append([f"{count} {'action was' if count == 1 else 'actions were'} rejected: {what}"])
     if late := [step for step in scenario.actions if step.at > scenario.until]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
@@ -207,7 +226,7 @@ JSON_VERSION = 1
 
 def as_json(run: Run) -> dict[str, Any]:
     """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
-    cluster = run.cluster
+    cluster, found = run.cluster, verdicts(run)
     objects = [
         encode(obj)
         for resource in RESOURCES
@@ -220,9 +239,13 @@ def as_json(run: Run) -> dict[str, Any]:
         **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
         "ok": run.ok,
         "verdicts": [
-            {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data}
-            for a in verdicts(run)
+            {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data} for a in found
         ],
+        "changes": [change.data for change in changes_of(cluster)],
+        "outages": [outage.as_json() for outage in service_outages(cluster)],
+        "nodeUpgrades": upgrade_reports(cluster),
+        "failures": [failure._asdict() for failure in failures_of(run, found)],
+        "warnings": [line.strip() for line in run.scenario._warnings],
         "unplaced": [
             {"pods": list(group.pods), "message": group.why, "hints": list(group.hints)}
             for group in unschedulable_pods(cluster)
@@ -246,6 +269,17 @@ def as_json(run: Run) -> dict[str, Any]:
             for o in run.outcomes
         ],
         "objects": objects,
-        "not_simulated": [i.raw for i in cluster.inert],
+        "not_simulated": [_without_secrets(i) for i in cluster.inert],
         "not_followed": [],  # always empty; kept for compatibility
     }
+
+
+def _without_secrets(inert: Inert) -> Mapping[str, Any]:
+    """Return a manifest, but of a Secret's data only the keys."""
+    raw = inert.raw
+    if (inert.api_version, inert.kind) != ("v1", "Secret"):
+        return raw
+    hidden = {key: dict.fromkeys(raw[key], "") for key in ("data", "stringData") if raw.get(key)}
+    if LAST_APPLIED in (annotations := raw["metadata"].get("annotations") or {}):
+        hidden["metadata"] = {**raw["metadata"], "annotations": {**annotations, LAST_APPLIED: ""}}
+    return {**raw, **hidden}

@@ -7,7 +7,7 @@ ReplicaSets that belong to a Deployment are covered by the Deployment's outcome.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -18,21 +18,29 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.cron import Every, parse_schedule
-from kcm_lite.api.meta import Condition, Object, controller_of
+from kcm_lite.api.meta import Condition, Object, controller_of, replace
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
-from kcm_lite.controllers.deployment.limits import is_rolling_update, wanted
+from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
-from kcm_lite.sim._analysis.blockers import FinalState, blockers_of, plural, unavailable_pods
+from kcm_lite.sim._analysis.blockers import (
+    FinalState,
+    _first_names,
+    blockers_of,
+    plural,
+    unavailable_pods,
+)
+from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report.deployments import Course, Point, courses
+from kcm_lite.sim.report.deployments import Course, Point, _all_courses
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._release import applied_releases
 from kcm_lite.trace import ApiWrite
 
 
@@ -47,7 +55,8 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
         facts: Additional details, one per line.
         data: The outcome as JSON-compatible data.
         reason: Why the workload has not finished. Empty if it finished or the cause is unknown.
-        course: A Deployment's pod counts over time.
+        course: The pod counts over time of a Deployment, StatefulSet or DaemonSet.
+        label: The subject, with its namespace if another workload has the same name.
     """
 
     subject: str
@@ -57,6 +66,7 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
     data: dict[str, Any] = {}
     reason: str = ""
     course: Course | None = None
+    label: str = ""
 
     def lines(self) -> list[str]:
         """Return the summary followed by the indented details."""
@@ -73,7 +83,8 @@ def workload_outcomes(
         end: The end time of the run, in seconds.
         settled: Whether the cluster was idle at that time.
     """
-    out, scene = [], FinalState(cluster)
+    out, scene, upgrade = [], FinalState(cluster), upgrade_time(cluster)
+    courses = {c.last.metadata.uid: c for c in _all_courses(cluster.trace, end, upgrade)}
     for resource in RESOURCES:
         for obj in cluster.objects(resource.type, namespace=""):
             verdict = verdict_of(obj)
@@ -82,22 +93,109 @@ def workload_outcomes(
                 and not isinstance(obj, Pod | Deployment | Job)
                 and not _owned_by_deployment(obj)
             ):
-                out.append(_replicated_outcome(scene, obj, verdict))
-    out += [_deployment_outcome(scene, c, end, settled) for c in courses(cluster.trace, end)]
-    out += [_job_outcome(scene, c, end) for c in job_courses(cluster.trace, end)]
-    return [*out, *cron_job_outcomes(cluster, end), *autoscaler_outcomes(cluster)]
+                outcome = _replicated_outcome(scene, obj, verdict, settled)
+                if (course := courses.get(obj.metadata.uid)) is not None:
+                    outcome = _with_course(outcome, course, end, upgrade)
+                out.append(_with_restarts(outcome, scene, obj))
+    for course in courses.values():
+        if isinstance(course.last, Deployment):
+            outcome = _deployment_outcome(scene, course, end, settled, upgrade)
+            out.append(_with_restarts(outcome, scene, course.last))
+    for job in job_courses(cluster.trace, end):
+        out.append(_with_restarts(_job_outcome(scene, job, end), scene, job.last))
+    return _labelled([*out, *cron_job_outcomes(cluster, end), *autoscaler_outcomes(cluster)])
 
 
-def _replicated_outcome(scene: FinalState, obj: Object, verdict: str) -> WorkloadOutcome:
+def upgrade_time(cluster: Cluster) -> float | None:
+    """Return when the manifests of ``--apply`` were applied, if they were."""
+    found = (a.t for a in applied_releases(cluster.trace) if a.release.where == "--apply")
+    return next(found, None)
+
+
+def _labelled(outcomes: Sequence[WorkloadOutcome]) -> list[WorkloadOutcome]:
+    """Add the namespace to the workloads whose name is used in several namespaces."""
+    homes = Counter(subject for subject, _ in {(o.subject, o.data["namespace"]) for o in outcomes})
+    out = []
+    for o in outcomes:
+        label = o.subject + (f" in {o.data['namespace']}" if homes[o.subject] > 1 else "")
+        out.append(replace(o, label=label, line=label + o.line.removeprefix(o.subject)))
+    return out
+
+
+def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> WorkloadOutcome:
+    """Add a workload's container restarts, which a finished rollout would otherwise hide."""
+    found = scene.restarts.get(obj.metadata.uid)
+    if found is None:
+        return outcome
+    facts = [found.describe()] if found.count else []
+    if names := found.looping:
+        facts.append(f"{len(names)} {plural(len(names))} in a crash loop ({_first_names(names)})")
+    data = outcome.data | {"restarts": found.count, "crashLoop": found.looping}
+    reason = outcome.reason or (facts[-1] if names else "")
+    return replace(outcome, facts=(*outcome.facts, *facts), data=data, reason=reason)
+
+
+def _replicated_outcome(
+    scene: FinalState, obj: Object, verdict: str, settled: bool
+) -> WorkloadOutcome:
     """Return the outcome of a replicated workload that no Deployment owns."""
     subject = f"{obj.KIND}/{obj.metadata.name}"
     why = [] if verdict == "complete" else blockers_of(scene, obj)
-    data = {"heldUpBy": why} if why else {}
-    line = f"{subject} is {verdict}" + (f": {why[0]}" if why else "")
+    data: dict[str, Any] = {"namespace": obj.metadata.namespace}
+    data |= {"heldUpBy": why} if why else {}
+    if stuck := bool(settled and why and verdict == "progressing"):
+        data["stuck"] = True
+    line = f"{subject} is {'stuck' if stuck else verdict}" + (f": {why[0]}" if why else "")
     facts = [f"held up by: {text}" for text in why[1:]]
     if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
         facts += _outdated_pods(obj)
     return WorkloadOutcome(subject, verdict, line, tuple(facts), data, why[0] if why else "")
+
+
+def _with_course(
+    outcome: WorkloadOutcome, course: Course, end: float, upgrade: float | None
+) -> WorkloadOutcome:
+    """Add the duration and availability of a StatefulSet's or DaemonSet's latest rollout."""
+    stop = end if course.finished is None else course.finished
+    seconds = stop - course.changed
+    facts, numbers = _course_facts(course, end, upgrade)
+    if course.finished is None:
+        facts.insert(0, f"the rollout has not finished after {_format_seconds(seconds)}")
+    elif not _predates(course, upgrade):
+        facts.insert(0, f"the rollout {_finished_in(course.changed, stop)}")
+    times = {"started": course.changed, "finished": course.finished, "seconds": round(seconds, 3)}
+    data = outcome.data | times | numbers
+    return replace(outcome, facts=(*outcome.facts, *facts), data=data, course=course)
+
+
+def _predates(course: Course, upgrade: float | None) -> bool:
+    """Return whether the latest rollout started before ``--apply``."""
+    return upgrade is not None and course.changed < upgrade
+
+
+def _finished_in(start: float, stop: float) -> str:
+    return f"finished in {_format_seconds(stop - start)}, from {stamp(start)} to {stamp(stop)}"
+
+
+def _course_facts(
+    course: Course, end: float, upgrade: float | None
+) -> tuple[list[str], dict[str, Any]]:
+    """Return the pod counts during and after the latest rollout, as text and as data."""
+    points = course.window(end)
+    numbers = _rollout_stats(course, points, end if course.finished is None else course.finished)
+    if _predates(course, upgrade):
+        facts = [] if course.finished is not None else ["this rollout started before --apply"]
+    else:
+        facts = _describe_stats(course.last, points, numbers)
+    if (lack := _availability_drop(course, end)) is not None:
+        numbers["shortage"] = lack
+        again = "the end" if lack["to"] is None else stamp(lack["to"])
+        facts.append(
+            f"availability later fell to {lack['available']} of {lack['wanted']} "
+            f"(degraded for {_format_seconds(lack['seconds'])} "
+            f"between {stamp(lack['from'])} and {again})"
+        )
+    return facts, numbers
 
 
 def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
@@ -125,7 +223,7 @@ def _owned_by_deployment(obj: Object) -> bool:
 
 
 def _deployment_outcome(
-    scene: FinalState, course: Course, end: float, settled: bool
+    scene: FinalState, course: Course, end: float, settled: bool, upgrade: float | None
 ) -> WorkloadOutcome:
     d = course.last
     subject = f"Deployment/{d.metadata.name}"
@@ -140,8 +238,9 @@ def _deployment_outcome(
     else:
         first = why[0] if why and state == "unfinished" else ""
     head = {
-        "finished": f"{subject} finished in {_format_seconds(seconds)}, "
-        f"from {stamp(course.changed)} to {stamp(stop)}",
+        "finished": f"{subject} has no new rollout"
+        if _predates(course, upgrade)
+        else f"{subject} {_finished_in(course.changed, stop)}",
         "stuck": f"{subject} is stuck: {first or 'no further progress is possible'}",
         "paused": f"{subject} is paused with {d.status.updated_replicas} of {wanted(d)} "
         "pods updated",
@@ -152,17 +251,8 @@ def _deployment_outcome(
     facts = [f"held up by: {text}" for text in why if bare(text) not in bare(head)]
     if course.gone is not None:
         facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
-    points = course.window(end)
-    numbers = _rollout_stats(course, points, stop)
-    facts += _describe_stats(d, points, numbers)
-    if (lack := _availability_drop(course, end)) is not None:
-        numbers["shortage"] = lack
-        again = "the end" if lack["to"] is None else stamp(lack["to"])
-        facts.append(
-            f"availability later fell to {lack['available']} of {lack['wanted']} "
-            f"(degraded for {_format_seconds(lack['seconds'])} "
-            f"between {stamp(lack['from'])} and {again})"
-        )
+    counts, numbers = _course_facts(course, end, upgrade)
+    facts += counts
     data = _common_json(d, state, condition, course.changed, course.finished, seconds)
     data |= {"notAvailable": [pod.metadata.name for pod in pods], "heldUpBy": why, **numbers}
     return WorkloadOutcome(
@@ -247,7 +337,12 @@ def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
     after = [
         p for p in course.points if course.finished is not None and course.finished < p.t < end
     ]
-    short = [i for i, p in enumerate(after) if p.available < p.wanted]
+    # Pods that are starting for a new node or an autoscaler were never available, so none was lost.
+    short, had = [], course.window(end)[-1].wanted
+    for i, point in enumerate(after):
+        had = min(max(had, point.available), point.wanted)
+        if point.available < had:
+            short.append(i)
     if not short:
         return None
     least = min((after[i] for i in short), key=lambda p: p.available - p.wanted)
@@ -262,7 +357,9 @@ def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
     }
 
 
-def _describe_stats(d: Deployment, points: list[Point], n: dict[str, Any]) -> list[str]:
+def _describe_stats(
+    d: Deployment | StatefulSet | DaemonSet, points: list[Point], n: dict[str, Any]
+) -> list[str]:
     """Describe a rollout's peak pod count and lowest availability."""
     top = max(points, key=lambda p: p.pods)
     peak = f"peak of {top.pods} {plural(top.pods)} ({top.wanted} desired"
@@ -274,7 +371,9 @@ def _describe_stats(d: Deployment, points: list[Point], n: dict[str, Any]) -> li
     out = [peak]
     if "promised" in n:
         least = f"at least {n['lowestAvailable']} available"
-        promised = f"{n['promised']} required" if is_rolling_update(d) else "no minimum required"
+        strategy = d.spec.strategy if isinstance(d, Deployment) else d.spec.update_strategy
+        rolling = strategy.type == "RollingUpdate"
+        promised = f"{n['promised']} required" if rolling else "no minimum required"
         if n["secondsBelow"]:
             promised += f"; below the minimum for {_format_seconds(n['secondsBelow'])}"
         out.append(f"{least} (at {stamp(n['lowestAt'])}), {promised}")
@@ -364,10 +463,34 @@ def cron_job_outcomes(cluster: Cluster, end: float) -> list[WorkloadOutcome]:
         if isinstance(job, Job) and ref is not None and w.code < 300:
             made.setdefault(ref.uid, {})[job.metadata.uid] = job
     start = cluster.clock.now() - timedelta(seconds=cluster.now)
-    return [
-        _cron_job_outcome(c, [*made.get(c.metadata.uid, {}).values()], start, end)
-        for c in cron_jobs
-    ]
+    runs, scene, out = cron_runs(cluster, start, end) if cron_jobs else {}, FinalState(cluster), []
+    for cron_job in cron_jobs:
+        jobs = [*made.get(cron_job.metadata.uid, {}).values()]
+        outcome = _cron_job_outcome(cron_job, jobs, start, end)
+        outcome = _with_missed_runs(outcome, scene, cron_job, jobs, runs[cron_job.metadata.uid])
+        out.append(_with_restarts(outcome, scene, cron_job))
+    return out
+
+
+def _with_missed_runs(
+    outcome: WorkloadOutcome, scene: FinalState, cron_job: CronJob, jobs: list[Job], runs: CronRuns
+) -> WorkloadOutcome:
+    """Add a CronJob's skipped runs, and the reasons that its Jobs' pods do not start."""
+    facts = []
+    if runs.skipped:
+        why = f": {'; '.join(runs.reasons)}" if runs.reasons else ""
+        facts.append(f"{runs.skipped} of {runs.due} scheduled runs skipped{why}")
+    if count := runs.never_started:
+        facts.append(f"{count} {plural(count)} never started")
+    active = runs.overdue & {ref.uid for ref in cron_job.status.active}
+    held = []
+    for job in jobs:
+        pods = scene.pods.get(job.metadata.uid, [])
+        if job.metadata.uid in active and all(pod.status.phase == "Pending" for pod in pods):
+            held = blockers_of(scene, job) or held  # the newest Job stands for the others
+    facts += [f"held up by: {text}" for text in held]
+    data = {"skipped": runs.skipped, "neverStarted": runs.never_started, "heldUpBy": held}
+    return replace(outcome, facts=tuple(facts), data=outcome.data | data)
 
 
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:

@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
-from kcm_lite.api.yaml import SUFFIXES, Document, NoMap, load_documents, read_path, read_text
+from kcm_lite.api.yaml import read_path
 from kcm_lite.sim._loader import examples
 from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
+from kcm_lite.sim._loader.upgrade import duplicate_warnings, read_upgrade
 from kcm_lite.sim._loader.whatif import NO_WHAT_IF, WhatIf, apply_what_if, validate_what_if
+from kcm_lite.sim.input._files import read_files, without_test_hooks
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.exported import adapted
-from kcm_lite.sim.input.foreign import folder_to_render, foreign
+from kcm_lite.sim.input.kinds import _custom_kinds
 from kcm_lite.sim.input.manifests import Inert, read_documents
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.scenario._release import last_applied
 from kcm_lite.sim.scenario.parse import (
     DEFAULT,
     Scenario,
@@ -38,12 +37,13 @@ class Options:
     Attributes:
         paths: Files, directories, or ``-`` for standard input.
         scenario: A scenario file to run against the manifests.
-        until: Seconds to simulate. Defaults to the scenario's duration, or 60.
+        until: Seconds to simulate. Defaults to the scenario's duration, or at least 60.
         questions: The what-if options.
         node_cpu: Allocatable CPUs per node.
         node_memory: Allocatable memory per node.
         node_pods: Maximum number of pods per node.
         node_label: Node label keys, each with values to assign round-robin.
+        apply: The paths of the manifests to apply once those in ``paths`` have settled.
     """
 
     paths: tuple[str, ...]
@@ -59,6 +59,7 @@ class Options:
     node_memory: str | None = None
     node_pods: str | None = None
     node_label: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    apply: tuple[str, ...] = ()
 
 
 def _resolve_example(path: str) -> str:
@@ -75,6 +76,9 @@ def read_input(options: Options) -> Scenario:
         BadInput: A manifest, scenario or option is invalid.
         OSError: A file cannot be read.
     """
+    if options.apply.count("-") + ("-" in options.paths) > 1:
+        text = "standard input (-) can be read only once; save one of the inputs to a file"
+        raise BadInput([Problem("--apply", text)])
     documents, passed = read_files(tuple(map(_resolve_example, options.paths)))
     scenarios = [d for d in documents if is_scenario(d.raw)]
     if options.scenario is not None:
@@ -90,15 +94,18 @@ def read_input(options: Options) -> Scenario:
                     document,
                 )
             scenarios.append(document)
-    validate_what_if(options.questions, scenario=bool(scenarios))
+    validate_what_if(options.questions, scenario=bool(scenarios), upgrade=bool(options.apply))
     if len(scenarios) > 1:
         names = ", ".join(d.where for d in scenarios)
         raise BadInput([Problem("", f"only one scenario can be run at a time, found {names}")])
     plain = [d for d in documents if not is_scenario(d.raw)]
     if scenarios:
-        scenario = parse_scenario(scenarios[0], release=options.release)
+        with _custom_kinds(d.raw for d in plain):
+            scenario = parse_scenario(scenarios[0], release=options.release)
     elif plain:
         scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=plain[0].source)
+        plain, hooks = without_test_hooks(plain)
+        passed += hooks
     else:
         raise BadInput([Problem(", ".join(options.paths), "no manifests or scenario found")])
     chosen = {
@@ -123,7 +130,12 @@ def read_input(options: Options) -> Scenario:
     objects, lines = adapted([*named, *manifests], nodes)
     if not scenarios:
         ends = options.until is not None
-        scenario = apply_what_if(scenario, objects, options.questions, ends=ends)
+        paths = tuple(map(_resolve_example, options.apply))
+        upgrade = read_upgrade(paths, manifests, scenario) if paths else None
+        with _custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
+            scenario = apply_what_if(
+                scenario, objects, options.questions, ends=ends, upgrade=upgrade
+            )
         broken, told = broken_pods(manifests)
         asked_for = options.questions
         if (asked_for.exit_code, asked_for.fail, asked_for.duration) == (None, None, None):
@@ -134,11 +146,18 @@ def read_input(options: Options) -> Scenario:
         scenario = replace(scenario, profile=behaviour)
         lines += told
     loads, assumed = assumed_load((*objects, *scenario.objects), scenario.load)
+    releases = [step.args["release"] for step in scenario.actions if "release" in step.args]
+    for release in releases:  # it may add an autoscaler
+        every = (*objects, *scenario.objects, *release.objects)
+        added, told_too = assumed_load(every, (*scenario.load, *loads))
+        loads, assumed = loads + added, (*assumed, *told_too, *release.notes)
     return replace(
         scenario,
         objects=(*objects, *scenario.objects),
         load=(*scenario.load, *loads),
         notes=(*passed, *lines, *scenario.notes, *assumed),
+        _last_applied=last_applied(manifests, plain) if releases else (),
+        _warnings=() if options.apply else duplicate_warnings(manifests, plain),
         places=tuple((_name(m), d.where) for m, d in zip(manifests, plain, strict=True)),
         live=any(not isinstance(m, Inert) and m.metadata.uid for m in manifests),
     )
@@ -157,88 +176,3 @@ def _node_shape(shape: NodeShape, options: Options) -> NodeShape:
 
 def _name(obj: Object | Inert) -> str:
     return obj.name if isinstance(obj, Inert) else obj.metadata.name
-
-
-# ---- files and directories
-
-
-def read_files(paths: Iterable[str]) -> tuple[list[Document], list[str]]:
-    """Read files, directories (recursively) and standard input (``-``).
-
-    Helm charts, kustomizations and Compose files in a directory are skipped. A directory that
-    contains no manifests is an error.
-
-    Returns:
-        The documents, and a note for each skipped item. Documents are sorted by file name, with a
-        directory's files before its subdirectories.
-
-    Raises:
-        ManifestError: A file cannot be read.
-        BadInput: A file is not a manifest. The message identifies its type and suggests a fix.
-    """
-    documents: list[Document] = []
-    notes: list[str] = []
-    for path in paths:
-        if path == "-" or not Path(path).is_dir():
-            found = load_documents(read_text(path), path)
-            texts = [_non_manifest_reason(document) for document in found]
-            if found and all(texts):  # a mixed file fails manifest validation later
-                raise BadInput([Problem("", texts[0])], found[0])
-        else:
-            found, passed = _read_directory(Path(path))
-            if not found:
-                nothing = f"{path}: no file named *{', *'.join(SUFFIXES)} in this directory"
-                raise BadInput([Problem("", line) for line in passed or [nothing]])
-            notes += [f"skipped {line}" for line in passed]
-        documents += found
-    return documents, notes
-
-
-def _read_directory(folder: Path) -> tuple[list[Document], list[str]]:
-    """Return the documents below a folder, and a line about every file that is not a manifest."""
-    if what := folder_to_render(folder):
-        return [], [f"{folder}: {what}"]
-    documents: list[Document] = []
-    passed: list[str] = []
-    inside = sorted(folder.iterdir())
-    for file in inside:
-        if file.suffix not in SUFFIXES or not file.is_file():
-            continue
-        if is_report(file):  # without a note, so that a repeated run prints the same
-            continue
-        try:
-            found = load_documents(read_text(str(file)), str(file))
-        except NoMap as error:
-            passed.append(str(error))
-            continue
-        texts = [_non_manifest_reason(document) for document in found]
-        documents += [d for d, text in zip(found, texts, strict=True) if not text]
-        passed += [f"{file}: {text}" for text in dict.fromkeys(texts) if text]
-    for inner in inside:
-        if inner.is_dir() and not inner.name.startswith("."):
-            found, more = _read_directory(inner)
-            documents, passed = documents + found, passed + more
-    return documents, passed
-
-
-def _non_manifest_reason(document: Document) -> str:
-    return "" if is_scenario(document.raw) else foreign(document.raw, document.source)
-
-
-_JSON_KEYS = {"scenario", "ok", "verdicts", "timeline", "expect", "objects"}
-_HTML_START = b"<!doctype html>"
-_HTML_END = re.compile(
-    rb'<footer>kcm-lite [^<]*</footer></main>\s*<script type="application/json" id="figures">'
-)
-
-
-def is_report(path: Path) -> bool:
-    """Return whether a regular file is one of our reports; False if it cannot be read."""
-    try:
-        with path.open("rb") as file:
-            start = file.read(len(_HTML_START))
-            if start == _HTML_START:
-                return _HTML_END.search(file.read()) is not None
-            return start.startswith(b"{") and json.loads(start + file.read()).keys() >= _JSON_KEYS
-    except (OSError, ValueError, RecursionError):
-        return False

@@ -10,9 +10,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from dataclasses import replace as with_fields
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
@@ -24,15 +26,17 @@ from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.input.durations import LONGEST_SPAN, START
+from kcm_lite.sim.input.exported import Key, _key
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.nodes._containers import helpers
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
+from kcm_lite.sim.scenario._newpods import ROLLING, pod_template
+from kcm_lite.sim.scenario._release import Release
 from kcm_lite.sim.scenario.actions import ACTIONS
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.steps import Step, check_action
 
-ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
 SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
 LONG_RUNNING: tuple[type[Object], ...] = (*SCALABLE, DaemonSet)
 BATCH: tuple[type[Object], ...] = (Job, CronJob)
@@ -52,15 +56,17 @@ def name_of(obj: Object, namespace: str = "") -> str:
 
 def template_of(target: Workload) -> PodTemplateSpec:
     """Return a workload's pod template."""
-    made = target.spec.job_template if isinstance(target, CronJob) else target
-    return made.spec.template or PodTemplateSpec()
+    return pod_template(target) or PodTemplateSpec()
 
 
 JOB_DURATION = 10.0
 """Default run time of a Job's pods, in seconds."""
 
 ACTION_TIME = 30.0
-"""Default time at which actions run, in seconds."""
+"""Default time at which actions run, in seconds, if the first rollout has finished by then."""
+
+AUTOSCALER_TIME = 30.0
+"""Seconds that a run continues after ``--apply``, so that an autoscaler can react to it."""
 
 TIME_LIMIT = 3600.0
 """Default time limit, in seconds, for a run that never becomes idle."""
@@ -119,7 +125,7 @@ def options_set(questions: WhatIf) -> list[str]:
     return [name for name in SUPPORTED_KINDS if getattr(questions, name) not in (None, ())]
 
 
-def validate_what_if(questions: WhatIf, *, scenario: bool) -> None:
+def validate_what_if(questions: WhatIf, *, scenario: bool, upgrade: bool = False) -> None:
     """Validate the combination of options, independently of the manifests.
 
     Raises:
@@ -133,15 +139,17 @@ def validate_what_if(questions: WhatIf, *, scenario: bool) -> None:
             "this option cannot be used with a scenario; "
             "edit the scenario's actions or kubelet section instead"
         )
-        problems = [Problem(flag(name), where) for name in [*names, *extra]]
+        problems = [Problem(flag(name), where) for name in [*names, *extra, *["apply"] * upgrade]]
     elif questions.target is not None and not names:
         problems.append(
             Problem(
                 "--target", f"this option requires one of {', '.join(map(flag, SUPPORTED_KINDS))}"
             )
         )
-    if not scenario and questions.at is not None and not TIMED & {*names}:
-        problems.append(Problem("--at", "this option requires --set-image, --scale or --do"))
+    if not scenario and questions.at is not None and not (upgrade or TIMED & {*names}):
+        problems.append(
+            Problem("--at", "this option requires --apply, --set-image, --scale or --do")
+        )
     if questions.fail is not None and questions.exit_code == 0:
         problems.append(Problem("--fail", "failing pods need a nonzero --exit-code"))
     if problems:
@@ -149,7 +157,12 @@ def validate_what_if(questions: WhatIf, *, scenario: bool) -> None:
 
 
 def apply_what_if(
-    scenario: Scenario, objects: Sequence[Object | Inert], questions: WhatIf, *, ends: bool
+    scenario: Scenario,
+    objects: Sequence[Object | Inert],
+    questions: WhatIf,
+    *,
+    ends: bool,
+    upgrade: Release | None = None,
 ) -> Scenario:
     """Return the scenario with the what-if options applied.
 
@@ -157,13 +170,15 @@ def apply_what_if(
         scenario: The base scenario, without the manifests.
         objects: The manifests.
         questions: The options, already validated by `validate_what_if`.
-        ends: Whether the user set the duration. If not, a run with what-if options or Jobs
-            continues until the cluster is idle, and one with CronJobs covers their first runs.
+        ends: Whether the user set the duration. If not, the run continues until the cluster
+            settles, and one with CronJobs also covers their first runs.
+        upgrade: The manifests of ``--apply``.
 
     Raises:
         BadInput: An option does not apply to the manifests.
     """
     names = options_set(questions)
+    objects = [*objects, *(upgrade.objects if upgrade else ())]
     jobs = [o for o in objects if isinstance(o, Job)]
     cron_jobs = [o for o in objects if isinstance(o, CronJob)]
     overrides = [_exit_override(Match(owner="Job"), 0, JOB_DURATION)] if jobs or cron_jobs else []
@@ -177,15 +192,23 @@ def apply_what_if(
                 "to change this, set kubelet.exits in a scenario"
             )
     steps: list[Step] = []
-    if names:
+    if names or upgrade:
         problems: list[Problem] = []
         steps = _do_steps(objects, questions, scenario.namespace, problems)
-        if {*names} != {"do"}:
+        if upgrade:
+            steps.insert(0, _upgrade_step(upgrade, objects, questions, scenario, problems))
+        if {*names} & ({"set_image", "scale"} if upgrade else {*SUPPORTED_KINDS} - {"do"}):
             target = find_target(objects, questions, scenario.namespace)
             problems += _unsupported_options(target, names)
             if not problems:
                 steps += _steps(target, questions, problems)
-                overrides += _overrides(target, questions)
+                overrides += [] if upgrade else _overrides(target, questions)
+        if upgrade and questions.at is None and scenario.until < ACTION_TIME:
+            text = (
+                f"the run would end before --apply, at {ACTION_TIME:g} s or later; "
+                "increase --until, or set --at"
+            )
+            problems.append(Problem("--until", text))
         if scenario.until < (questions.at or 0) and ends:
             text = (
                 f"this time is after the end of the run (--until {scenario.until:g}); "
@@ -200,16 +223,20 @@ def apply_what_if(
         scenario,
         profile=profile,
         actions=(*scenario.actions, *steps),
-        notes=(*scenario.notes, *notes),
+        notes=(*scenario.notes, *dict.fromkeys(notes)),
     )
-    if cron_jobs and not ends:  # a cluster with CronJobs never becomes idle
-        more = _upper_bound(questions.duration)
-        return with_fields(
-            scenario, until=max(cron_run_length(cron_jobs) + more, questions.at or 0)
-        )
-    if (names or jobs) and not ends:
-        scenario = with_fields(scenario, until=_time_limit(objects, questions), settle=True)
-    return scenario
+    if ends:
+        return scenario
+    limit, last = _time_limit(objects, questions), max((step.at for step in steps), default=0.0)
+    if cron_jobs:  # a cluster with CronJobs never becomes idle
+        until = max(cron_run_length(cron_jobs) + _upper_bound(questions.duration), last)
+        until += ACTION_TIME if steps and until < last + ACTION_TIME else 0.0
+        return with_fields(scenario, until=until, _limit=max(limit, until))
+    if upgrade and any(isinstance(obj, HorizontalPodAutoscaler) for obj in objects):
+        return with_fields(scenario, until=last + AUTOSCALER_TIME, _limit=last + limit)
+    if names or jobs or upgrade:
+        return with_fields(scenario, until=limit, settle=True, _limit=limit)
+    return with_fields(scenario, _limit=limit)
 
 
 def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
@@ -286,16 +313,49 @@ def _unsupported_options(target: Workload, names: Sequence[str]) -> list[Problem
 # ---- actions
 
 
+def _step(questions: WhatIf, do: str, args: dict[str, Any], where: str) -> Step:
+    """Return an action at the time of ``--at``, or else after the first rollout."""
+    if questions.at is None:
+        return Step(ACTION_TIME, do, args, where, _waits=True)
+    return Step(questions.at, do, args, where)
+
+
+def _upgrade_step(
+    upgrade: Release,
+    objects: Sequence[Object | Inert],
+    questions: WhatIf,
+    scenario: Scenario,
+    problems: list[Problem],
+) -> Step:
+    """Return the action for ``--apply``, with the pod behavior of each workload that it contains."""
+    names = [name for name in options_set(questions) if name not in TIMED]
+    targets = [obj for obj in upgrade.objects if isinstance(obj, Workload)]
+    if names and (questions.target is not None or questions.set_image):
+        targets = [find_target(objects, questions, scenario.namespace)]
+    overrides: dict[Key, list[Override]] = {}
+    for target in targets:
+        unset: dict[str, Any] = {
+            n: None for n in names if not isinstance(target, SUPPORTED_KINDS[n])
+        }
+        if len(unset) < len(names):
+            overrides[_key(target)] = _overrides(target, with_fields(questions, **unset))
+    for name in names:
+        if not any(isinstance(target, SUPPORTED_KINDS[name]) for target in targets):
+            kinds = ", ".join(kind.KIND for kind in SUPPORTED_KINDS[name])
+            text = f"this option describes the pods of --apply, which needs one of: {kinds}"
+            problems.append(Problem(flag(name), text))
+    return _step(questions, "apply", {"release": upgrade, "overrides": overrides}, "--apply")
+
+
 def _steps(target: Workload, questions: WhatIf, problems: list[Problem]) -> list[Step]:
-    at = ACTION_TIME if questions.at is None else questions.at
     meta = target.metadata
     about = {"kind": target.KIND, "name": meta.name, "namespace": meta.namespace}
     steps = [
-        Step(at, "setImage", {**about, "container": name, "image": image}, "--set-image")
+        _step(questions, "setImage", {**about, "container": name, "image": image}, "--set-image")
         for name, image in new_images(target, questions.set_image, problems).items()
     ]
     if questions.scale is not None:
-        steps.append(Step(at, "scale", {**about, "replicas": questions.scale}, "--scale"))
+        steps.append(_step(questions, "scale", {**about, "replicas": questions.scale}, "--scale"))
     problems += _require_name(target, steps[0].where) if steps else []
     return steps
 
@@ -316,6 +376,7 @@ def _do_steps(
     steps = []
     for text in questions.do:
         raw = _parse_action(text)
+        waits = questions.at is None and not {"at", "until"} & raw.keys()
         raw.setdefault("at", ACTION_TIME if questions.at is None else questions.at)
         action = ACTIONS.get(raw["do"])
         if action is not None and {"kind", "name"} <= {*action.required} - {*raw}:
@@ -326,8 +387,8 @@ def _do_steps(
                 raw["namespace"] = target.metadata.namespace
         elif raw["do"] == PodChaos.fault or (action and {"pick", "kind"} & {*action.required}):
             raw.setdefault("namespace", _action_namespace(objects, questions, namespace))
-        step = check_action(raw, f"--do {raw['do']}", problems, namespace=namespace)
-        steps += [step] if step is not None else []
+        step = check_action(raw, f"--do {raw['do']}", problems, namespace=namespace, _folder=Path())
+        steps += [with_fields(step, _waits=waits)] if step is not None else []
     return steps
 
 

@@ -2,16 +2,54 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any
 
 from kcm_lite.api._kinds import Kinds
+from kcm_lite.api.customresources import (
+    check_definition,
+    default_definition,
+    resource_of_definition,
+)
 from kcm_lite.api.scheme import Resource
+from kcm_lite.api.serial import decode
+from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
+from kcm_lite.sim.input.manifests import read_manifest
 
 
 class Unknown(ValueError):
     """A kind that the cluster does not serve."""
+
+
+_defined: ContextVar[tuple[Resource, ...]] = ContextVar("defined", default=())
+
+
+@contextmanager
+def _custom_kinds(manifests: Iterable[Mapping[str, Any]]) -> Iterator[None]:
+    """Let validators accept the kinds that the CRDs among some manifests define.
+
+    Validators are static tables with a fixed signature, so they cannot take the kinds as an
+    argument. An invalid CRD defines nothing; it is reported where it is read or applied.
+    """
+    found = []
+    for raw in manifests:
+        if (raw.get("apiVersion"), raw.get("kind")) == (DEFINITIONS.api_version, DEFINITIONS.kind):
+            try:
+                read_manifest(raw, namespace="")
+            except BadInput:
+                continue
+            definition = default_definition(decode(raw, DEFINITIONS.type))
+            if not check_definition(definition):
+                found.append(resource_of_definition(definition.extra["spec"]))
+    token = _defined.set((*_defined.get(), *found))
+    try:
+        yield
+    finally:
+        _defined.reset(token)
 
 
 def resource_named(name: str, kinds: Kinds | None = None) -> Resource:
@@ -24,8 +62,10 @@ def resource_named(name: str, kinds: Kinds | None = None) -> Resource:
     Raises:
         Unknown: No kind has this name.
     """
-    remedy = "; use a built-in kind" + (", or apply its CRD first" if kinds else "")
-    kinds = kinds or Kinds()
+    remedy = "; use a built-in kind, or " + ("apply its CRD first" if kinds else "add its CRD")
+    if kinds is None:
+        kinds = Kinds()
+        kinds.own += _defined.get()
     found = kinds.named(name)
     if found is None:
         hint = nearest(name, sorted({entry.kind for entry in kinds.entries()}))

@@ -1,4 +1,4 @@
-"""Reconstruct a Deployment's pod counts and rolling update limits from the trace.
+"""Reconstruct a workload's pod counts and rolling update limits from the trace.
 
 A pod is available when it has been ready for ``minReadySeconds`` and is not terminating.
 
@@ -10,16 +10,19 @@ A pod is available when it has been ready for ``minReadySeconds`` and is not ter
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
 from kcm_lite.api._conditions import is_ready
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of, object_key, replace
+from kcm_lite.controllers.daemonset.manage import surge_count
+from kcm_lite.controllers.daemonset.rolling import unavailable_count
 from kcm_lite.controllers.deployment.limits import (
     deployment_complete,
     max_surge,
@@ -27,8 +30,11 @@ from kcm_lite.controllers.deployment.limits import (
     wanted,
 )
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
+from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as _AUTOSCALER
+from kcm_lite.controllers.statefulset.replicas import max_unavailable
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Trace
 
 FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0
@@ -56,7 +62,7 @@ class Point(NamedTuple):
 
 
 class Course(msgspec.Struct):
-    """The history of a Deployment.
+    """The history of a Deployment, StatefulSet or DaemonSet.
 
     Attributes:
         last: The most recent version of the object.
@@ -69,7 +75,7 @@ class Course(msgspec.Struct):
         sizes: A (time, ReplicaSet name, ``spec.replicas``) tuple for each scaling event.
     """
 
-    last: Deployment
+    last: Any
     created: float
     changed: float
     finished: float | None = None
@@ -122,53 +128,92 @@ class _Reader(msgspec.Struct):
     sets: dict[str, _Set] = {}
     lives: dict[str, _Life] = {}
     limits: dict[str, list[tuple[float, int, int, int]]] = {}  # t, wanted, floor, ceiling
+    upgrade: float = math.inf
 
 
 def courses(trace: Trace, end: float) -> list[Course]:
     """Return the history of every Deployment in the trace, up to time ``end``."""
-    reader = _Reader()
+    return [c for c in _all_courses(trace, end) if isinstance(c.last, Deployment)]
+
+
+_Rolling = Deployment | StatefulSet | DaemonSet
+
+
+def _all_courses(trace: Trace, end: float, upgrade: float | None = None) -> list[Course]:
+    """Return the history of every Deployment, StatefulSet and DaemonSet.
+
+    A rollout that starts at the time ``upgrade`` or later is the subject of the report, so it
+    remains the latest one when an autoscaler scales the workload afterward.
+    """
+    reader = _Reader(upgrade=math.inf if upgrade is None else upgrade)
     for w in trace.of(ApiWrite):
         obj = w.new if w.new is not None else w.old
         if w.code >= 300 or obj is None:
             continue
-        if isinstance(obj, Deployment):
-            _deployment(reader, w, obj)
+        if isinstance(obj, _Rolling):
+            _workload(reader, w, obj)
         elif isinstance(obj, ReplicaSet):
             _set(reader, w, obj)
         elif isinstance(obj, Pod):
             _pod(reader, w, obj)
     for life in reader.lives.values():
         _unready(reader, life, end, at_end=True)
+    changes: dict[str, list[Change]] = {uid: [] for uid in reader.courses}
+    for rs in reader.sets.values():
+        for uid in dict.fromkeys(owner for owner, _, _ in rs.spans):
+            changes[uid] += _changes_for(rs, uid)
     for uid, course in reader.courses.items():
-        changes = [c for rs in reader.sets.values() for c in _changes_for(rs, uid)]
-        course.points = _points(reader.limits[uid], changes)
+        course.points = _points(reader.limits[uid], changes[uid])
     return list(reader.courses.values())
 
 
-def _deployment(reader: _Reader, w: ApiWrite, d: Deployment) -> None:
+def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     uid = d.metadata.uid
     course = reader.courses.get(uid)
     if course is None:
         course = reader.courses[uid] = Course(d, w.t, w.t)
     elif d.spec is not course.last.spec and d.spec != course.last.spec:
-        _change(course, d, w.t)
+        if w.agent != _AUTOSCALER or course.changed < reader.upgrade:
+            _change(course, d, w.t)
+    if not isinstance(d, Deployment):  # it owns its pods directly
+        own = reader.sets.setdefault(uid, _Set(0, spans=[(uid, w.t, math.inf)]))
+        own.min_ready = d.spec.min_ready_seconds
     course.last = d
     if w.new is None:
         course.gone = (w.t, w.agent)
-    if course.finished is None and deployment_complete(d, d.status):
+    if course.finished is None and _is_complete(d):
         course.finished = w.t
-    limits = (wanted(d), min_available(d), wanted(d) + max_surge(d))
+    limits = _limits(d)
     steps = reader.limits.setdefault(uid, [])
     if not steps or steps[-1][1:] != limits:
         steps.append((w.t, *limits))
 
 
-def _change(course: Course, d: Deployment, t: float) -> None:
+def _is_complete(obj: _Rolling) -> bool:
+    if isinstance(obj, Deployment):
+        return deployment_complete(obj, obj.status)
+    return verdict_of(obj) == "complete"
+
+
+def _limits(obj: _Rolling) -> tuple[int, int, int]:
+    """Return the desired number of pods, and the bounds that a rolling update keeps to."""
+    if isinstance(obj, Deployment):
+        return wanted(obj), min_available(obj), wanted(obj) + max_surge(obj)
+    if isinstance(obj, StatefulSet):
+        desired, surge, unavailable = obj.spec.replicas or 0, 0, max_unavailable(obj)
+    else:  # the pod on a failed node counts as misscheduled, but it is still missed
+        desired = obj.status.desired_number_scheduled + obj.status.number_misscheduled
+        surge, unavailable = surge_count(obj, desired), unavailable_count(obj, desired)
+    rolling = obj.spec.update_strategy.type == "RollingUpdate"
+    return desired, max(desired - unavailable, 0) if rolling else 0, desired + surge
+
+
+def _change(course: Course, d: _Rolling, t: float) -> None:
     """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
     new_template = d.spec.template != old.template
     if new_template or course.finished is not None:
-        if replace(d.spec, paused=old.paused) == old:
+        if isinstance(d, Deployment) and replace(d.spec, paused=old.paused) == old:
             return  # only paused, or resumed
         course.changed = t
     course.finished = None
@@ -272,13 +317,13 @@ def _sum(t: float, changes: list[Change], sign: int = 1) -> Change:
 def _points(limits: list[tuple[float, int, int, int]], changes: list[Change]) -> list[Point]:
     """Return a point for each time at which a limit or count changes."""
     moments = sorted({t for t, *_ in limits} | {t for t, *_ in changes})
-    steps, left = iter(sorted(changes)), limits[:]
+    steps, left = iter(sorted(changes)), deque(limits)
     step = next(steps, None)
     now, counts = left[0], [0, 0, 0]
     out: list[Point] = []
     for t in moments:
         while left and left[0][0] <= t:
-            now = left.pop(0)
+            now = left.popleft()
         while step is not None and step[0] <= t:
             counts = [a + b for a, b in zip(counts, step[1:], strict=True)]
             step = next(steps, None)

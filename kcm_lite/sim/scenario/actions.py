@@ -25,6 +25,7 @@ from kcm_lite.sim.input.check import (
     integer,
     list_of,
     mapping,
+    one_or_list,
     optional,
     record,
     string,
@@ -37,6 +38,9 @@ from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
 from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
+from kcm_lite.sim.scenario._newpods import describe_new_pods
+from kcm_lite.sim.scenario._nodeupgrade import DOWNTIME, TIMEOUT, NodeUpgrade, begin_upgrade
+from kcm_lite.sim.scenario._release import apply_release
 from kcm_lite.sim.scenario.drain import cordon, drain
 
 Args = Mapping[str, Any]
@@ -60,7 +64,12 @@ def _create(cluster: Cluster, args: Args) -> None:
 
 
 def _apply(cluster: Cluster, args: Args) -> None:
-    cluster.put(args["object"], args.get("manifest"))
+    if "release" not in args:
+        cluster.put(args["object"], args.get("manifest"))
+        return
+    results = apply_release(cluster, args["release"])
+    if overrides := args.get("overrides"):
+        describe_new_pods(cluster, results, overrides)
 
 
 def _ref(args: Args) -> str:
@@ -125,7 +134,7 @@ def _delete(cluster: Cluster, args: Args) -> None:
 
 
 def _newest_owned(cluster: Cluster, kind: str, namespace: str) -> str:
-    resource = resource_named(kind)
+    resource = resource_named(kind, cluster.server.kinds)
     every = cluster.objects(resource.type, namespace=namespace or None)
     owned = [o for o in every if o.metadata.owner_references]
     if not owned:
@@ -244,8 +253,8 @@ def _taints(raw: Iterable[Mapping[str, Any]]) -> tuple[Taint, ...]:
 def _taint_node(cluster: Cluster, args: Args) -> None:
     node = cluster.server.get(Node, "", cluster.machines.named(args["node"]))
     given = _taints(args["taints"])
-    same = {(t.key, t.effect) for t in given}
-    kept = tuple(t for t in node.spec.taints if (t.key, t.effect) not in same)
+    same = {(t.key, t.effect) for t in given}  # an empty effect removes every taint with the key
+    kept = tuple(t for t in node.spec.taints if not {(t.key, t.effect), (t.key, "")} & same)
     remove = args.get("remove", False)
     added = tuple(
         t
@@ -272,6 +281,19 @@ def _drain_node(cluster: Cluster, args: Args) -> None:
         grace_period_seconds=args.get("gracePeriodSeconds"),
         timeout=args.get("timeout", 0.0),
     )
+
+
+def _upgrade_nodes(cluster: Cluster, args: Args) -> None:
+    names = map(cluster.machines.named, args.get("nodes", cluster.machines.by_name))
+    job = NodeUpgrade(
+        [*dict.fromkeys(names)],
+        cluster.now,
+        downtime=args.get("downtime", DOWNTIME),
+        force=args.get("force", False),
+        grace_period_seconds=args.get("gracePeriodSeconds"),
+        timeout=args.get("timeout", TIMEOUT),
+    )
+    begin_upgrade(cluster, job)
 
 
 # ---- faults
@@ -321,14 +343,15 @@ TAINTS = list_of(
             "effect": choice("NoSchedule", "PreferNoSchedule", "NoExecute"),
             "remove": boolean,
         },
-        required=("key", "effect"),
+        required=("key",),
     )
 )
 NODE: dict[str, Check] = {"node": which_node}
+_DRAIN: dict[str, Check] = {"force": boolean, "gracePeriodSeconds": integer(0), "timeout": duration}
 
 ACTIONS: dict[str, Action] = {
     "create": Action({"object": mapping}, ("object",), _create),
-    "apply": Action({"object": mapping}, ("object",), _apply),
+    "apply": Action({"object": mapping, "files": one_or_list(string)}, (), _apply),
     "patch": Action(
         {**OBJECT, "patch": patch, "type": choice("strategic", "merge", "json")},
         ("kind", "name", "patch"),
@@ -373,10 +396,9 @@ ACTIONS: dict[str, Action] = {
     ),
     "labelNode": Action({**NODE, "labels": changes}, ("node", "labels"), _label_node),
     "cordonNode": Action({**NODE, "cordon": boolean}, ("node",), _cordon_node),
-    "drain": Action(
-        {**NODE, "force": boolean, "gracePeriodSeconds": integer(0), "timeout": duration},
-        ("node",),
-        _drain_node,
+    "drain": Action({**NODE, **_DRAIN}, ("node",), _drain_node),
+    "upgradeNodes": Action(
+        {"nodes": list_of(which_node), "downtime": duration, **_DRAIN}, (), _upgrade_nodes
     ),
     "restartManager": Action({}, (), _restart_manager),
     **dict.fromkeys(KINDS, Action({}, (), _inject)),  # `check_fault` validates their keys

@@ -77,6 +77,15 @@ def drain(
         NotFound: There is no such node.
         CommandError: A pod has no controller and ``force`` is not set. The node stays cordoned.
     """
+    job, task = _begin(cluster, name, force, grace_period_seconds)
+    if timeout:
+        cluster.clock.call_later(timeout, _give_up, cluster, job, task)
+
+
+def _begin(
+    cluster: Cluster, name: str, force: bool, grace_period_seconds: int | None
+) -> tuple[Drain, object]:
+    """Start a drain without a timeout, and return its progress and its task."""
     cordon(cluster, name)
     pods = [seen for seen in cluster.kubelets.pods.values() if is_drained(seen.pod, name)]
     alone = [object_key(seen.pod) for seen in pods if is_lone(seen.pod)]
@@ -86,9 +95,7 @@ def drain(
     options = DeleteOptions(grace_period_seconds=grace_period_seconds)
     cluster.draining.add(name)
     job = Drain(name, cluster.now)
-    task = cluster.clock.spawn(_empty(cluster, job, pods, options), name=f"drain {name}")
-    if timeout:
-        cluster.clock.call_later(timeout, _give_up, cluster, job, task)
+    return job, cluster.clock.spawn(_empty(cluster, job, pods, options), name=f"drain {name}")
 
 
 def is_drained(pod: Pod, node: str) -> bool:
@@ -114,8 +121,10 @@ async def _empty(
     def on_pod(event: WatchEvent) -> None:
         if event.type == "DELETED":
             _settle(cluster, job, event.object.metadata.uid)
+            if job.ended is not None:  # an upgrade drains every node, so watches must not pile up
+                cluster.clock.call_later(0, unsubscribe)
 
-    cluster.server.subscribe(Pod, on_pod)
+    unsubscribe = cluster.server.subscribe(Pod, on_pod)
     waiting = pods
     while waiting:
         waiting = [seen for seen in waiting if not _evicted(cluster, job, seen, options)]

@@ -26,10 +26,12 @@ editors, ``kcm_lite/scenario.schema.json``.
 from __future__ import annotations
 
 import math
+import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.core import Node
@@ -43,6 +45,7 @@ from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.sim.faults.types import Fault, check_fault
+from kcm_lite.sim.input._files import is_scenario as is_scenario
 from kcm_lite.sim.input.check import (
     BadInput,
     Problem,
@@ -57,6 +60,7 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration, moment
+from kcm_lite.sim.input.kinds import _custom_kinds
 from kcm_lite.sim.input.manifests import Inert, read_manifest
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
@@ -65,7 +69,7 @@ from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
-from kcm_lite.sim.scenario.steps import Step, check_action
+from kcm_lite.sim.scenario.steps import Step, _objects_of, check_action
 
 VERSION = 2
 """The latest supported version of the scenario format. Older versions are also supported."""
@@ -133,6 +137,11 @@ class Scenario:
     heartbeat: float = INTERVAL
     settings: Mapping[str, Any] = field(default_factory=dict)
     start: datetime | None = None
+    # If the user did not set the duration, the time to which the run can go on until it settles.
+    _limit: float | None = None
+    # The last applied manifest of each exported object; see `restore_last_applied`.
+    _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
+    _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
 
     @property
     def namespace(self) -> str:
@@ -199,13 +208,6 @@ PLAIN = (
 """The keys that are copied directly to fields of `Scenario`."""
 
 
-def is_scenario(raw: Any) -> bool:
-    """Report whether a document is a scenario and not a manifest."""
-    return (
-        isinstance(raw, Mapping) and "kind" not in raw and bool({"objects", "until"} & raw.keys())
-    )
-
-
 def parse_scenario(document: Document, *, release: str | None = None) -> Scenario:
     """Validate and parse a scenario.
 
@@ -230,13 +232,12 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", RELEASES[-1])
     objects = [_manifest(o, f"objects[{i}]", problems, name, now) for i, o in _list(raw, "objects")]
-    steps = [
-        check_action(a, f"actions[{i}]", problems, namespace=name, release=now)
-        for i, a in _list(raw, "actions")
-    ]
+    with _custom_kinds(raw.get("objects") or ()):
+        steps = _actions(raw.get("actions") or (), problems, name, now, document.source)
     faults = [check_fault(f, f"faults[{i}]", problems) for i, f in _list(raw, "faults")]
     load = check_load(raw.get("load"), "load", problems)
-    expect = check_expect(raw.get("expect") or [], "expect", problems, namespace=name)
+    with _custom_kinds([*(raw.get("objects") or ()), *_untyped_manifests(steps)]):
+        expect = check_expect(raw.get("expect") or [], "expect", problems, namespace=name)
     if problems:
         raise BadInput(problems, document)
     if late := expected_too_late(expect, raw["until"]):
@@ -248,7 +249,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
         lesson=raw.get("lesson", "").strip(),
         profile=profile,
         objects=tuple(o for o in objects if o is not None),
-        actions=tuple(sorted((s for s in steps if s), key=lambda s: s.at)),
+        actions=tuple(sorted(steps, key=lambda s: s.at)),
         faults=tuple(f for f in faults if f is not None),
         expect=expect,
         source=document.source,
@@ -264,9 +265,41 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     return scenario
 
 
+def _actions(
+    entries: Sequence[Mapping[str, Any]],
+    problems: list[Problem],
+    namespace: str,
+    release: str,
+    source: str,
+) -> list[Step]:
+    """Parse the valid actions. Those that apply manifests go first, because they can add kinds."""
+    folder = Path(source).parent if source != "-" and os.path.isfile(source) else None
+    found: list[list[Problem]] = [[] for _ in entries]
+
+    def check(i: int) -> Step | None:
+        return check_action(
+            entries[i],
+            f"actions[{i}]",
+            found[i],
+            namespace=namespace,
+            release=release,
+            _folder=folder,
+        )
+
+    first = {i: check(i) for i, entry in enumerate(entries) if {"object", "files"} & entry.keys()}
+    with _custom_kinds(_untyped_manifests(filter(None, first.values()))):
+        steps = [first[i] if i in first else check(i) for i in range(len(entries))]
+    problems += [problem for own in found for problem in own]
+    return [step for step in steps if step is not None]
+
+
+def _untyped_manifests(steps: Iterable[Step]) -> list[Mapping[str, Any]]:
+    return [obj.raw for step in steps for obj in _objects_of(step) if isinstance(obj, Inert)]
+
+
 def _has_nodes(scenario: Scenario) -> bool:
     """Report whether a scenario starts with nodes or adds any later."""
-    objects = (*scenario.objects, *(step.args.get("object") for step in scenario.actions))
+    objects = (*scenario.objects, *(obj for step in scenario.actions for obj in _objects_of(step)))
     return (
         scenario.nodes != 0
         or any(isinstance(obj, Node) for obj in objects)

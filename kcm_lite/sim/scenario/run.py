@@ -6,10 +6,12 @@ import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
+from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
@@ -19,10 +21,11 @@ from kcm_lite.sim.input.manifests import _after_their_crds
 from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._cluster import cluster_arguments
+from kcm_lite.sim.scenario._release import restore_last_applied
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.restore import restore
-from kcm_lite.sim.scenario.steps import attempt
+from kcm_lite.sim.scenario.steps import Step, _objects_of, attempt
 from kcm_lite.trace import Refusal
 
 Progress = Callable[[float], None]
@@ -98,9 +101,22 @@ def run_scenario(
         StatusError: The API server rejects one of the initial objects.
     """
     detail = detail or any(e.subject == "syncs" for e in scenario.expect)
+    faults = tuple(faults)
     cluster = cluster_of(scenario, faults=faults, detail=detail)
-    play(cluster, scenario, progress=progress)
+    populate(cluster, scenario)
+    timed = _after_first_rollout(cluster, scenario, progress)
+    if timed is None:  # waiting would have moved the change past a time that the user set
+        cluster.close()
+        fixed = tuple(replace(step, _waits=False) for step in scenario.actions)
+        return run_scenario(
+            replace(scenario, actions=fixed), faults=faults, detail=detail, progress=progress
+        )
+    scenario, done = timed
+    _perform(cluster, scenario.actions[done:], scenario.until, progress)
+    _finish(cluster, scenario, progress)
     settled = scenario.settle and cluster.now < scenario.until
+    if scenario._limit is not None and not settled and not _is_quiet(cluster):
+        settled = _run_overtime(cluster, scenario._limit, progress)
     end = replace(scenario, until=cluster.now)
     outcomes = tuple(evaluate(scenario.expect, cluster.trace, end.until))
     return Run(end, cluster, outcomes, settled)
@@ -108,7 +124,7 @@ def run_scenario(
 
 def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
-    later = [step.args.get("object") for step in scenario.actions]
+    later = [obj for step in scenario.actions for obj in _objects_of(step)]
     reserve(cluster.server.registry, [*scenario.objects, *later])
     objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
@@ -116,6 +132,7 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     else:
         for obj in objects:
             cluster.put(obj)
+    restore_last_applied(cluster, scenario._last_applied)
 
 
 def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = None) -> None:
@@ -125,50 +142,143 @@ def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = No
         StatusError: The API server rejects one of the initial objects.
     """
     populate(cluster, scenario)
-    for step in scenario.actions:
-        if step.at > scenario.until:
+    _perform(cluster, scenario.actions, scenario.until, progress)
+    _finish(cluster, scenario, progress)
+
+
+def _perform(
+    cluster: Cluster, steps: Iterable[Step], until: float, progress: Progress | None
+) -> None:
+    for step in steps:
+        if step.at > until:
             break
         advance(cluster, step.at, progress)
         attempt(cluster, step)
-    if scenario.settle:
-        settle(cluster, scenario.until, progress)
-    else:
-        advance(cluster, scenario.until, progress)
+
+
+def _finish(cluster: Cluster, scenario: Scenario, progress: Progress | None) -> None:
+    (settle if scenario.settle else advance)(cluster, scenario.until, progress)
+
+
+def _after_first_rollout(
+    cluster: Cluster, scenario: Scenario, progress: Progress | None
+) -> tuple[Scenario, int] | None:
+    """Wait for the first rollout before the actions whose time the user did not set.
+
+    Returns:
+        The scenario with the actual times, and the number of actions that were already performed.
+        None if the first rollout does not end before a later action or the end of the run.
+    """
+    steps = scenario.actions
+    done = next((i for i, step in enumerate(steps) if step._waits), None)
+    if done is None or (at := steps[done].at) > scenario.until:
+        return scenario, 0
+    _perform(cluster, steps[:done], at, progress)
+    advance(cluster, at, progress)
+    fixed = [step.at for step in steps[done:] if not step._waits]
+    bound = min([*fixed, scenario.until if scenario._limit is None else math.inf])
+    # An upgrade starts from a cluster at rest, but a fault is meant to hit a Job that is running.
+    jobs = any(step._waits and "release" in step.args for step in steps)
+    ready = partial(_has_rolled_out, jobs=jobs)
+    if ready(cluster):
+        return scenario, done
+    _run_until(cluster, ready, min(bound, scenario._limit or math.inf), progress)
+    if cluster.now >= bound:
+        return None
+    moved = [_moved(step, cluster.now) if step._waits else step for step in steps]
+    scenario = replace(scenario, actions=tuple(moved))
+    if scenario._limit is not None:
+        delay = cluster.now - at
+        scenario = replace(scenario, until=scenario.until + delay, _limit=scenario._limit + delay)
+    return scenario, done
+
+
+def _moved(step: Step, at: float) -> Step:
+    args = {"fault": replace(step.args["fault"], at=at)} if "fault" in step.args else step.args
+    return replace(step, at=at, args=args)
+
+
+def _has_rolled_out(cluster: Cluster, *, jobs: bool) -> bool:
+    """Return whether every workload is complete, or has failed to become so."""
+    for kind in _REPLICATED:
+        for obj in cluster.objects(kind, namespace=""):
+            if not _is_owned_by(obj, Deployment) and verdict_of(obj) == "progressing":
+                return False
+    return not jobs or _jobs_are_done(cluster, scheduled=False)
+
+
+_OVERTIME = 3600.0  # seconds that the workloads get to recover after a node upgrade
+
+
+def _run_overtime(cluster: Cluster, limit: float, progress: Progress | None) -> bool:
+    """Go on until the cluster settles, and return whether it did so within the time limit."""
+    while cluster.now < (limit := max(limit, cluster._upgrade_due + _OVERTIME)):
+        _run_until(cluster, _is_quiet, limit, progress)
+        if cluster.now < limit:
+            return True
+    return False
+
+
+def _is_quiet(cluster: Cluster) -> bool:
+    """Return whether the cluster is at rest, except for the Jobs that CronJobs keep creating."""
+    return at_rest(cluster, _scheduled=False)
 
 
 def settle(cluster: Cluster, until: float, progress: Progress | None) -> None:
     """Advance the clock until all workloads have converged or no work is pending."""
+    _run_until(cluster, at_rest, until, progress)
+
+
+def _run_until(
+    cluster: Cluster, done: Callable[[Cluster], bool], until: float, progress: Progress | None
+) -> None:
+    """Advance the clock to the first whole second at which it is idle or ``done`` is true."""
     while cluster.now < until:
         target = min(cluster.now + 4 * STRIDE, until)
-        if cluster.settle(until=target) < target or at_rest(cluster):
+        if cluster.settle(until=target) < target or done(cluster):
             cluster.run_until(min(float(math.ceil(cluster.now)), until))
             return
         if progress is not None:
             progress(cluster.now)
 
 
-def at_rest(cluster: Cluster) -> bool:
+def at_rest(cluster: Cluster, *, _scheduled: bool = True) -> bool:
     """Return whether all workloads have converged and no fault is pending.
 
     A finished Job that is waiting for its TTL to expire has not converged.
     """
-    return not cluster.faults.busy and has_converged(cluster)
+    return not cluster.faults.busy and has_converged(cluster, _scheduled=_scheduled)
 
 
-def has_converged(cluster: Cluster) -> bool:
+_REPLICATED = (Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet)
+
+
+def has_converged(cluster: Cluster, *, _scheduled: bool = True) -> bool:
     """Return whether all workloads have reached their desired state, ignoring pending faults."""
-    if cluster.draining:
-        return False
-    if any(is_leaving(cluster, seen) for seen in cluster.kubelets.pods.values()):
+    if cluster.draining or cluster._upgrading:
         return False
     if any(ns.metadata.deletion_timestamp is not None for ns in cluster.objects(Namespace)):
         return False
-    for kind in (Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet):
+    for kind in _REPLICATED:
         for obj in cluster.objects(kind, namespace=""):
             if obj.metadata.deletion_timestamp is not None or verdict_of(obj) != "complete":
                 return False
-    jobs = cluster.objects(Job, namespace="")
-    return all(is_job_finished(j) and j.spec.ttl_seconds_after_finished is None for j in jobs)
+    if not _jobs_are_done(cluster, scheduled=_scheduled):
+        return False
+    return not any(is_leaving(cluster, seen) for seen in cluster.kubelets.pods.values())
+
+
+def _jobs_are_done(cluster: Cluster, *, scheduled: bool) -> bool:
+    """Return whether no Job is running or due for deletion; ``scheduled`` includes CronJobs'."""
+    return all(
+        is_job_finished(job) and job.spec.ttl_seconds_after_finished is None
+        for job in cluster.objects(Job, namespace="")
+        if scheduled or not _is_owned_by(job, CronJob)
+    )
+
+
+def _is_owned_by(obj: Object, kind: type[Object]) -> bool:
+    return (ref := controller_of(obj)) is not None and ref.kind == kind.KIND
 
 
 def is_leaving(cluster: Cluster, seen: PodState) -> bool:

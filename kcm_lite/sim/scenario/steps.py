@@ -9,17 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from kcm_lite.api._catalog import LATEST
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.yaml import ManifestError
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
-from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, string
+from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import read_manifest
-from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.scenario._release import Release, read_release, refusal_of
 from kcm_lite.sim.scenario.actions import ACTIONS, Args
 from kcm_lite.trace import Refusal
 
@@ -51,12 +54,22 @@ class Step:
     do: str
     args: Args
     where: str
+    _waits: bool = False  # the time is a default, so the action can wait for the first rollout
 
 
 def check_action(
-    value: Any, path: str, problems: list[Problem], *, namespace: str, release: str = LATEST
+    value: Any,
+    path: str,
+    problems: list[Problem],
+    *,
+    namespace: str,
+    release: str = LATEST,
+    _folder: Path | None = None,
 ) -> Step | None:
-    """Parse one entry of ``actions``. Return None if it is invalid."""
+    """Parse one entry of ``actions``. Return None if it is invalid.
+
+    Relative paths in ``files`` start at ``_folder``, which is None if there is no scenario file.
+    """
     before = len(problems)
     raw = mapping(value, path, problems)
     name = raw.get("do")
@@ -82,10 +95,64 @@ def check_action(
             )
         except BadInput as error:
             problems.extend(error.problems)
+    if name == "apply" and ("object" in args) == ("files" in args):
+        text = 'set either "object" to a manifest, or "files" to the paths of manifests'
+        problems.append(Problem(f"{path}.object", text))
+    elif "files" in args and len(problems) == before:
+        args["release"] = _read_files(args["files"], _folder, path, problems, namespace, release)
+    problems += _missing_effects(args, path)
     if len(problems) > before:
         return None
     at = args.pop("at")
     return Step(at, args.pop("do"), args, path)
+
+
+def _read_files(
+    files: tuple[str, ...],
+    folder: Path | None,
+    path: str,
+    problems: list[Problem],
+    namespace: str,
+    release: str,
+) -> Release | None:
+    paths = [str((folder or Path()) / file) for file in files]
+    relative = [file for file in files if not Path(file).is_absolute()]
+    if not files or "-" in files:
+        errors = [f"got {show(files)}, want the paths of files or directories"]
+    elif folder is None and relative:
+        errors = [
+            f"the path {show(relative[0])} is relative to the scenario's file, but this scenario "
+            "was not read from a file; save it to a file, or use an absolute path"
+        ]
+    else:
+        try:
+            return read_release(paths, path, namespace=namespace, release=release)
+        except BadInput as error:
+            errors = error.lines()
+        except ManifestError as error:
+            errors = [str(error)]
+    problems += [Problem(f"{path}.files", line) for line in errors]
+    return None
+
+
+def _missing_effects(args: Args, path: str) -> list[Problem]:
+    """Require an effect, except of a taint to remove, as in ``kubectl taint node NAME KEY-``."""
+    text = (
+        'the required key "effect" is missing; set it to NoSchedule, PreferNoSchedule or NoExecute'
+    )
+    return [
+        Problem(f"{path}.taints[{i}].effect", text)
+        for i, taint in enumerate(args.get("taints", ()))
+        if "effect" not in taint
+        and not (args["do"] == "taintNode" and (args.get("remove") or taint.get("remove")))
+    ]
+
+
+def _objects_of(step: Step) -> list[Any]:
+    """Return the objects that an action creates or applies."""
+    if "release" in step.args:
+        return [*step.args["release"].objects]
+    return [step.args["object"]] if "object" in step.args else []
 
 
 def perform(cluster: Cluster, step: Step) -> None:
@@ -96,12 +163,10 @@ def perform(cluster: Cluster, step: Step) -> None:
     """
     try:
         ACTIONS[step.do].do(cluster, step.args)
-    except (StatusError, CommandError, LookupError) as error:
-        code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
-        message, text = str(error.args[0]), complaint(error)
-        refusal = Refusal(cluster.now, step.where, step.do, code, reason, message, text)
+    except (StatusError, CommandError, LookupError, Unknown) as error:
+        refusal = refusal_of(error, cluster.now, step.where, step.do)
         where = f"{step.where} ({step.do} at {step.at:g})"
-        raise ActionFailed(f"{where}: {message}", refusal) from error
+        raise ActionFailed(f"{where}: {refusal.message}", refusal) from error
 
 
 def attempt(cluster: Cluster, step: Step) -> None:

@@ -1,0 +1,214 @@
+"""Report what applying a set of manifests created, changed, restarted and left alone.
+
+The report names fields but never their values, because the object can be a Secret.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.serial import encode, to_wire
+from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.sim._analysis.assumptions import REFERENCES, values_at
+from kcm_lite.sim.apply import SERVERS_OWN
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input._files import HELM_HOOK
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.scenario._newpods import has_new_template, pod_template
+from kcm_lite.sim.scenario._release import AppliedRelease, Result, applied_releases
+
+MAX_LISTED = 10
+OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
+CONFIGURATION = ("ConfigMap", "Secret")
+LONG_RUNNING = (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController)
+
+Ref = tuple[str, str, str]  # kind, namespace, name
+
+
+@dataclass(frozen=True)
+class Change:
+    """The report on one apply.
+
+    Attributes:
+        line: A one-line summary.
+        facts: The details, one per line.
+        data: The report as JSON-compatible data.
+    """
+
+    line: str
+    facts: list[str]
+    data: dict[str, Any]
+
+
+def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
+    """Return a report for each set of files that was applied during the run."""
+    releases = applied_releases(cluster.trace)
+    users = _configuration_users(cluster) if releases else {}
+    return [_change(applied, users, every_line) for applied in releases]
+
+
+def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line: bool) -> Change:
+    release, results = applied.release, applied.results
+    omitted = [key[1:] for key in release.omitted]
+    homes = Counter((kind, name) for kind, _, name in {*map(ref_of, results), *omitted})
+
+    def label(ref: Ref) -> str:
+        kind, namespace, name = ref
+        return f"{kind}/{name}" + (f" in {namespace}" if homes[kind, name] > 1 else "")
+
+    def listed(names: Sequence[str]) -> str:
+        shown = names if every_line else names[:MAX_LISTED]
+        more = len(names) - len(shown)
+        return ", ".join(shown) + (f" and {more} more (--all lists them)" if more else "")
+
+    entries = [_entry(result) for result in results]
+    groups: dict[str, list[str]] = {outcome: [] for outcome in OUTCOMES}
+    for result, entry in zip(results, entries, strict=True):
+        fields = f" ({listed(entry['fields'])})" if entry["fields"] else ""
+        groups[entry["result"]].append(label(ref_of(result)) + fields)
+    counts = ", ".join(f"{len(names)} {outcome}" for outcome, names in groups.items() if names)
+    facts = [f"{o}: {listed(groups[o])}" for o in ("created", "changed", "unchanged") if groups[o]]
+    facts += [
+        f"rejected: {label(ref_of(r))} ({r.document.where}): {_why(r)}" for r in results if r.error
+    ]
+    if groups["skipped"]:
+        facts.append(f"skipped, because the CRD is missing: {listed(groups['skipped'])}")
+    restarting = {ref_of(r): None for r, e in zip(results, entries, strict=True) if e["restarts"]}
+    facts.append(f"restarts: {listed([*map(label, restarting)]) or 'no workload'}")
+    warnings = [
+        f"{label(ref_of(result))} has a new pod template, but its pods are not replaced: {why}"
+        for result in results
+        if (why := _keeps_pods(result))
+    ]
+    for result, entry in zip(results, entries, strict=True):
+        ref = ref_of(result)
+        if ref[0] in CONFIGURATION and any(
+            f.startswith(("data", "binary")) for f in entry["fields"]
+        ):
+            stale = [label(user) for user in users.get(ref, ()) if user not in restarting]
+            if stale:
+                warnings.append(
+                    f"{label(ref)} changed, but the pods that use it do not restart: "
+                    f"{listed(stale)}; environment variables keep their old values until you "
+                    "change the pod template or run kubectl rollout restart"
+                )
+            elif ref not in users:
+                warnings.append(
+                    f"{label(ref)} changed, but no running pod uses it, so none restarts"
+                )
+    facts += [f"warning: {text}" for text in warnings]
+    if omitted:
+        names = listed([*map(label, omitted)])
+        facts.append(f"not in the new manifests, and not deleted by kubectl apply: {names}")
+    data = {
+        "source": release.source,
+        "t": applied.t,
+        "objects": entries,
+        "notDeleted": [{"subject": f"{k}/{name}", "namespace": home} for k, home, name in omitted],
+        "warnings": warnings,
+    }
+    source = "standard input" if release.source == "-" else release.source
+    return Change(f"applied {source} at {stamp(applied.t)}: {counts or 'no objects'}", facts, data)
+
+
+def ref_of(result: Result) -> Ref:
+    """Return the kind, namespace and name of an applied object."""
+    _, kind, namespace, name = result.key
+    if result.after is not None:
+        namespace, name = result.after.metadata.namespace, result.after.metadata.name
+    return kind, namespace, name
+
+
+def _entry(result: Result) -> dict[str, Any]:
+    kind, namespace, name = ref_of(result)
+    fields: list[str] = []
+    if result.error:
+        outcome = "rejected"
+    elif result.after is None:
+        outcome = "created" if not result.document.raw["metadata"].get("name") else "skipped"
+    elif result.before is None:
+        outcome = "created"
+    else:
+        fields = [*_differences(_comparable(result.before), _comparable(result.after))]
+        outcome = "changed" if fields else "unchanged"
+    return {
+        "subject": f"{kind}/{name}",
+        "namespace": namespace,
+        "result": outcome,
+        "fields": fields,
+        "restarts": _updates_template(result) and not _keeps_pods(result),
+        "message": result.error,
+    }
+
+
+def _why(result: Result) -> str:
+    """Return kubectl's error, and say if Helm would have avoided it."""
+    if result.before is None or HELM_HOOK not in result.before.metadata.annotations:
+        return result.error
+    return f"{result.error}; helm upgrade would by default delete this hook and create it again"
+
+
+def _comparable(obj: Object) -> dict[str, Any]:
+    """Return an object without the fields that change whenever it is applied."""
+    wire = {key: value for key, value in encode(obj).items() if key != "status"}
+    meta = {key: value for key, value in wire["metadata"].items() if key not in SERVERS_OWN}
+    meta["annotations"] = {k: v for k, v in obj.metadata.annotations.items() if k != LAST_APPLIED}
+    return {**wire, "metadata": meta}
+
+
+def _differences(old: Mapping[str, Any], new: Mapping[str, Any], depth: int = 2) -> Iterator[str]:
+    """Yield the paths of the fields that differ, down to a depth such as ``spec.template``."""
+    for key in {**old, **new}:
+        a, b = old.get(key), new.get(key)
+        if a != b and depth > 1 and isinstance(a, Mapping) and isinstance(b, Mapping):
+            yield from (f"{key}.{path}" for path in _differences(a, b, depth - 1))
+        elif a != b:
+            yield key
+
+
+def _updates_template(result: Result) -> bool:
+    return isinstance(result.before, LONG_RUNNING) and has_new_template(result)
+
+
+def _keeps_pods(result: Result) -> str:
+    """Return why a workload whose template changed replaces no pods, or an empty string."""
+    obj = result.after
+    if obj is None or not _updates_template(result):
+        return ""
+    if isinstance(obj, ReplicaSet | ReplicationController):
+        return f"a {obj.KIND} does not roll out changes"
+    if isinstance(obj, Deployment) and obj.spec.paused:
+        return "it is paused"
+    if isinstance(obj, Deployment | StatefulSet) and obj.spec.replicas == 0:
+        return "it has no replicas"
+    if isinstance(obj, StatefulSet | DaemonSet) and obj.spec.update_strategy.type == "OnDelete":
+        return "updateStrategy.type is OnDelete"
+    if isinstance(obj, StatefulSet) and (rolling := obj.spec.update_strategy.rolling_update):
+        partition = rolling.partition or 0
+        return f"its partition is {partition}" if partition >= (obj.spec.replicas or 0) else ""
+    return ""
+
+
+def _configuration_users(cluster: Cluster) -> dict[Ref, list[Ref]]:
+    """Return the long-running workloads and the bare pods that use each ConfigMap or Secret."""
+    out: dict[Ref, list[Ref]] = {}
+    for kind in (*LONG_RUNNING, Pod):
+        objects: Iterable[Any] = cluster.objects(kind, namespace="")
+        for obj in objects:
+            if kind in (ReplicaSet, Pod) and controller_of(obj) is not None:
+                continue
+            home, spec = obj.metadata.namespace, to_wire((pod_template(obj) or obj).spec)
+            used = {
+                (config, home, reference.get(field))
+                for path, (config, field) in REFERENCES.items()
+                for reference in values_at(spec, path)
+            }
+            for ref in used:
+                out.setdefault(ref, []).append((obj.KIND, home, obj.metadata.name))
+    return out

@@ -1,0 +1,118 @@
+"""Read container statuses: why a container is not running, and how often it has restarted."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from kcm_lite.api._cells import pod_status
+from kcm_lite.api.core import ContainerStatus, Pod
+from kcm_lite.api.meta import controller_of
+from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.trace import ApiWrite, Trace
+
+CRASH_LOOP = "CrashLoopBackOff"
+STARTING_REASONS = ("", "ContainerCreating", "PodInitializing")
+
+LOOP_RESTARTS, LOOP_SECONDS = 3, 600.0
+"""A container is also in a crash loop while it runs between crashes. It counts as such if it has
+restarted this often, most recently within the time after which the kubelet resets its backoff."""
+
+
+def statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
+    """Return the statuses of a pod's init containers and containers."""
+    return (*pod.status.init_container_statuses, *pod.status.container_statuses)
+
+
+def waiting_reason(status: ContainerStatus) -> str:
+    """Return why a container is waiting, or an empty string."""
+    return str((status.state.waiting or {}).get("reason") or "")
+
+
+def container_problem(pod: Pod) -> str:
+    """Return kubectl's STATUS and the kubelet's message, or an empty string if there is no more
+    to say than the pod's phase."""
+    shown = pod_status(pod)
+    if shown == pod.status.phase:
+        return ""
+    states = [status.state for status in statuses_of(pod)]
+    details = [(s.waiting.get("reason"), s.waiting.get("message")) for s in states if s.waiting]
+    details += [(s.terminated.reason, s.terminated.message) for s in states if s.terminated]
+    # Init:0/1 names no reason, and its containers wait with PodInitializing.
+    wanted = "PodInitializing" if "/" in shown else shown.removeprefix("Init:")
+    message = next((text for reason, text in details if reason == wanted and text), "")
+    return f"{shown}: {message}" if message else shown
+
+
+@dataclass
+class Restarts:
+    """The container restarts of some pods.
+
+    Attributes:
+        count: The number of restarts, including those in pods that no longer exist.
+        pods: The number of pods with a restart.
+        last: How the container that restarted last had terminated, if its status says.
+        looping: The names of the pods that are in a crash loop at the end of the run.
+    """
+
+    count: int = 0
+    pods: int = 0
+    last: str = ""
+    looping: list[str] = field(default_factory=list)
+
+    def describe(self) -> str:
+        """Summarize the restarts."""
+        times = "1 container restart" if self.count == 1 else f"{self.count} container restarts"
+        where = "1 pod" if self.pods == 1 else f"{self.pods} pods"
+        return f"{times} in {where}" + (f"; last termination: {self.last}" if self.last else "")
+
+
+def restarts_by_workload(trace: Trace, end: float) -> dict[str, Restarts]:
+    """Return the restarts by the UID of the topmost controller, or of a pod that has none."""
+    owners: dict[str, str] = {}
+    counted: dict[str, tuple[int, float]] = {}  # by pod: its restarts, and the time of the last
+    alive: dict[str, tuple[Pod, Restarts]] = {}
+    out: dict[str, Restarts] = {}
+    for w in trace.of(ApiWrite):
+        obj = w.new if w.new is not None else w.old
+        if w.code >= 300 or obj is None:
+            continue
+        uid = obj.metadata.uid
+        if not isinstance(obj, Pod):
+            if w.resource in ("replicasets", "jobs") and (ref := controller_of(obj)) is not None:
+                owners[uid] = ref.uid
+            continue
+        statuses = statuses_of(obj)
+        count, before = sum(s.restart_count for s in statuses), counted.get(uid, (0, 0.0))[0]
+        if count or uid in alive or any(waiting_reason(s) == CRASH_LOOP for s in statuses):
+            owner = ref.uid if (ref := controller_of(obj)) is not None else uid
+            total = out.setdefault(owners.get(owner, owner), Restarts())
+            alive[uid] = obj, total
+            if count > before:
+                counted[uid] = count, w.t
+                total.count += count - before
+                total.pods += before == 0
+                total.last = _last_termination(statuses) or total.last
+            if w.new is None or not is_pod_active(obj):
+                del alive[uid]
+    for uid, (pod, total) in alive.items():
+        recent = uid in counted and end - counted[uid][1] <= LOOP_SECONDS
+        if any(_is_looping(status, recent) for status in statuses_of(pod)):
+            total.looping.append(pod.metadata.name)
+    return out
+
+
+def _is_looping(status: ContainerStatus, recent: bool) -> bool:
+    ended = status.state.terminated
+    if ended is not None and ended.exit_code == 0 and status.ready:  # an init container succeeded
+        return False
+    return waiting_reason(status) == CRASH_LOOP or (
+        recent and status.restart_count >= LOOP_RESTARTS
+    )
+
+
+def _last_termination(statuses: tuple[ContainerStatus, ...]) -> str:
+    status = max(statuses, key=lambda s: s.restart_count)
+    if (ended := status.last_state.terminated) is None:
+        return ""
+    reason = f" ({ended.reason})" if ended.reason else ""
+    return f"container {status.name} exited with status {ended.exit_code}{reason}"

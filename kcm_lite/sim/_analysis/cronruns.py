@@ -1,0 +1,101 @@
+"""Find the runs of a CronJob that created no Job, and the pods that never started."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import Event, Pod
+from kcm_lite.api.cron import parse_schedule
+from kcm_lite.api.meta import controller_of
+from kcm_lite.controllers.cronjob.schedule import format_schedule
+from kcm_lite.controllers.cronjob.types import AGENT
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import ApiWrite
+
+CREATE_TIME, START_TIME = 1.0, 30.0
+"""Seconds that a Job may take to be created, and a pod to start, before the report mentions it."""
+
+SKIP_REASONS = {
+    "JobAlreadyActive": "the previous Job was still running, and concurrencyPolicy is Forbid",
+    "MissSchedule": "startingDeadlineSeconds had passed",
+    "FailedCreate": "the API server rejected the Job",
+}
+"""The reasons of the CronJob controller's events, and their explanations."""
+
+
+@dataclass
+class CronRuns:
+    """What became of a CronJob's scheduled runs.
+
+    Attributes:
+        due: The number of scheduled runs while it was not suspended.
+        created: The number of Jobs that the controller created.
+        reasons: Why runs were skipped.
+        never_started: The number of pods that were deleted while Pending, or are long overdue.
+        overdue: The UIDs of the Jobs that are old enough to have running pods.
+    """
+
+    due: int = 0
+    created: int = 0
+    reasons: list[str] = field(default_factory=list)
+    never_started: int = 0
+    overdue: set[str] = field(default_factory=set)
+
+    @property
+    def skipped(self) -> int:
+        """The number of scheduled runs that have no Job."""
+        return max(self.due - self.created, 0)
+
+
+def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRuns]:
+    """Return the runs of each CronJob by its UID; ``start`` is the date and time at t=0."""
+    out: dict[str, CronRuns] = {}
+    schedules: dict[str, tuple[str, float]] = {}  # each CronJob's current one, and since when
+    of_job: dict[str, CronRuns] = {}
+    pending: dict[str, tuple[CronRuns, float]] = {}  # by pod, with the time of its creation
+    for w in cluster.trace.of(ApiWrite):
+        obj = w.new if w.new is not None else w.old
+        if w.code >= 300 or obj is None:
+            continue
+        uid, ref = obj.metadata.uid, controller_of(obj)
+        owner = ref.uid if ref else ""
+        if isinstance(obj, CronJob):
+            runs = out.setdefault(uid, CronRuns())
+            text = "" if obj.spec.suspend or w.new is None else format_schedule(obj)
+            old, since = schedules.setdefault(uid, (text, w.t))
+            if text != old:
+                runs.due += _count_runs(old, start, since, w.t)
+                schedules[uid] = text, w.t
+        elif isinstance(obj, Job) and w.old is None and owner in out:
+            of_job[uid] = out[owner]
+            out[owner].created += w.agent == AGENT
+            if w.t <= end - START_TIME:
+                out[owner].overdue.add(uid)
+        elif isinstance(obj, Pod) and owner in of_job:
+            if w.old is None:
+                pending[uid] = of_job[owner], w.t
+            elif obj.status.phase != "Pending" and obj.metadata.deletion_timestamp is None:
+                pending.pop(uid, None)
+            elif w.new is None and pending.pop(uid, None):
+                of_job[owner].never_started += 1
+        elif isinstance(obj, Event) and obj.reason in SKIP_REASONS:
+            about = out.get(obj.involved_object.uid)
+            if about is not None and SKIP_REASONS[obj.reason] not in about.reasons:
+                about.reasons.append(SKIP_REASONS[obj.reason])
+    for uid, (text, since) in schedules.items():
+        out[uid].due += _count_runs(text, start, since, end - CREATE_TIME)
+    for runs, created in pending.values():
+        runs.never_started += created <= end - START_TIME
+    return out
+
+
+def _count_runs(text: str, start: datetime, since: float, until: float) -> int:
+    if not text:
+        return 0
+    schedule, count = parse_schedule(text), 0
+    run = schedule.next(start + timedelta(seconds=since))
+    while run is not None and run <= start + timedelta(seconds=until):
+        count, run = count + 1, schedule.next(run)
+    return count

@@ -1,0 +1,121 @@
+"""Upgrade a cluster one node at a time: drain it, take it down, bring it back and uncordon it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from kcm_lite.api.core import Node
+from kcm_lite.api.errors import StatusError
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.nodes.machines import report_node
+from kcm_lite.sim.scenario.drain import _begin, _give_up, cordon
+from kcm_lite.trace import Note, Trace
+
+DOWNTIME = 60.0
+"""Default seconds for which each node is down."""
+
+TIMEOUT = 3600.0
+"""Default seconds to wait for each drain."""
+
+POLL = 1.0
+DOWN_TAINTS = {
+    f"node.kubernetes.io/{name}" for name in ("not-ready", "unreachable", "unschedulable")
+}
+
+
+@dataclass
+class NodeUpgrade:
+    """The settings and progress of an upgrade.
+
+    Attributes:
+        nodes: The names of the nodes, in the order of their upgrade.
+        began: The start time, in seconds.
+        downtime: Seconds for which each node is down.
+        force: See `drain`, as for ``grace_period_seconds`` and ``timeout``.
+        upgraded: The nodes that are back in service.
+        error: Why the upgrade stopped, if it did.
+        ended: The end time, or None while the upgrade is in progress.
+    """
+
+    nodes: Sequence[str]
+    began: float
+    downtime: float
+    force: bool
+    grace_period_seconds: int | None
+    timeout: float
+    upgraded: list[str] = field(default_factory=list)
+    error: str = ""
+    ended: float | None = None
+
+
+def begin_upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
+    """Start an upgrade, which continues as the clock advances.
+
+    Raises:
+        NotFound: One of the nodes does not exist.
+        CommandError: Another upgrade is in progress.
+    """
+    if cluster._upgrading:
+        raise CommandError("another upgrade is in progress; start this one later")
+    for name in job.nodes:
+        cluster.server.get(Node, "", name)
+    cluster._upgrading = True
+    _note(cluster, job, f"started, nodes: {len(job.nodes)}")
+    cluster.clock.spawn(_upgrade(cluster, job), name="upgrade nodes")
+
+
+async def _upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
+    for name in job.nodes:
+        cluster._upgrade_due = cluster.now + job.timeout + job.downtime
+        try:
+            if await _drained(cluster, job, name):
+                await _reboot(cluster, job, name)
+            else:
+                job.error = f"{name} could not be drained"
+        except (StatusError, CommandError) as error:
+            job.error = complaint(error).removeprefix("error: ")
+        if job.error:
+            break
+        job.upgraded.append(name)
+    job.ended, cluster._upgrading = cluster.now, False
+    _note(cluster, job, f"stopped: {job.error}" if job.error else "finished")
+
+
+async def _drained(cluster: Cluster, job: NodeUpgrade, name: str) -> bool:
+    # The drain's own timer would keep the cluster busy long after the drain has finished.
+    drain, task = _begin(cluster, name, job.force, job.grace_period_seconds)
+    while drain.ended is None:
+        await cluster.clock.sleep(POLL)
+        if job.timeout and cluster.now >= drain.began + job.timeout:
+            _give_up(cluster, drain, task)
+    return not drain.failed
+
+
+async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
+    """Take a node down, and return when pods can be scheduled on it again.
+
+    Raises:
+        NotFound: The node was removed in the meantime.
+    """
+    report_node(cluster.server, name, False, cluster.clock.timestamp())
+    cluster.kubelets.fall_silent(name)
+    _note(cluster, job, f"node/{name} is down for {job.downtime:g} s")
+    await cluster.clock.sleep(job.downtime)
+    cluster.server.get(Node, "", name)
+    cluster.kubelets.resume(name)
+    cordon(cluster, name, False)
+    while any(t.key in DOWN_TAINTS for t in cluster.server.get(Node, "", name).spec.taints):
+        await cluster.clock.sleep(POLL)
+    _note(cluster, job, f"node/{name} is back and uncordoned")
+
+
+def _note(cluster: Cluster, job: NodeUpgrade, text: str) -> None:
+    cluster.trace.write(Note(cluster.now, "node upgrade", text, job))
+
+
+def node_upgrades(trace: Trace) -> list[NodeUpgrade]:
+    """Return the upgrades that started during a run."""
+    notes = (note for note in trace.of(Note) if isinstance(note.data, NodeUpgrade))
+    return list({id(note.data): note.data for note in notes}.values())

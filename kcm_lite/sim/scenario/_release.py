@@ -1,0 +1,199 @@
+"""Apply a set of manifests as ``kubectl apply -f`` does, and record what happens to each object."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
+
+from kcm_lite.api._catalog import BUILT_IN_GROUPS
+from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.meta import Object
+from kcm_lite.api.yaml import Document
+from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.input._files import is_scenario, read_files, without_test_hooks
+from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.exported import Key, _key
+from kcm_lite.sim.input.manifests import Inert, read_documents
+from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.trace import Note, Refusal, Trace
+
+FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
+"""The kinds that other objects depend on, in the order in which they are applied."""
+
+
+@dataclass(frozen=True)
+class Release:
+    """Validated manifests that are applied together.
+
+    Attributes:
+        source: The paths that they were read from.
+        where: The option or action that applies them.
+        items: Each object and the document that defines it, in the order of application.
+        notes: Messages for the report about what was left out.
+        omitted: The objects of the previous release that this one no longer contains.
+    """
+
+    source: str
+    where: str
+    items: tuple[tuple[Object | Inert, Document], ...]
+    notes: tuple[str, ...] = ()
+    omitted: tuple[Key, ...] = ()
+
+    @property
+    def objects(self) -> list[Object | Inert]:
+        """The objects, in the order of application."""
+        return [obj for obj, _ in self.items]
+
+    @property
+    def documents(self) -> list[Document]:
+        """The documents that define the objects."""
+        return [document for _, document in self.items]
+
+
+class Result(NamedTuple):
+    """The stored object before and after its manifest was applied, and kubectl's error, if any."""
+
+    key: Key
+    document: Document
+    before: Object | None
+    after: Object | None
+    error: str
+
+
+class AppliedRelease(NamedTuple):
+    """A release, the time at which it was applied, and the result for each of its objects."""
+
+    release: Release
+    t: float
+    results: list[Result]
+
+
+def read_release(paths: Sequence[str], where: str, *, namespace: str, release: str) -> Release:
+    """Read and validate the manifests in files and directories.
+
+    Args:
+        paths: The files and directories.
+        where: The option or action that applies them.
+        namespace: The default namespace.
+        release: The Kubernetes version to validate against.
+
+    Raises:
+        ManifestError: A file cannot be read.
+        BadInput: A manifest is invalid, or there is none.
+    """
+    documents, notes = read_files(paths)
+    source = ", ".join(paths)
+    if scenario := next((d for d in documents if is_scenario(d.raw)), None):
+        text = "this document is a scenario, but only manifests can be applied; remove it"
+        raise BadInput([Problem("", text)], scenario)
+    if not documents:
+        raise BadInput([Problem(source, "no manifests found; pass the manifests to apply")])
+    documents, hooks = without_test_hooks(documents)
+    objects = read_documents(documents, namespace, release=release)
+    written = [d for d in documents if not _is_generated(d.raw)]
+    if skipped := len(documents) - len(written):
+        notes.append(f"{source}: skipped exported objects that controllers manage: {skipped}")
+    if any(_is_export(d.raw) for d in documents):
+        documents = [*map(_without_stale_owners, written)]
+        objects = read_documents(documents, namespace, release=release)
+    items = sorted(zip(objects, documents, strict=True), key=lambda item: _rank(item[1]))
+    return Release(source, where, tuple(items), (*notes, *hooks))
+
+
+def _rank(document: Document) -> int:
+    kind = document.raw["kind"]
+    return FIRST_KINDS.index(kind) if kind in FIRST_KINDS else len(FIRST_KINDS)
+
+
+# ---- exported manifests
+
+
+def _is_export(raw: Mapping[str, Any]) -> bool:
+    return bool(raw["metadata"].get("uid"))
+
+
+def _is_generated(raw: Mapping[str, Any]) -> bool:
+    """Return whether a built-in controller created an exported object, as it does a pod."""
+    return _is_export(raw) and any(
+        ref.get("controller") and ref["apiVersion"].rpartition("/")[0] in BUILT_IN_GROUPS
+        for ref in raw["metadata"].get("ownerReferences") or ()
+    )
+
+
+def _without_stale_owners(document: Document) -> Document:
+    """Drop references to another cluster's UIDs, for which the object would be collected."""
+    if not _is_export(document.raw):
+        return document
+    meta = {k: v for k, v in document.raw["metadata"].items() if k != "ownerReferences"}
+    return replace(document, raw={**document.raw, "metadata": meta})
+
+
+def last_applied(
+    objects: Iterable[Object | Inert], documents: Iterable[Document]
+) -> tuple[tuple[Key, str | None], ...]:
+    """Return the manifest that kubectl last applied to each exported object, if any."""
+    return tuple(
+        (_key(obj), (d.raw["metadata"].get("annotations") or {}).get(LAST_APPLIED))
+        for obj, d in zip(objects, documents, strict=True)
+        if _is_export(d.raw) and not _is_generated(d.raw)
+    )
+
+
+def restore_last_applied(cluster: Cluster, manifests: Iterable[tuple[Key, str | None]]) -> None:
+    """Give exported objects their original annotation back.
+
+    Loading an export records all of it as applied. The next apply would then remove the fields that
+    other clients had set, such as the replica count of an autoscaled Deployment.
+    """
+    for key, text in manifests:
+        if (obj := _stored(cluster, key)) is not None:
+            meta, patch = obj.metadata, {"metadata": {"annotations": {LAST_APPLIED: text}}}
+            cluster.server.patch(type(obj), meta.namespace, meta.name, patch, agent=CLUSTER)
+
+
+# ---- applying
+
+
+def apply_release(cluster: Cluster, release: Release) -> list[Result]:
+    """Apply every object. A rejected object is recorded, and does not stop the others."""
+    results: list[Result] = []
+    applied = AppliedRelease(release, cluster.now, results)
+    cluster.trace.write(Note(cluster.now, "kubectl apply", release.source, applied))
+    for obj, document in release.items:
+        key, text = _key(obj), ""
+        before, after = _stored(cluster, key), None
+        try:
+            after = cluster.put(obj, document.raw)
+        except (StatusError, CommandError) as error:
+            text = complaint(error)
+            cluster.trace.write(refusal_of(error, cluster.now, release.where, "apply"))
+        results.append(Result(key, document, before, after or _stored(cluster, key), text))
+    return results
+
+
+def refusal_of(error: Exception, t: float, where: str, action: str) -> Refusal:
+    """Return the trace record for an action that the API server or kubectl rejected."""
+    code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
+    return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error))
+
+
+def _stored(cluster: Cluster, key: Key) -> Object | None:
+    api_version, kind, namespace, name = key
+    resource = cluster.server.kinds.find(api_version, kind)
+    if resource is None or not name:
+        return None
+    try:
+        found: Object = cluster.server.get(
+            resource.type, namespace if resource.namespaced else "", name
+        )
+    except NotFound:
+        return None
+    return found
+
+
+def applied_releases(trace: Trace) -> list[AppliedRelease]:
+    """Return the releases that were applied during a run."""
+    return [note.data for note in trace.of(Note) if isinstance(note.data, AppliedRelease)]
