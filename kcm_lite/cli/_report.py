@@ -108,7 +108,7 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
     lines = timeline(cluster.trace)
     found = verdicts(run)
-    ending = []
+    ending: list[str] = []
     for change in changes_of(cluster, every_line=every_line):
         ending += map(look.bold, look.wrapped(change.line))
         ending += [part for fact in change.facts for part in look.wrapped(f"  {fact}")]

@@ -31,7 +31,7 @@ JSON_TYPES = {
 EVERY_REPORT = """
 id: report
 until: 100
-kubelet: {overrides: [{match: {owner: Job/done}, exit: {after: 1}}]}
+kubelet: {initialRestartCount: 1, overrides: [{match: {owner: Job/done}, exit: {after: 1}}]}
 objects:
 - apiVersion: apps/v1
   kind: Deployment
@@ -142,13 +142,24 @@ def test_the_json_reference_matches_real_output(tmp_path, capsys):
             if key == "verdicts":
                 for verdict in item:
                     kind = verdict["subject"].partition("/")[0]
+                    if kind in ("StatefulSet", "DaemonSet"):  # the page refers to Deployment's keys
+                        shared = [*documented["Deployment"]]
+                        shared = ["started", "finished", "seconds", *shared[shared.index("peak") :]]
+                        assert {"seconds", "peak"} <= verdict.keys()
+                        verdict = {k: v for k, v in verdict.items() if k not in shared}
                     compare(verdict, key, kind if kind in documented else "Other workloads")
             elif key in documented:
                 for child in item if isinstance(item, list) else [item]:
                     compare(child, key)
 
     (tmp_path / "report.yaml").write_text(EVERY_REPORT, encoding="utf-8")
-    for arguments in ([str(tmp_path / "report.yaml")], ["example:deployment", "--until=1"]):
+    upgrade = ["example:web", "--apply", "example:deployment", "--nodes=1", "--do=upgradeNodes"]
+    for arguments in (
+        [str(tmp_path / "report.yaml")],
+        ["example:deployment", "--until=1"],
+        ["example:web", "--fail-ready=100%"],
+        upgrade,
+    ):
         assert cli.main(["simulate", *arguments, "--json", "-"]) == 0
         compare(json.loads(capsys.readouterr().out), "Top-level keys")
     assert seen == {title: set(keys) for title, keys in documented.items()}

@@ -59,6 +59,26 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
     watched.check()
 
 
+def test_a_before_and_an_after_are_simulated_as_an_upgrade(watched: Watched) -> None:
+    page = watched.page
+    watched.open("book/try_it.html")
+    page.get_by_label("Your manifest").fill(MANIFEST)
+    page.get_by_role("button", name="Copy before to after").click()
+    after = page.get_by_label("New version")
+    assert after.input_value() == MANIFEST
+    assert page.get_by_label("New image").is_disabled()
+
+    after.fill(MANIFEST.replace("replicas: 4", "replicas: 6"))
+    run(page)
+    says(page.locator(".kcm-answer"), "changed: Deployment/pasted (spec.replicas)")
+    says(page.locator(".kcm-answer"), "kcm-lite simulate manifest.yaml --apply=after.yaml")
+    assert "--set-image" not in page.locator(".kcm-answer").inner_text()
+
+    after.fill("")
+    assert page.get_by_label("New image").is_enabled()
+    watched.check()
+
+
 def test_a_job_is_not_asked_for_a_new_image(watched: Watched) -> None:
     page = watched.page
     watched.open("book/try_it.html")

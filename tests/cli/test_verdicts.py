@@ -136,6 +136,7 @@ def test_scaling(ask: Any) -> None:
         "subject": "ReplicaSet/web",
         "state": "complete",
         "text": ["ReplicaSet/web is complete"],
+        "namespace": "default",
     }
 
 
@@ -155,7 +156,9 @@ def test_times_are_drawn_for_each_pod(ask: Any) -> None:
 
 
 def test_a_change_before_the_pods_are_there_is_told(ask: Any) -> None:
-    _, out, _, data = ask(deployment(4), "--set-image", "app:2", "--start", "20s..40s")
+    _, out, _, data = ask(
+        deployment(4), "--set-image", "app:2", "--start", "20s..40s", "--at", "30"
+    )
     answer = verdict(data)
     assert answer["availableBefore"] < 4 == answer["wantedBefore"]
     assert (
@@ -477,7 +480,7 @@ def test_a_set_gets_a_new_image_pod_by_pod(ask: Any, made: dict[str, Any]) -> No
     _, out, _, data = ask(made, "--set-image", "new:2", "--fail-ready", "100%")
     new = [o for o in data["objects"] if o["kind"] == "Pod" and "new:2" in json.dumps(o)]
     assert len(new) == 1  # the others wait for it
-    assert "is progressing: 1 pod running but not ready (" in out
+    assert "is stuck: 1 pod running but not ready (" in out
 
 
 @pytest.mark.parametrize(
@@ -687,7 +690,11 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             ["--target", "deployment/web"],
             "--target: this option requires one of --set-image,",
         ),
-        ([deployment()], ["--at", "5"], "--at: this option requires --set-image, --scale or --do"),
+        (
+            [deployment()],
+            ["--at", "5"],
+            "--at: this option requires --apply, --set-image, --scale or --do",
+        ),
         (
             [deployment()],
             ["--scale", "1", "--at", "2m", "--until", "1m"],

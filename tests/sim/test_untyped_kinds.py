@@ -129,6 +129,13 @@ def test_an_exported_secret_is_not_collected_for_a_stale_owner_uid(
     assert main(["simulate", str(path)]) == 0, capsys.readouterr().out
 
 
-def test_a_scenario_cannot_name_a_custom_kind():
+def test_a_scenario_can_name_the_kinds_of_its_crds():
+    patch = {"do": "patch", "kind": "Widget", "name": "a", "type": "merge"}
+    done = run(
+        objects=[WIDGETS, widget("test", spec={"size": 1})],
+        actions=[patch | {"at": 1, "patch": {"spec": {"size": 2}}}],
+        expect=[{"object": "Widget/a", "path": "spec.size", "equals": 2}],
+    )
+    assert done.ok
     with pytest.raises(ValueError, match='kind "Widget" is not simulated'):
-        run(objects=[WIDGETS], expect=[{"object": "Widget/a", "exists": False}])
+        run(expect=[{"object": "Widget/a", "exists": False}])

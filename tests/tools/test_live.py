@@ -141,6 +141,15 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)  # the manifest becomes a file there
 
 
+def test_a_before_and_an_after_are_an_upgrade() -> None:
+    found = json.loads(in_page.answer(MANIFEST, "[]", after=MANIFEST.replace("shop:1", "shop:2")))
+    assert found["changes"][0][0] == "applied after.yaml at 00:30.0: 1 changed"
+    assert found["command"] == "kcm-lite simulate manifest.yaml --apply=after.yaml"
+    assert json.loads(in_page.answer(MANIFEST, "[]", after=" \n"))["changes"] == []
+    (problem,) = json.loads(in_page.answer(MANIFEST, "[]", after="a: ["))["problems"]
+    assert problem.startswith("after.yaml: document 1, line 2")
+
+
 def test_an_answer_has_verdict_pictures_and_timeline() -> None:
     found = ask(MANIFEST, "--set-image=shop:2", more="--nodes 4 --start '2s..3s'")
     assert found["verdicts"][0][0].startswith("Deployment/shop finished in")

@@ -269,6 +269,8 @@ def terminating_namespaces(cluster: Cluster) -> list[str]:
         if meta.deletion_timestamp is not None:
             why = [c.message for c in namespace.status.conditions if c.status == "True"]
             why += [f"held by the finalizer {name}" for name in meta.finalizers]
+            # The conditions do not mention pods, which are deleted before everything else.
+            why += describe_pods(FinalState(cluster), cluster.objects(Pod, namespace=meta.name))
             state = f"stuck in Terminating: {'; '.join(why)}" if why else "still Terminating"
             out.append(f"Namespace/{meta.name} is {state}")
     return out

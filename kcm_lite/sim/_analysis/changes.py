@@ -109,7 +109,7 @@ def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line:
     data = {
         "source": release.source,
         "t": applied.t,
-        "objects": entries,
+        "applied": entries,
         "notDeleted": [{"subject": f"{k}/{name}", "namespace": home} for k, home, name in omitted],
         "warnings": warnings,
     }

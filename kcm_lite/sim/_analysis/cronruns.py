@@ -78,7 +78,8 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                 pending[uid] = of_job[owner], w.t
             elif obj.status.phase != "Pending" and obj.metadata.deletion_timestamp is None:
                 pending.pop(uid, None)
-            elif w.new is None and pending.pop(uid, None):
+            elif w.new is None and uid in pending:
+                del pending[uid]
                 of_job[owner].never_started += 1
         elif isinstance(obj, Event) and obj.reason in SKIP_REASONS:
             about = out.get(obj.involved_object.uid)

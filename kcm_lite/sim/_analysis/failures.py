@@ -80,7 +80,7 @@ def _already_failing(cluster: Cluster) -> set[Ref]:
     touched = {
         (entry["subject"], entry["namespace"])
         for change in changes_of(cluster)
-        for entry in change.data["objects"]
+        for entry in change.data["applied"]
         if entry["result"] in ("created", "changed")
     }
     return {

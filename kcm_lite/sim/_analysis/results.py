@@ -279,7 +279,9 @@ def _without_secrets(inert: Inert) -> Mapping[str, Any]:
     raw = inert.raw
     if (inert.api_version, inert.kind) != ("v1", "Secret"):
         return raw
-    hidden = {key: dict.fromkeys(raw[key], "") for key in ("data", "stringData") if raw.get(key)}
+    hidden: dict[str, Any] = {
+        key: dict.fromkeys(raw[key], "") for key in ("data", "stringData") if raw.get(key)
+    }
     if LAST_APPLIED in (annotations := raw["metadata"].get("annotations") or {}):
         hidden["metadata"] = {**raw["metadata"], "annotations": {**annotations, LAST_APPLIED: ""}}
     return {**raw, **hidden}

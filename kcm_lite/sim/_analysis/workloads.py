@@ -159,9 +159,9 @@ def _with_course(
     stop = end if course.finished is None else course.finished
     seconds = stop - course.changed
     facts, numbers = _course_facts(course, end, upgrade)
-    if course.finished is None:
+    if course.finished is None and "stuck" not in outcome.data:
         facts.insert(0, f"the rollout has not finished after {_format_seconds(seconds)}")
-    elif not _predates(course, upgrade):
+    elif course.finished is not None and not _predates(course, upgrade):
         facts.insert(0, f"the rollout {_finished_in(course.changed, stop)}")
     times = {"started": course.changed, "finished": course.finished, "seconds": round(seconds, 3)}
     data = outcome.data | times | numbers
@@ -483,7 +483,7 @@ def _with_missed_runs(
     if count := runs.never_started:
         facts.append(f"{count} {plural(count)} never started")
     active = runs.overdue & {ref.uid for ref in cron_job.status.active}
-    held = []
+    held: list[str] = []
     for job in jobs:
         pods = scene.pods.get(job.metadata.uid, [])
         if job.metadata.uid in active and all(pod.status.phase == "Pending" for pod in pods):

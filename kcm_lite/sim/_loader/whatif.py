@@ -327,7 +327,7 @@ def _upgrade_step(
     scenario: Scenario,
     problems: list[Problem],
 ) -> Step:
-    """Return the action for ``--apply``, with the pod behavior of each workload that it contains."""
+    """Return the action for ``--apply``, with the pod behavior of each of its workloads."""
     names = [name for name in options_set(questions) if name not in TIMED]
     targets = [obj for obj in upgrade.objects if isinstance(obj, Workload)]
     if names and (questions.target is not None or questions.set_image):

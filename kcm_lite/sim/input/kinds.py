@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any
+from typing import Any, cast
 
 from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.customresources import (
@@ -13,6 +13,7 @@ from kcm_lite.api.customresources import (
     default_definition,
     resource_of_definition,
 )
+from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import decode
 from kcm_lite.apiserver.extensions import DEFINITIONS
@@ -42,7 +43,7 @@ def _custom_kinds(manifests: Iterable[Mapping[str, Any]]) -> Iterator[None]:
                 read_manifest(raw, namespace="")
             except BadInput:
                 continue
-            definition = default_definition(decode(raw, DEFINITIONS.type))
+            definition = default_definition(cast(OpenObject, decode(raw, DEFINITIONS.type)))
             if not check_definition(definition):
                 found.append(resource_of_definition(definition.extra["spec"]))
     token = _defined.set((*_defined.get(), *found))

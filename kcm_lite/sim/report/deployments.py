@@ -173,7 +173,8 @@ def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     if course is None:
         course = reader.courses[uid] = Course(d, w.t, w.t)
     elif d.spec is not course.last.spec and d.spec != course.last.spec:
-        if w.agent != _AUTOSCALER or course.changed < reader.upgrade:
+        keep = w.agent == _AUTOSCALER and course.changed >= reader.upgrade
+        if not keep:
             _change(course, d, w.t)
     if not isinstance(d, Deployment):  # it owns its pods directly
         own = reader.sets.setdefault(uid, _Set(0, spans=[(uid, w.t, math.inf)]))
@@ -185,7 +186,9 @@ def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         course.finished = w.t
     limits = _limits(d)
     steps = reader.limits.setdefault(uid, [])
-    if not steps or steps[-1][1:] != limits:
+    if isinstance(w.old, DaemonSet) and not w.old.status.observed_generation:
+        steps[:] = [(course.created, *limits)]  # only its first status says how many it needs
+    elif not steps or steps[-1][1:] != limits:
         steps.append((w.t, *limits))
 
 

@@ -39,7 +39,7 @@ def has_new_template(result: Result) -> bool:
 def describe_new_pods(
     cluster: Cluster, results: Iterable[Result], overrides: Mapping[Key, Sequence[Override]]
 ) -> None:
-    """Make each workload's overrides apply to the pods of the templates that it gets from now on."""
+    """Apply each workload's overrides to the pods of the templates that it gets from now on."""
     changed = {result.key for result in results if has_new_template(result)}
     current: dict[tuple[str, str, str], Any] = {}
     rolling: dict[tuple[str, str, str], Sequence[Override]] = {}
@@ -53,14 +53,19 @@ def describe_new_pods(
         elif key in changed:
             _add(cluster, settings)
 
-    def on_revision(event: WatchEvent) -> None:
-        if event.type == "ADDED" and (owner := _owner(event.object)) in rolling:
-            _add(cluster, _narrowed(rolling[owner], event.object))
+    kinds = ReplicaSet, ControllerRevision
+    known = {obj.metadata.uid for kind in kinds for obj in cluster.objects(kind, namespace="")}
 
-    for kind_of_revision in (ReplicaSet, ControllerRevision):
-        for revision in cluster.objects(kind_of_revision, namespace=""):  # a rollback reuses one
-            if (owner := _owner(revision)) in current and _holds(revision, current[owner]):
-                _add(cluster, _narrowed(rolling[owner], revision))
+    def on_revision(event: WatchEvent) -> None:
+        revision, owner = event.object, _owner(event.object)
+        if event.type != "ADDED" or owner not in rolling:
+            return
+        # A watch begins with the existing revisions, and a rollback reuses one of them.
+        reused = owner in current and _holds(revision, current[owner])
+        if reused or revision.metadata.uid not in known:
+            _add(cluster, _narrowed(rolling[owner], revision))
+
+    for kind_of_revision in kinds:
         cluster.server.subscribe(kind_of_revision, on_revision)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import StatusError
 from kcm_lite.sim.cluster import Cluster
@@ -99,12 +100,21 @@ async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
     Raises:
         NotFound: The node was removed in the meantime.
     """
+    kubelets = cluster.kubelets
+    staying = [
+        s for s in kubelets.pods.values() if s.pod.spec.node_name == name and is_ready(s.pod)
+    ]
+    for seen in staying:  # DaemonSet pods, which the drain leaves in place
+        kubelets.set_ready(seen, False)
     report_node(cluster.server, name, False, cluster.clock.timestamp())
-    cluster.kubelets.fall_silent(name)
+    kubelets.fall_silent(name)
     _note(cluster, job, f"node/{name} is down for {job.downtime:g} s")
     await cluster.clock.sleep(job.downtime)
     cluster.server.get(Node, "", name)
-    cluster.kubelets.resume(name)
+    kubelets.resume(name)
+    for seen in staying:
+        if not (seen.gone or seen.deleting):
+            kubelets.set_ready(seen, True)
     cordon(cluster, name, False)
     while any(t.key in DOWN_TAINTS for t in cluster.server.get(Node, "", name).spec.taints):
         await cluster.clock.sleep(POLL)
