@@ -22,7 +22,9 @@ from tests.support.sim import Screen
 from tests.support.tools import ROOT, lay_book, text
 
 README = ROOT / "README.md"
-SIMULATIONS = [*guides.steps(README), *guides.steps("guide_simulate.md")]
+STEPS = [*guides.steps(README), *guides.steps("guide_simulate.md")]
+UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]
+SIMULATIONS = [s for s in STEPS if s not in UPGRADE]
 SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
 
 
@@ -79,6 +81,12 @@ def test_a_simulation_prints_what_is_shown_on_a_terminal(command):
     with redirect_stdout(Screen()) as screen:
         assert cli.main(shlex.split(command.line.removeprefix("kcm-lite "))) == 0
     assert guides.matches(command.shown, screen.getvalue()), screen.getvalue()
+
+
+def test_the_upgrade_prints_what_is_shown(tmp_path):
+    assert len(UPGRADE) > 2
+    for step in UPGRADE:
+        step.run(tmp_path)
 
 
 @pytest.mark.parametrize("command", [c for c in SIMULATIONS if "|" in c.line], ids=lambda c: c.line)

@@ -175,8 +175,8 @@ def test_a_workload_that_was_already_stuck_does_not_fail_the_change():
 
 def export(objects):
     """Return what ``kubectl get -o yaml`` prints after kubectl has scaled and restarted web."""
-    data = simulate(objects, "--scale", "5", "--do", "restart").data
-    kinds = ("Deployment", "ReplicaSet", "Pod", "Service", "EndpointSlice")
+    data = simulate(objects, "--scale", "5", "--do", "restart", "--target", "deploy/web").data
+    kinds = ("Deployment", "ReplicaSet", "Pod", "Service", "EndpointSlice", "Job")
     return [obj for obj in data["objects"] if obj["kind"] in kinds]
 
 
@@ -191,11 +191,11 @@ def test_an_export_keeps_the_fields_that_other_clients_set():
 
 
 def test_an_edited_export_can_be_applied():
-    live = export([deployment(), service()])
+    live = export([deployment(), service(), job()])
     new = [container(o, image="app:2") if o["kind"] == "Deployment" else o for o in live]
     report = upgrade(live, copy.deepcopy(new), "--fail-on", "any")
     assert (report.code, results(report)["Deployment/web"]) == (0, "changed")
-    assert len(results(report)) == 2
+    assert (len(results(report)), results(report)["Job/batch"]) == (3, "unchanged")
 
 
 def test_several_paths_and_standard_input_are_one_change(monkeypatch):

@@ -231,7 +231,7 @@ def apply_what_if(
     if cron_jobs:  # a cluster with CronJobs never becomes idle
         until = max(cron_run_length(cron_jobs) + _upper_bound(questions.duration), last)
         until += ACTION_TIME if steps and until < last + ACTION_TIME else 0.0
-        return with_fields(scenario, until=until, _limit=max(limit, until))
+        return with_fields(scenario, until=until, _limit=limit)
     if upgrade and any(isinstance(obj, HorizontalPodAutoscaler) for obj in objects):
         return with_fields(scenario, until=last + AUTOSCALER_TIME, _limit=last + limit)
     if names or jobs or upgrade:

@@ -7,8 +7,10 @@ from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from kcm_lite.api._catalog import BUILT_IN_GROUPS
+from kcm_lite.api.batch import Job
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
+from kcm_lite.api.serial import encode
 from kcm_lite.api.yaml import Document
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
@@ -93,13 +95,16 @@ def read_release(paths: Sequence[str], where: str, *, namespace: str, release: s
         raise BadInput([Problem(source, "no manifests found; pass the manifests to apply")])
     documents, hooks = without_test_hooks(documents)
     objects = read_documents(documents, namespace, release=release)
-    written = [d for d in documents if not _is_generated(d.raw)]
+    written = [
+        _portable(obj, d)
+        for obj, d in zip(objects, documents, strict=True)
+        if not _is_generated(d.raw)
+    ]
     if skipped := len(documents) - len(written):
         notes.append(f"{source}: skipped exported objects that controllers manage: {skipped}")
     if any(_is_export(d.raw) for d in documents):
-        documents = [*map(_without_stale_owners, written)]
-        objects = read_documents(documents, namespace, release=release)
-    items = sorted(zip(objects, documents, strict=True), key=lambda item: _rank(item[1]))
+        objects = read_documents(written, namespace, release=release)
+    items = sorted(zip(objects, written, strict=True), key=lambda item: _rank(item[1]))
     return Release(source, where, tuple(items), (*notes, *hooks))
 
 
@@ -123,12 +128,13 @@ def _is_generated(raw: Mapping[str, Any]) -> bool:
     )
 
 
-def _without_stale_owners(document: Document) -> Document:
-    """Drop references to another cluster's UIDs, for which the object would be collected."""
+def _portable(obj: Object | Inert, document: Document) -> Document:
+    """Drop another cluster's UIDs from an export: its owners, and the selector of a Job."""
     if not _is_export(document.raw):
         return document
-    meta = {k: v for k, v in document.raw["metadata"].items() if k != "ownerReferences"}
-    return replace(document, raw={**document.raw, "metadata": meta})
+    raw = encode(obj) if isinstance(obj, Job) else document.raw  # decoding removed the selector
+    meta = {k: v for k, v in raw["metadata"].items() if k != "ownerReferences"}
+    return replace(document, raw={**raw, "metadata": meta})
 
 
 def last_applied(

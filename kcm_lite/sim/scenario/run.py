@@ -182,7 +182,7 @@ def _after_first_rollout(
     ready = partial(_has_rolled_out, jobs=jobs)
     if ready(cluster):
         return scenario, done
-    _run_until(cluster, ready, min(bound, scenario._limit or math.inf), progress)
+    _run_until(cluster, ready, min(bound, scenario._limit or _OVERTIME), progress)
     if cluster.now >= bound:
         return None
     moved = [_moved(step, cluster.now) if step._waits else step for step in steps]
@@ -207,7 +207,7 @@ def _has_rolled_out(cluster: Cluster, *, jobs: bool) -> bool:
     return not jobs or _jobs_are_done(cluster, scheduled=False)
 
 
-_OVERTIME = 3600.0  # seconds that the workloads get to recover after a node upgrade
+_OVERTIME = 3600.0  # seconds for a first rollout, or for the recovery from a node upgrade
 
 
 def _run_overtime(cluster: Cluster, limit: float, progress: Progress | None) -> bool:
