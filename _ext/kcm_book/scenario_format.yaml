@@ -342,6 +342,11 @@ action.apply:
         kind: ResourceQuota
         metadata: {name: pods}
         spec: {hard: {pods: "5"}}
+    ---
+    actions:
+    - at: 10
+      do: apply
+      files: [deployment.yaml]
 
 action.patch:
   text: Patches an object, like `kubectl patch`.
@@ -732,6 +737,8 @@ action.upgradeNodes:
       do: upgradeNodes
       nodes: [1, 2]
       downtime: 5s
+      force: true
+      gracePeriodSeconds: 10
       timeout: 5m
 
 action.restartManager:

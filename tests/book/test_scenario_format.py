@@ -26,6 +26,7 @@ SCHEMA = json.loads(scenario_format.SCHEMA_FILE.read_text(encoding="utf-8"))
 VALIDATOR = Draft7Validator(SCHEMA)
 DOCS = scenario_format.descriptions()
 WITH_EXAMPLES = [name for name, entry in DOCS.items() if "example" in entry]
+SOURCE = str(ROOT / "examples/drain.yaml")  # the files that an example applies are next to it
 MINIMAL = {"id": "demo", "until": 60}
 VALUES = [
     *(None, True, False, -1, 0, 1, 0.5, 60, 256, 1e12, 20260329),
@@ -62,7 +63,7 @@ def examples(name):
 
 
 def parse(raw):
-    return parse_scenario(Document("test", 1, 1, raw))
+    return parse_scenario(Document(SOURCE, 1, 1, raw))
 
 
 def parses(raw):

@@ -87,6 +87,12 @@ def test_a_rejected_object_does_not_stop_the_others():
     assert "rejected: StatefulSet/db (new.yaml: document 1, line 1): The StatefulSet" in report.out
 
 
+def test_a_changed_job_is_rejected_briefly_and_a_hook_gets_a_hint():
+    hook = edited(job(), "metadata", annotations={"helm.sh/hook": "pre-upgrade"})
+    report = upgrade([hook], [container(hook, image="app:2")])
+    assert "spec.template: Invalid value: {...}: field is immutable; helm upgrade" in report.out
+
+
 @pytest.mark.parametrize("extra", [[], [service()]])
 def test_recreate_is_an_outage_with_or_without_a_service(extra):
     old, new = (deployment(image=image, strategy={"type": "Recreate"}) for image in ("a:1", "a:2"))

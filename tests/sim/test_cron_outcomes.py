@@ -111,8 +111,8 @@ def test_namesakes_in_two_namespaces_have_their_own_load(
                 made["spec"]["replicas"] = replicas
             objects.append(made)
     out = simulate(tmp_path, capsys, *objects)
-    for replicas in (2, 6):
-        assert f"HorizontalPodAutoscaler/web kept Deployment/web at {replicas} pods" in out
+    for home, replicas in (("dev", 2), ("prod", 6)):
+        assert f"Autoscaler/web in {home} kept Deployment/web at {replicas} pods" in out
 
 
 def test_an_autoscaler_of_what_has_no_replicas(

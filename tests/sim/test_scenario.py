@@ -473,7 +473,7 @@ def test_every_action_of_the_format_is_there() -> None:
     words = (
         "create apply patch scale setImage restart delete deleteOwned scaleOwned "
         "deletePod evictPod relabelPod annotatePod setPodPhase setPodReady "
-        "setNodeReady addNode removeNode taintNode labelNode cordonNode drain "
+        "setNodeReady addNode removeNode taintNode labelNode cordonNode drain upgradeNodes "
         "pause resume undo status history restartManager"
     )
     assert {*words.split(), *KINDS} == set(ACTIONS)

@@ -5,12 +5,13 @@ The report names fields but never their values, because the object can be a Secr
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.serial import encode, to_wire
@@ -147,18 +148,25 @@ def _entry(result: Result) -> dict[str, Any]:
     }
 
 
+def abridged(error: str) -> str:
+    """Omit the large objects that an error quotes, such as the whole pod template of a Job."""
+    return re.sub(r"(?<=Invalid value: )\{.{200,}?\}(?=: )", "{...}", error)
+
+
 def _why(result: Result) -> str:
     """Return kubectl's error, and say if Helm would have avoided it."""
+    text = abridged(result.error)
     if result.before is None or HELM_HOOK not in result.before.metadata.annotations:
-        return result.error
-    return f"{result.error}; helm upgrade would by default delete this hook and create it again"
+        return text
+    return f"{text}; helm upgrade would by default delete this hook and create it again"
 
 
 def _comparable(obj: Object) -> dict[str, Any]:
     """Return an object without the fields that change whenever it is applied."""
     wire = {key: value for key, value in encode(obj).items() if key != "status"}
     meta = {key: value for key, value in wire["metadata"].items() if key not in SERVERS_OWN}
-    meta["annotations"] = {k: v for k, v in obj.metadata.annotations.items() if k != LAST_APPLIED}
+    own = LAST_APPLIED, TEMPLATE_GENERATION
+    meta["annotations"] = {k: v for k, v in obj.metadata.annotations.items() if k not in own}
     return {**wire, "metadata": meta}
 
 

@@ -12,7 +12,7 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import Ref, changes_of
+from kcm_lite.sim._analysis.changes import Ref, abridged, changes_of
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim.cluster import Cluster
@@ -38,7 +38,7 @@ def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
     outages += filter(None, (_unavailable(outcome, cluster.now) for outcome in found))
     messages = {
         "stuck": [*_stuck(cluster, found)],
-        "rejected": [f"{r.action} at {stamp(r.t)}: {r.text}" for r in run.refused],
+        "rejected": [f"{r.action} at {stamp(r.t)}: {abridged(r.text)}" for r in run.refused],
         "outage": outages,
     }
     return [Failure(check, text) for check, texts in messages.items() for text in texts]
