@@ -866,7 +866,8 @@ def test_a_run_goes_on_until_a_fault_has_done_its_harm(ask: Any) -> None:
     assert out.splitlines()[-1].startswith(last)
     _, out, _, data = ask(deployment(10), "--do", "nodeDeath, node: 1", "--until", "2m")
     assert verdict(data)["shortage"]["to"] is None
-    assert out.splitlines()[-1].endswith("for 35.0 s between 01:25.0 and the end)")
+    assert out.splitlines()[-2].endswith("for 35.0 s between 01:25.0 and the end)")
+    assert "still unavailable: 4 pods on node-1, which is unreachable" in out.splitlines()[-1]
     chaos = "podChaos, every: 20s, effect: delete, for: 3m"
     _, out, _, data = ask(deployment(10), "--do", chaos, "--all")
     assert out.count("fault: Pod/") == 8

@@ -785,7 +785,7 @@ async def interrupted():
 def play(cluster, *rest, **more):
     cluster.clock.spawn(interrupted(), name="worker")
     cluster.clock.run_for(1)
-managed.play = scenario.play = play
+managed.play = scenario.populate = play
 sys.exit(main(sys.argv[1:]))
 """
 

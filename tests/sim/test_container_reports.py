@@ -117,3 +117,13 @@ def test_a_container_that_has_stayed_up_is_not_in_a_crash_loop():
     report(cluster, containerStatuses=running(5))
     cluster.run_for(700)
     assert (outcome(cluster).data["restarts"], failures(cluster)) == (10, [])
+
+
+def test_pods_that_fail_after_the_rollout_are_explained():
+    cluster = started()
+    for seen in cluster.kubelets.pods.values():
+        cluster.kubelets.set_ready(seen, False)
+    report(cluster, containerStatuses=[waiting("ErrImagePull", "no image")])
+    cluster.run_for(5)
+    assert outcome(cluster).facts[-1].startswith("still unavailable: 2 pods in ErrImagePull: no")
+    assert failures(cluster)[0] == "Deployment/web has not recovered all of its pods"

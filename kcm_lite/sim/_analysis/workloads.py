@@ -30,6 +30,7 @@ from kcm_lite.sim._analysis.blockers import (
     FinalState,
     _first_names,
     blockers_of,
+    describe_pods,
     plural,
     unavailable_pods,
 )
@@ -253,6 +254,10 @@ def _deployment_outcome(
         facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
     counts, numbers = _course_facts(course, end, upgrade)
     facts += counts
+    if "shortage" in numbers and numbers["shortage"]["to"] is None and course.gone is None:
+        # Pods without a node are explained by the scheduler's diagnostics.
+        placed = [pod for pod in unavailable_pods(scene, d) if pod.spec.node_name]
+        facts += [f"still unavailable: {text}" for text in describe_pods(scene, placed)]
     data = _common_json(d, state, condition, course.changed, course.finished, seconds)
     data |= {"notAvailable": [pod.metadata.name for pod in pods], "heldUpBy": why, **numbers}
     return WorkloadOutcome(
