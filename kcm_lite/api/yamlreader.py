@@ -21,7 +21,7 @@ DEEPEST = 300
 TOO_DEEP = f"the document is nested too deeply: the limit is {DEEPEST} levels"
 
 MOST_WORK = 5_000_000
-"""The maximum number of characters to reparse when handling escapes that PyYAML rejects."""
+"""The maximum number of characters to reparse when handling input that only Go accepts."""
 
 TAB = "\t"
 EXPLAINED = {
@@ -69,10 +69,10 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
     import yaml
 
     parser: Any = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
-    work = 0
+    work, colon = 0, ""
     while True:
         try:
-            return _Reader(parser(text), lines, places).document()
+            return _Reader(parser(text), lines, places, colon).document()
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark or error.context_mark
             problem = error.problem or error.context or "not YAML"
@@ -80,6 +80,12 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
             if mark and "unknown escape character" in problem and work < MOST_WORK:
                 before, text = text, _without_escape(text, mark.index)
                 if text != before:
+                    continue
+            if mark and problem == "found unexpected ':'" and work < MOST_WORK:
+                # In Go, a plain scalar in a flow collection can end with a colon, as in [a:, b].
+                colon = colon or _unused_character(text)
+                if colon and text[mark.index : mark.index + 1] == ":":
+                    text = text[: mark.index] + colon + text[mark.index + 1 :]
                     continue
             if mark and "cannot start any token" in problem:
                 found = text[mark.index : mark.index + 1]
@@ -96,6 +102,12 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
             raise _bad_character(text, text.index(chr(error.character))) from None
         except UnicodeEncodeError as error:  # how the C parser reports an invalid character
             raise _bad_character(text, error.start) from None
+
+
+def _unused_character(text: str) -> str:
+    """Return a private-use character that is not in the text, or an empty string."""
+    used = set(text)
+    return next((chr(code) for code in range(0xE000, 0xF900) if chr(code) not in used), "")
 
 
 def _without_escape(text: str, at: int) -> str:
@@ -130,16 +142,26 @@ class _Anchor:
 class _Reader:
     """Builds Python values from parser events."""
 
-    def __init__(self, parser: Any, lines: dict[int, int], places: Places | None) -> None:
+    def __init__(
+        self, parser: Any, lines: dict[int, int], places: Places | None, colon: str
+    ) -> None:
         import yaml
 
-        self._parser, self._next = parser, parser.get_event
+        self._parser, self._colon = parser, colon
+        self._next = self._next_with_colons if colon else parser.get_event
         self._lines, self._places = lines, places
         self._anchors: dict[str, _Anchor] = {}
         self._read = self._copied = 0  # all values, and values expanded from aliases
         self._scalar_type, self._alias_type = yaml.ScalarEvent, yaml.AliasEvent
         self._map_type, self._map_end = yaml.MappingStartEvent, yaml.MappingEndEvent
         self._list_end, self._stream_end = yaml.SequenceEndEvent, yaml.StreamEndEvent
+
+    def _next_with_colons(self) -> Any:
+        """Return the next event, restoring the colons that were hidden from the parser."""
+        event = self._parser.get_event()
+        if type(event) is self._scalar_type and not event.style:
+            event.value = event.value.replace(self._colon, ":")
+        return event
 
     def document(self) -> Any:
         """Parse the stream's single document."""

@@ -252,3 +252,9 @@ def test_an_encoding_that_is_not_read_is_named_with_its_place(tmp_path: Path) ->
 def test_lines_can_end_as_on_an_old_mac(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_bytes(b"# comment\ra: 1\rb: 2\r")
     assert [d.raw for d in read_path(str(tmp_path / "a.yaml"))] == [{"a": 1, "b": 2}]
+
+
+def test_a_plain_scalar_in_a_flow_collection_can_end_with_a_colon() -> None:
+    text = 'apiVersion: v1\nkind: X\na: [--bind=::, é:, "\\ue000", b:]\nm: {k: v:}'
+    (raw,) = raws(text)
+    assert (raw["a"], raw["m"]) == (["--bind=::", "é:", "\ue000", "b:"], {"k": "v:"})
