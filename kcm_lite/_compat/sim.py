@@ -1,12 +1,12 @@
 """Released names of `kcm_lite.sim` that the package no longer uses."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.api.core import Namespace, Toleration
+from kcm_lite.api.core import Namespace, PodSpec, Toleration
 from kcm_lite.api.errors import AlreadyExists, StatusError
-from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.apiserver.quiet import quiet
@@ -14,6 +14,7 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.apply import apply
 from kcm_lite.sim.checks.invariants import RULES
 from kcm_lite.sim.input.manifests import Inert, _decode
+from kcm_lite.sim.nodes import _filters
 from kcm_lite.sim.nodes.machines import Machine
 
 CLOCKWORK = {name: RULES[name] for name in ("once", "bounds")}
@@ -21,6 +22,9 @@ NAMESPACES = {name: RULES[name] for name in ("emptied", "account")}
 SETS = {name: RULES[name] for name in ("numbered", "in order", "one a node")}
 NODES = {name: RULES[name] for name in ("vouched", "evicted", "forced", "noted")}
 SERVICES = {name: RULES[name] for name in ("reachable", "within")}
+
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+IGNORED: dict[str, str] = {}
 
 RETAINED = frozenset(
     {"spec.strategy", "spec.volumes", "spec.resourceClaims", "status.resourceClaimStatuses"}
@@ -66,3 +70,26 @@ def takes(machine: Machine, tolerations: tuple[Toleration, ...]) -> bool:
     if machine.unschedulable and not tolerated(UNSCHEDULABLE, tolerations):
         return False
     return untolerated(machine.taints, tolerations) is None
+
+
+def with_default_priority(spec: PodSpec) -> PodSpec:
+    """Return the spec with the default priority for a cluster without PriorityClasses."""
+    if spec.priority is not None:
+        return spec
+    return replace(spec, priority=0, preemption_policy="PreemptLowerPriority")
+
+
+def unschedulable_message(
+    obstacles: Iterable[_filters.FilterFailure | None],
+    *,
+    conflict: bool = False,
+    preempts: bool = True,
+) -> str:
+    """Return the kube-scheduler message for a pod that has no pods to preempt."""
+    found = [obstacle for obstacle in obstacles if obstacle is not None]
+    head = _filters.unavailable(len(found), found, _filters.NOT_NAMED)
+    if conflict:
+        head = f"0/{len(found)} nodes are available: {_filters.TERMS_CONFLICT}."
+    spared = [o._replace(reasons=(_filters.NO_VICTIMS,)) for o in found if not o.final]
+    tail = _filters.unavailable(len(found), spared, _filters.NOT_HELPFUL)
+    return f"{head} preemption: {tail if preempts else _filters.NEVER_PREEMPTS}"

@@ -16,6 +16,7 @@ from kcm_lite.api.errors import Cause
 from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scalars import DecodeError
+from kcm_lite.api.scheduling._priority import validate_priority_class_update
 from kcm_lite.api.scheme import (
     BY_KIND,
     BY_NAME,
@@ -187,7 +188,7 @@ def _rules(entry: APIResource) -> Rules[Any] | str:
     return Rules(
         default=defaulting(DEFAULTS[kind]) if kind in DEFAULTS else None,
         validate=new(check, namespaced=entry.namespaced, rule=rule),
-        validate_update=updated(check, *((_validate_secret_update,) if kind == "Secret" else ())),
+        validate_update=updated(check, *_UPDATE_RULES.get(kind, ())),
     )
 
 
@@ -208,3 +209,9 @@ def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
             if new.extra.get(field) != old.extra.get(field):
                 causes.append(forbidden(field, "field is immutable when `immutable` is set"))
     return causes
+
+
+_UPDATE_RULES = {
+    "PriorityClass": (validate_priority_class_update,),
+    "Secret": (_validate_secret_update,),
+}

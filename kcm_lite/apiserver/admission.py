@@ -1,6 +1,6 @@
 # Generated from book/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
 
-"""Admission plugins: namespaces, limits, quotas, default tolerations.
+"""Admission plugins: namespaces, limits, priorities, quotas, default tolerations.
 
 `ADMISSION` lists the plugins.
 
@@ -12,7 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from typing import cast
 
+from kcm_lite.api._kinds import plain
 from kcm_lite.api._quota import (
     calculate_status,
     changes_scope,
@@ -25,20 +27,23 @@ from kcm_lite.api.core import (
     PROTECTION,
     LimitRange,
     Namespace,
+    Node,
     PersistentVolumeClaim,
     Pod,
     PodSpec,
     ResourceQuota,
     ResourceQuotaStatus,
+    Taint,
     Toleration,
 )
 from kcm_lite.api.errors import Cause, Forbidden
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import resource_of
+from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.limitranger import violations, with_defaults
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
@@ -108,19 +113,84 @@ def default_tolerations(reg: Registry, request: Request, obj: Object, old: Objec
     return obj if spec is obj.spec else replace(obj, spec=spec)
 
 
+# %% book/04b_admission_and_the_wire.ipynb#b83d27f4
+def _taint_not_ready(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+    """Add the not-ready taint to a new node."""
+    assert isinstance(obj, Node)
+    taint, taints = Taint(key=NOT_READY.key, effect="NoSchedule"), obj.spec.taints
+    if any((t.key, t.effect) == (taint.key, taint.effect) for t in taints):
+        return obj
+    return replace(obj, spec=replace(obj.spec, taints=(*taints, taint)))
+
+
 # %% book/04b_admission_and_the_wire.ipynb#d52f14c2
+_PRIORITY_CLASS = cast(Resource, plain(*PRIORITY_CLASS)).type
+
+
+def _priority_classes(reg: Registry) -> Mapping[str, OpenObject]:
+    """Return the stored PriorityClasses, by name."""
+    return cast("Mapping[str, OpenObject]", reg.store.tables[_PRIORITY_CLASS].objects)
+
+
+def _default_class(classes: Mapping[str, OpenObject]) -> str:
+    """Return the name of the class that has ``globalDefault``, or an empty string."""
+    for name, found in classes.items():
+        if found.extra.get("globalDefault"):
+            return name
+    return ""
+
+
 @by_identity
-def with_default_priority(spec: PodSpec) -> PodSpec:
-    """Return the spec with the default priority for a cluster without PriorityClasses."""
-    if spec.priority is not None:
-        return spec
-    return replace(spec, priority=0, preemption_policy="PreemptLowerPriority")
+def _with_priority(spec: PodSpec, name: str, value: int | None, policy: str | None) -> PodSpec:
+    """Return the spec with the name, value and preemption policy of a class."""
+    extra = {**spec.extra, "priorityClassName": name} if name else spec.extra
+    return replace(spec, priority=value, preemption_policy=policy, extra=extra)
 
 
 def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Default a pod's priority to 0."""
+    """Copy the value and the preemption policy of a pod's PriorityClass into the pod."""
     assert isinstance(obj, Pod)
-    return replace(obj, spec=with_default_priority(obj.spec))
+    spec, classes, expected = obj.spec, _priority_classes(reg), reg._expected_classes
+    if isinstance(old, Pod):  # a manifest that replaces a pod lacks these fields
+        kept = old.spec.priority if spec.priority is None else spec.priority
+        policy = spec.preemption_policy or old.spec.preemption_policy
+        same = (kept, policy) == (spec.priority, spec.preemption_policy)
+        return obj if same else replace(obj, spec=_with_priority(spec, "", kept, policy))
+    if expected is not None and spec.priority is not None:
+        return obj  # a pod that was exported from a cluster has been admitted before
+    name = spec.extra.get("priorityClassName") or _default_class(classes)
+    value, policy = SYSTEM_CLASSES.get(name, 0), "PreemptLowerPriority"
+    if name in classes:
+        value, policy = (
+            classes[name].extra.get("value") or 0,
+            classes[name].extra["preemptionPolicy"],
+        )
+    elif name and name not in SYSTEM_CLASSES:
+        if expected is None or name in expected:
+            raise forbidden(obj, f"no PriorityClass with name {name} was found")
+        policy = spec.preemption_policy or policy  # the class is assumed to exist
+    for what, given, computed in (
+        ("integer value of priority", spec.priority, value),
+        ("string value of PreemptionPolicy", spec.preemption_policy, policy),
+    ):
+        if given is not None and given != computed:
+            raise forbidden(
+                obj,
+                f"the {what} ({given}) must not be provided in pod spec; priority admission "
+                f"controller computed {computed} from the given PriorityClass name",
+            )
+    return replace(obj, spec=_with_priority(spec, name, value, policy))
+
+
+def _single_default(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+    """Reject a second PriorityClass with ``globalDefault``."""
+    assert isinstance(obj, OpenObject)
+    name, default = obj.metadata.name, _default_class(_priority_classes(reg))
+    if obj.extra.get("globalDefault") and default and (old is None or default != name):
+        why = f"PriorityClass {default} is already marked as default. Only one default can exist"
+        raise forbidden(obj, why)
+    if reg._expected_classes is not None and not request.dry_run:
+        reg._expected_classes.add(name)  # so that it is missed if it is deleted
 
 
 # %% book/04b_admission_and_the_wire.ipynb#e25a8b14
@@ -260,7 +330,8 @@ SERVICES: frozenset[type[Object]] = frozenset({Service})
 ADMISSION: tuple[Plugin, ...] = (
     Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=namespace_lifecycle),
     Plugin("LimitRanger", CREATE, PODS, admit=default_resources, check=within_limits),
-    Plugin("Priority", CREATE, PODS, admit=priority),
+    Plugin("Priority", WRITE, PODS, admit=priority),
+    Plugin("Priority", WRITE, frozenset({_PRIORITY_CLASS}), check=_single_default),
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),
     Plugin("StorageObjectInUseProtection", CREATE, CLAIMS, admit=add_protection_finalizer),
     Plugin("ServiceAddresses", WRITE, SERVICES, admit=allocate_addresses),

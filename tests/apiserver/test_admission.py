@@ -349,16 +349,16 @@ def test_a_limit_is_a_request_to_a_quota_too() -> None:
         ({"scopes": ("Terminating",)}, ["ending"]),
         ({"scopes": ("NotTerminating", "NotBestEffort")}, ["asking", "urgent"]),
         ({"scopes": ("PriorityClass",)}, ["urgent"]),
-        ({"operator": "In", "values": ["high"]}, ["urgent"]),
+        ({"operator": "In", "values": ["system-node-critical"]}, ["urgent"]),
         ({"operator": "In", "values": ["low"]}, []),
-        ({"operator": "NotIn", "values": ["high"]}, ["plain", "asking", "ending"]),
+        ({"operator": "NotIn", "values": ["system-node-critical"]}, ["plain", "asking", "ending"]),
         ({"operator": "DoesNotExist"}, ["plain", "asking", "ending"]),
     ],
 )
 def test_a_quota_with_scopes_is_about_some_pods(scope: dict[str, Any], counts: list[str]) -> None:
     asking = wanting("asking", cpu="1")
     ending = replace(asking.spec, active_deadline_seconds=9)
-    urgent = replace(asking.spec, extra={"priorityClassName": "high"})
+    urgent = replace(asking.spec, extra={"priorityClassName": "system-node-critical"})
     if "operator" in scope:
         scope = {"scope_selector": {"matchExpressions": [{"scopeName": "PriorityClass", **scope}]}}
     bound = []

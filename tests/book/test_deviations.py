@@ -18,6 +18,7 @@ from kcm_lite.client.reflector import Reflector
 from kcm_lite.clock import VirtualClock
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch
+from kcm_lite.trace import ApiWrite
 from tests.support.manifests import replica_set
 
 WIDGET_CRD = """
@@ -51,6 +52,16 @@ def test_new_nodes_are_not_tainted() -> None:
     cluster.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "new"}})
     (node,) = cluster.objects(Node)
     assert not node.spec.taints
+
+
+def test_a_force_deleted_pod_is_never_counted_as_terminating() -> None:
+    cluster = Cluster()
+    cluster.apply(replica_set(1))
+    cluster.run_for(5)
+    cluster.delete(f"pod/{cluster.objects(Pod)[0].metadata.name}", grace_period_seconds=0)
+    cluster.run_for(5)
+    writes = [w for w in cluster.trace.of(ApiWrite, resource="replicasets") if w.t > 5]
+    assert writes and not any(w.new.status.terminating_replicas for w in writes)
 
 
 def test_events_do_not_expire() -> None:

@@ -13,8 +13,6 @@ from kcm_lite.sim._analysis.assumptions import assumption_lines, assumptions_of
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import pod_with
 
-PREFERENCE = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "preference": {}}]}
-
 
 @pytest.mark.parametrize(
     ("made", "line"),
@@ -23,10 +21,7 @@ PREFERENCE = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, 
         (pod_with({"livenessProbe": {"tcpSocket": {"port": 1}}}), ["assumed: probes succeed"]),
         (
             pod_with({"envFrom": [{"secretRef": {"name": "db"}}]}, priorityClassName="high"),
-            [
-                "assumed: PriorityClass/high, Secret/db exist; "
-                "ignored: priorities (nobody is preempted)"
-            ],
+            ["assumed: PriorityClass/high, Secret/db exist"],
         ),
         (pod_with(serviceAccountName="deployer"), ["assumed: ServiceAccount/deployer exists"]),
         (pod_with(serviceAccountName="default"), []),
@@ -39,7 +34,10 @@ PREFERENCE = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, 
             ["assumed: Secret/db exists"],
         ),
         (pod_with({"envFrom": [{"secretRef": {"name": "db", "optional": True}}]}), []),
-        (pod_with(schedulerName="volcano"), ["ignored: the scheduler volcano"]),
+        (
+            pod_with(schedulerName="volcano"),
+            ["ignored: the scheduler volcano (its pods stay Pending)"],
+        ),
         (pod_with(volumes=[{"name": "v", "emptyDir": {}}]), []),
         (
             pod_with(
@@ -73,7 +71,9 @@ def test_what_the_manifests_hold_is_not_assumed() -> None:
 
 def test_the_report_and_the_data_say_it(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     path, data = tmp_path / "pod.json", tmp_path / "run.json"
-    path.write_text(json.dumps(pod_with(affinity={"nodeAffinity": PREFERENCE})))
+    path.write_text(json.dumps(pod_with(schedulerName="mine")))
     assert main(["simulate", str(path), "--json", str(data)]) == 0
-    assert "\nignored: preferred nodes\n" in capsys.readouterr().out
-    assert json.loads(data.read_text())["assumed"]["ignored"] == ["preferred nodes"]
+    ignored, out = "the scheduler mine (its pods stay Pending)", capsys.readouterr().out
+    assert f"\nignored: {ignored}\n" in out
+    assert 'waiting for the scheduler "mine" (spec.schedulerName)' in out
+    assert json.loads(data.read_text())["assumed"]["ignored"] == [ignored]

@@ -613,7 +613,8 @@ def test_what_keeps_a_pod_from_each_node() -> None:
     cluster.run_for(5)
     text = (
         "0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 node(s) were "
-        "unschedulable. preemption: 0/3 nodes are available: 3 Preemption is not helpful for "
+        "unschedulable. no new claims to deallocate, "
+        "preemption: 0/3 nodes are available: 3 Preemption is not helpful for "
         "scheduling."
     )
     pending = [t for _, t in cluster.explain("pod/lone").reasons if t.startswith("pending")]

@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.core import Event, Node, Pod
+from kcm_lite.api.core import Binding, Event, Node, ObjectReference, Pod
 from kcm_lite.api.meta import DeleteOptions
+from kcm_lite.api.request import Request
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.manifests import read_manifest
@@ -124,7 +125,28 @@ def test_only_a_kubelet_that_works_stops_containers(cluster: Cluster) -> None:
 def test_another_scheduler_writes_its_own_events(cluster: Cluster) -> None:
     cluster.apply(manifest(schedulerName="mine"))
     cluster.run_for(5)
+    (pod,) = cluster.objects(Pod)
+    assert (pod.spec.node_name, pod.status.conditions, reasons(cluster)) == ("", (), [])
+    name, target = pod.metadata.name, ObjectReference(name="node-1")
+    body = Binding(metadata=pod.metadata, target=target)
+    cluster.server.handle(
+        Request(
+            verb="create",
+            type=Pod,
+            namespace="default",
+            name=name,
+            subresource="binding",
+            body=body,
+        )
+    )
+    cluster.run_for(20)
     assert reasons(cluster) == ["Pulled", "Created", "Started"]
+
+
+def test_a_pod_whose_scheduler_never_appears_gets_an_event(cluster: Cluster) -> None:
+    cluster.apply(manifest(schedulerName="mine"))
+    cluster.run_for(60)
+    assert reasons(cluster) == ["WaitingForScheduler"]
 
 
 def test_thousands_of_pods_get_their_events_bit_by_bit(

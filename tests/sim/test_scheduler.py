@@ -291,6 +291,7 @@ def test_every_node_has_a_reason() -> None:
     assert pending(made) == (
         "0/5 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         "1 node(s) had untolerated taint(s), 1 node(s) were unschedulable, 2 Insufficient cpu. "
+        "no new claims to deallocate, "
         "preemption: 0/5 nodes are available: 1 No preemption victims found for incoming pod, "
         "4 Preemption is not helpful for scheduling."
     )
@@ -305,6 +306,7 @@ def test_a_pod_that_names_its_node() -> None:
     made.run_for(1)
     assert pending(made) == (
         "0/4 nodes are available: 4 node(s) didn't satisfy plugin(s) [NodeAffinity]. "
+        "no new claims to deallocate, "
         "preemption: 0/4 nodes are available: 4 Preemption is not helpful for scheduling."
     )
 

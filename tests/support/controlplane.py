@@ -68,6 +68,21 @@ def control_plane(folder, *apiserver_flags):
         yield client
 
 
+@contextmanager
+def kube_scheduler(folder):
+    """Run kube-scheduler for the control plane in a folder. It listens on no port."""
+    flags = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0"]
+    command = [require("kube-scheduler"), *flags]
+    with (
+        (folder / "kube-scheduler.log").open("wb") as log,
+        subprocess.Popen(command, cwd=folder, stdout=log, stderr=log) as process,
+    ):
+        try:
+            yield
+        finally:
+            process.kill()
+
+
 def _wait_until_ready(client, processes, folder):
     deadline = time.monotonic() + STARTUP_TIMEOUT
     while time.monotonic() < deadline and all(p.poll() is None for p in processes):

@@ -1,4 +1,4 @@
-"""Required inter-pod affinity and anti-affinity.
+"""Inter-pod affinity and anti-affinity.
 
 Two pods are co-located if their nodes have the same value for the ``topologyKey`` label.
 See: the scheduler's plugin ``InterPodAffinity``.
@@ -6,7 +6,7 @@ See: the scheduler's plugin ``InterPodAffinity``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 import msgspec
@@ -57,14 +57,41 @@ class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):
 
 NO_TERMS = PodTerms((), ())
 
+_WeightedTerms = tuple[tuple[PodTerm, int], ...]
+"""Preferred terms and their weights. Anti-affinity terms have negative weights."""
+
+_SIGNS = {"podAffinity": 1, "podAntiAffinity": -1}
+
 
 def pod_terms(pod: Pod) -> PodTerms:
     """Return a pod's required affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return NO_TERMS
+    return _terms(pod.spec, pod.metadata.namespace, _own_labels(pod))
+
+
+def _preferred_terms(pod: Pod) -> _WeightedTerms:
+    """Return a pod's preferred affinity and anti-affinity terms."""
+    if not pod.spec.affinity:
+        return ()
+    return _weighted(pod.spec, pod.metadata.namespace, _own_labels(pod))
+
+
+def _own_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
     labels = pod.metadata.labels
-    own = tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
-    return _terms(pod.spec, pod.metadata.namespace, own)
+    return tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
+
+
+@by_identity
+def _weighted(spec: PodSpec, namespace: str, labels: tuple[tuple[str, str], ...]) -> _WeightedTerms:
+    return tuple((_term(raw, namespace, dict(labels)), weight) for raw, weight in _preferred(spec))
+
+
+def _preferred(spec: PodSpec) -> Iterator[tuple[Mapping[str, Any], int]]:
+    for kind, sign in _SIGNS.items():
+        affinity = (spec.affinity or {}).get(kind) or {}
+        for raw in affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or ():
+            yield raw.get("podAffinityTerm") or {}, sign * (raw.get("weight") or 0)
 
 
 @by_identity
@@ -83,7 +110,8 @@ def _required(spec: PodSpec, kind: str) -> Iterable[Mapping[str, Any]]:
 @by_identity
 def _label_keys(spec: PodSpec) -> tuple[str, ...]:
     """Return the keys in the terms' ``matchLabelKeys`` and ``mismatchLabelKeys``."""
-    terms = (*_required(spec, "podAffinity"), *_required(spec, "podAntiAffinity"))
+    terms = [*_required(spec, "podAffinity"), *_required(spec, "podAntiAffinity")]
+    terms += [raw for raw, _ in _preferred(spec)]
     keys = (
         k for t in terms for f in ("matchLabelKeys", "mismatchLabelKeys") for k in t.get(f) or ()
     )

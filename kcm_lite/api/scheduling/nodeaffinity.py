@@ -1,6 +1,6 @@
 """Match ``nodeSelector`` and node affinity against node labels and names.
 
-Only required affinity is evaluated. An invalid term matches no nodes.
+An invalid term matches no nodes.
 See: k8s.io/component-helpers ``scheduling/corev1/nodeaffinity``.
 """
 
@@ -85,6 +85,21 @@ def meets(demands: NodeDemands, name: str, labels: Labels) -> bool:
     if any(labels.get(key) != value for key, value in demands.selector.items()):
         return False
     return demands.terms is None or any(_fits(term, name, labels) for term in demands.terms)
+
+
+def _preference(spec: PodSpec, name: str, labels: Labels) -> int:
+    """Return the total weight of the preferred node affinity terms that a node matches."""
+    return sum(weight for term, weight in _preferred(spec) if _fits(term, name, labels))
+
+
+@by_identity
+def _preferred(spec: PodSpec) -> tuple[tuple[Term, int], ...]:
+    affinity = (spec.affinity or {}).get("nodeAffinity") or {}
+    return tuple(
+        (term, raw.get("weight") or 0)
+        for raw in affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or ()
+        if (term := _term(raw.get("preference") or {})) is not None
+    )
 
 
 def _fits(term: Term, name: str, labels: Labels) -> bool:

@@ -24,6 +24,9 @@ POD_LEVEL = ("cpu", "memory")
 FIRST = ("cpu", "memory", "ephemeral-storage")
 """The resources that every node reports; they are checked in this order, before all others."""
 
+_UNSET_REQUESTS = {"cpu": parse_quantity("100m"), "memory": parse_quantity("200Mi")}
+"""The requests that scoring assumes for a container without any, so that such pods spread too."""
+
 
 @by_identity
 def pod_requests(spec: PodSpec) -> Quantities:
@@ -63,14 +66,14 @@ def read(amounts: Mapping[str, str | int | float]) -> dict[str, Quantity]:
     return {name: parse_quantity(amount) for name, amount in amounts.items()}
 
 
-def _aggregate(spec: PodSpec, which: str) -> dict[str, Quantity]:
+def _aggregate(spec: PodSpec, which: str, unset: Quantities | None = None) -> dict[str, Quantity]:
     total: dict[str, Quantity] = {}
     for container in spec.containers:
-        _add(total, _of(container, which))
+        _add(total, _of(container, which, unset))
     sidecars: dict[str, Quantity] = {}
     highest: dict[str, Quantity] = {}
     for container in spec.init_containers:
-        own = _of(container, which)
+        own = _of(container, which, unset)
         if container.restart_policy == "Always":
             _add(total, own)
             _add(sidecars, own)
@@ -83,8 +86,9 @@ def _aggregate(spec: PodSpec, which: str) -> dict[str, Quantity]:
     return total
 
 
-def _of(container: Container, which: str) -> dict[str, Quantity]:
-    return read(getattr(container.resources, which))
+def _of(container: Container, which: str, unset: Quantities | None) -> dict[str, Quantity]:
+    given = read(getattr(container.resources, which))
+    return {**unset, **given} if unset else given
 
 
 def _pod_level(spec: PodSpec, which: str) -> dict[str, Quantity]:
@@ -136,6 +140,16 @@ def requested_amounts(spec: PodSpec) -> Mapping[str, int]:
     return {
         name: asked[name] for name in (*FIRST, *sorted(asked.keys() - set(FIRST))) if name in asked
     }
+
+
+def _scored_amounts(spec: PodSpec) -> tuple[int, int]:
+    """Return the CPU and memory that a pod counts for when nodes are scored."""
+    total = _aggregate(spec, "requests", _UNSET_REQUESTS)
+    if has_pod_level(spec):
+        total |= container_requests(spec)
+    _add(total, _overhead(spec))
+    counted = amounts(total)
+    return counted.get("cpu", 0), counted.get("memory", 0)
 
 
 def insufficient(

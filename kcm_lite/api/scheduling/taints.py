@@ -62,6 +62,11 @@ def untolerated(
     return None
 
 
+def _discouraging(taints: Iterable[Taint], tolerations: Iterable[Toleration]) -> int:
+    """Return the number of untolerated PreferNoSchedule taints."""
+    return sum(t.effect == "PreferNoSchedule" and not tolerated(t, tolerations) for t in taints)
+
+
 def _int64(text: str) -> int | None:
     """Parse a canonical int64, with no plus sign or leading zeros. Return None if invalid."""
     number = int(text) if len(text) <= 20 and _INTEGER.fullmatch(text) else None

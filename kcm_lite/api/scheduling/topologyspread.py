@@ -1,7 +1,8 @@
-"""Pod topology spread: evaluate ``topologySpreadConstraints`` that use ``DoNotSchedule``.
+"""Pod topology spread: evaluate ``topologySpreadConstraints``.
 
 A domain is a set of nodes with the same value for the ``topologyKey`` label. After a pod is placed,
 its domain can have at most ``maxSkew`` more matching pods than the least populated domain.
+With ``ScheduleAnyway``, a constraint only affects the scores of nodes.
 See: the scheduler's plugin ``PodTopologySpread``.
 """
 
@@ -21,7 +22,7 @@ from kcm_lite.api.selectors import Labels, Selector
 
 
 class Spread(msgspec.Struct, frozen=True, cache_hash=True):
-    """A hard topology spread constraint.
+    """A topology spread constraint.
 
     Attributes:
         topology_key: The node label whose values define the domains.
@@ -71,15 +72,19 @@ class Spread(msgspec.Struct, frozen=True, cache_hash=True):
 
 def spreads(pod: Pod) -> tuple[Spread, ...]:
     """Return a pod's hard topology spread constraints."""
+    return _constraints(pod, "DoNotSchedule")
+
+
+def _constraints(pod: Pod, when_unsatisfiable: str) -> tuple[Spread, ...]:
     if "topologySpreadConstraints" not in pod.spec.extra:
         return ()
     labels = pod.metadata.labels
     own = tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
-    return _spreads(pod.spec, own)
+    return _spreads(pod.spec, own, when_unsatisfiable)
 
 
 @by_identity
-def _spreads(spec: PodSpec, labels: tuple[tuple[str, str], ...]) -> tuple[Spread, ...]:
+def _spreads(spec: PodSpec, labels: tuple[tuple[str, str], ...], when: str) -> tuple[Spread, ...]:
     own = dict(labels)
     return tuple(
         Spread(
@@ -92,15 +97,16 @@ def _spreads(spec: PodSpec, labels: tuple[tuple[str, str], ...]) -> tuple[Spread
             raw.get("nodeAffinityPolicy", "Honor") != "Ignore",
             raw.get("nodeTaintsPolicy", "Ignore") == "Honor",
         )
-        for raw in _hard(spec)
+        for raw in _written(spec)
+        if raw.get("whenUnsatisfiable") == when
     )
 
 
-def _hard(spec: PodSpec) -> Iterable[Mapping[str, Any]]:
-    every = spec.extra.get("topologySpreadConstraints") or ()
-    return (raw for raw in every if raw.get("whenUnsatisfiable") == "DoNotSchedule")
+def _written(spec: PodSpec) -> Iterable[Mapping[str, Any]]:
+    return spec.extra.get("topologySpreadConstraints") or ()
 
 
 @by_identity
 def _label_keys(spec: PodSpec) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(k for raw in _hard(spec) for k in raw.get("matchLabelKeys") or ()))
+    keys = (key for raw in _written(spec) for key in raw.get("matchLabelKeys") or ())
+    return tuple(dict.fromkeys(keys))

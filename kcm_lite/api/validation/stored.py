@@ -12,6 +12,7 @@ from typing import Any
 
 from kcm_lite.api._fields import kinds, normalize, type_of
 from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
 from kcm_lite.api.serial import DecodeError, convert
 from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation.content import (
@@ -223,15 +224,8 @@ def _validate_binding(raw: Raw, meta: ObjectMeta) -> Causes:
     return causes
 
 
-def _validate_priority(raw: Raw, meta: ObjectMeta) -> Causes:
-    if (raw.get("value") or 0) <= HIGHEST or meta.name.startswith("system-"):
-        return []
-    return [forbidden("value", f"maximum allowed value of a user defined priority is {HIGHEST}")]
-
-
 RBAC = "rbac.authorization.k8s.io/v1"
 SUBJECTS = ("ServiceAccount", "User", "Group")
-HIGHEST = 1_000_000_000
 NAMES: dict[tuple[str, str], NameRule] = {
     ("certificates.k8s.io/v1", "CertificateSigningRequest"): is_path_segment,
     ("networking.k8s.io/v1", "IPAddress"): is_path_segment,
@@ -252,7 +246,7 @@ WHOLE: dict[tuple[str, str], Callable[[Raw, ObjectMeta], Causes]] = {
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress_class,
     (RBAC, "ClusterRoleBinding"): _validate_binding,
     (RBAC, "RoleBinding"): _validate_binding,
-    ("scheduling.k8s.io/v1", "PriorityClass"): _validate_priority,
+    PRIORITY_CLASS: validate_priority_class,
     ("v1", "Secret"): _validate_secret,
 }
 """Validators that need the whole object, because they check fields outside the spec."""

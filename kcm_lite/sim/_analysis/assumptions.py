@@ -11,6 +11,7 @@ from typing import Any
 
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of
+from kcm_lite.api.scheduling._priority import SYSTEM_CLASSES
 from kcm_lite.api.serial import to_wire
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
@@ -18,7 +19,6 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.trace import ApiWrite
 
-PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 ASSUMED = {
     "containers[].readinessProbe": "probes succeed",
     "containers[].livenessProbe": "probes succeed",
@@ -29,14 +29,6 @@ ASSUMED = {
     "runtimeClassName": "runtime classes exist",
 }
 """Features that are assumed to succeed."""
-
-IGNORED = {
-    f"affinity.nodeAffinity.{PREFERRED}": "preferred nodes",
-    f"affinity.podAffinity.{PREFERRED}": "preferred neighbours",
-    f"affinity.podAntiAffinity.{PREFERRED}": "preferred neighbours",
-    "priorityClassName": "priorities (nobody is preempted)",
-}
-"""Features that the simulator ignores."""
 
 CONTAINER_REFERENCES = {
     "envFrom[].configMapRef": ("ConfigMap", "name"),
@@ -55,7 +47,7 @@ REFERENCES = {
 """Objects that a container needs in order to start, as (kind, name field) pairs."""
 
 ADMISSION_REFERENCES = {
-    "priorityClassName": ("PriorityClass", ("system-cluster-critical", "system-node-critical")),
+    "priorityClassName": ("PriorityClass", tuple(SYSTEM_CLASSES)),
     "serviceAccountName": ("ServiceAccount", ("default",)),
 }
 """Objects that must exist for a pod to be admitted, as (kind, built-in names) pairs."""
@@ -85,11 +77,10 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
     for namespace, spec in _specs(cluster):
-        for table, out in ((ASSUMED, granted), (IGNORED, ignored)):
-            out |= dict.fromkeys(text for path, text in table.items() if any(values_at(spec, path)))
+        granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
         scheduler = spec.get("schedulerName", "default-scheduler")
         if scheduler != "default-scheduler":
-            ignored[f"the scheduler {scheduler}"] = None
+            ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
         for field, (kind, usual) in ADMISSION_REFERENCES.items():
             name, home = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
             if name and name not in usual and (kind, home, name) not in there:

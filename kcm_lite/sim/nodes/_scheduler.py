@@ -1,65 +1,98 @@
-"""Assign pods to feasible nodes in round-robin order.
+"""Choose a node for a pod: filter the nodes, score them, and fall back on preemption.
 
-Filtering follows the kube-scheduler filter plugins, with the same order and messages. There is no
-scoring or preemption, so scheduling preferences are ignored.
+Upstream chooses randomly among the nodes with the highest score. Here they take turns, so that runs
+are reproducible.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
+from bisect import bisect_left
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import NamedTuple
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.scheduling.hostports import collide
-from kcm_lite.api.scheduling.interpodaffinity import PodTerm, pod_terms
-from kcm_lite.api.scheduling.nodeaffinity import meets
-from kcm_lite.api.scheduling.resources import insufficient
-from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
-from kcm_lite.api.scheduling.topologyspread import Spread, spreads
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.sim.nodes._filters import (
+    NO_CLAIMS,
+    NO_NODES,
+    NOT_HELPFUL,
+    NOT_NAMED,
+    TERMS_CONFLICT,
+    FilterFailure,
+    filter_by_node,
+    first_failure,
+    topology_counts,
+    unavailable,
+)
+from kcm_lite.sim.nodes._occupancy import Occupancy
+from kcm_lite.sim.nodes._preemption import (
+    NOTHING_TO_PREEMPT,
+    Preemption,
+    find_preemption,
+    ineligible,
+)
+from kcm_lite.sim.nodes._ranking import Ranking
+from kcm_lite.sim.nodes._scoring import (
+    Candidate,
+    Preferences,
+    node_traits,
+    preferences_of,
+    resource_score,
+    scores,
+    unbeaten,
+)
+from kcm_lite.sim.nodes._siblings import Siblings
 from kcm_lite.sim.nodes.demands import Demands, demands_of
 from kcm_lite.sim.nodes.machines import Machine, Machines
-from kcm_lite.sim.nodes.occupancy import Occupancy, Tally
 
-CORDONED = "node(s) were unschedulable"
-TAINTED = "node(s) had untolerated taint(s)"
-NODE_AFFINITY_MISMATCH = "node(s) didn't match Pod's node affinity/selector"
-NOT_NAMED = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
-PORTS_TAKEN = "node(s) didn't have free ports for the requested pod ports"
-NO_NODES = "no nodes available to schedule pods"
+MOST_RANKINGS = 128
+"""The number of kinds of pods for which nodes stay grouped. The least recently used is dropped."""
 
 
-class FilterFailure(NamedTuple):
-    """The reasons why a pod does not fit a node.
+class Diagnosis(NamedTuple):
+    """What to do about a pod that fits nowhere.
 
     Attributes:
-        reasons: The kube-scheduler messages.
-        final: Whether the pod would still not fit if other pods were removed.
+        message: The text for the PodScheduled condition and the FailedScheduling Event.
+        nominated: The pod's ``nominatedNodeName`` from now on.
+        preemption: The pods to preempt, if any.
     """
 
-    reasons: tuple[str, ...]
-    final: bool
+    message: str
+    nominated: str = ""
+    preemption: Preemption | None = None
 
 
 class Scheduler:
-    """A round-robin scheduler.
+    """Chooses nodes for pods. It makes no requests.
+
+    Args:
+        machines: The nodes.
+        occupancy: The pods on each node.
+        siblings: The source of selectors for default spreading.
+        budgets: Returns the cluster's PodDisruptionBudgets.
 
     Attributes:
-        occupancy: The pods on each node.
-        turn: The round-robin position. Forced placements do not advance it.
+        turn: The round-robin position for breaking ties. Forced placements do not advance it.
     """
 
-    def __init__(self, machines: Machines, occupancy: Occupancy | None = None) -> None:
+    def __init__(
+        self,
+        machines: Machines,
+        occupancy: Occupancy | None = None,
+        siblings: Siblings | None = None,
+        budgets: Callable[[], Sequence[PodDisruptionBudget]] = tuple,
+    ) -> None:
         self.machines = machines
         self.occupancy = occupancy or Occupancy(machines)
         self.turn = 0
+        self._siblings, self._budgets = siblings, budgets
         self._version = -1
         self._fit: dict[bytes, list[Machine]] = {}
-        self._hopeless: dict[
-            tuple[object, ...], str
-        ] = {}  # failure messages, keyed by `_equivalence_key`
-        self._since = (-1, -1)  # the cluster state for which those messages are valid
+        self._rankings: dict[Hashable, Ranking] = {}
+        self._last: tuple[object, tuple[Preferences, Ranking]] | None = None
+        self._hopeless: dict[Hashable, Diagnosis] = {}  # by `_equivalence_key`
+        self._since = (-1, -1)  # the cluster state for which those diagnoses are valid
 
     def pick(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> str | None:
         """Return the name of the node for a pod, or None if no node is feasible.
@@ -69,259 +102,173 @@ class Scheduler:
             forced: A node number from the profile, starting at 1. It bypasses all filters.
             demands: The pod's scheduling requirements, if already computed.
         """
+        nodes = self.machines.by_name
         if forced is not None:
-            names = list(self.machines.by_name)
-            return names[forced - 1] if forced <= len(names) else None
+            name = self.machines.named(forced)
+            return name if name in nodes else None
         if self._hopeless and self._known(pod):
             return None
         demands, occupancy = demands or demands_of(pod.spec), self.occupancy
         occupancy.refresh()
-        neighbours = None
-        if demands.neighbours or occupancy.repelled:
-            neighbours = topology_counts(occupancy, pod, demands)
+        nominated = nodes.get(pod.status.nominated_node_name)
+        if nominated and not first_failure(occupancy, nominated, pod, demands):
+            return nominated.name
         if demands.names is not None:
-            named = (self.machines.by_name.get(name) for name in demands.names)
-            for machine in named:
-                if machine and not _first_failure(occupancy, machine, demands, neighbours):
-                    return machine.name
+            return self._pick_named(pod, demands)
+        preferences, ranking = self._prepare(pod, demands)
+        candidates = ranking.candidates()
+        if demands.neighbours or occupancy.repelled or occupancy.nominated:
+            candidates = [
+                c for c in candidates if not first_failure(occupancy, nodes[c.node], pod, demands)
+            ]
+        if not candidates:
             return None
-        fit = self._suited(demands)
-        count = len(fit)
-        for position in range(self.turn, self.turn + count):
-            machine = fit[position % count]
-            if not _filter_by_pods(occupancy, machine, demands, neighbours):
-                self.turn = position + 1
-                return machine.name
-        return None
+        count = len(ranking.nodes)
+        start = self.turn % count
+        first = ranking.group_at(start)
+        if first is None or first not in candidates or not unbeaten(first, candidates, preferences):
+            self.turn += _distance(_best(candidates, preferences), start, count)
+        self.turn += 1
+        return ranking.nodes[(self.turn - 1) % count].name
 
-    def why_none(self, pod: Pod, forced: int | None) -> str:
-        """Return the scheduler's message for a pod that `pick` could not place."""
-        nodes = self.machines.by_name
-        if forced is not None:
-            return f"the profile demands node {forced} of {len(nodes)}"
-        if not nodes:
-            return NO_NODES
-        if why := self._known(pod):
-            return why
-        demands = demands_of(pod.spec)
-        why = self._hopeless[_equivalence_key(pod)] = unschedulable_message(
-            self.obstacles(pod).values(),
-            conflict=demands.names == (),
-            preempts=pod.spec.preemption_policy != "Never",
-        )
-        return why
+    def _pick_named(self, pod: Pod, demands: Demands) -> str | None:
+        """Choose among the nodes that a pod names. A DaemonSet's pod names only one."""
+        occupancy = self.occupancy
+        fit = [m for m in self._eligible(demands) if not first_failure(occupancy, m, pod, demands)]
+        if len(fit) < 2:
+            return fit[0].name if fit else None
+        candidates = [
+            Candidate(
+                m.name,
+                [position],
+                node_traits(m, pod.spec),
+                resource_score(m, occupancy.place(m.name), demands),
+            )
+            for position, m in enumerate(fit)
+        ]
+        return _best(candidates, preferences_of(occupancy, self._siblings, pod))[0].node
 
-    def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
-        """Return the reasons why a pod does not fit each node, by node name."""
-        demands = demands_of(pod.spec)
-        self.occupancy.refresh()
-        neighbours = topology_counts(self.occupancy, pod, demands)
-        return {
-            machine.name: _first_failure(self.occupancy, machine, demands, neighbours)
-            if demands.names is None or machine.name in demands.names
-            else FilterFailure((NOT_NAMED,), True)
-            for machine in self.machines.by_name.values()
-        }
-
-    def _known(self, pod: Pod) -> str:
-        """Return the cached failure message for an equivalent pod, if it is still valid."""
-        state = self.machines.version, self.occupancy.state
-        if self._since != state:
-            self._since = state
-            self._hopeless.clear()
-        return self._hopeless.get(_equivalence_key(pod), "") if self._hopeless else ""
+    def _prepare(self, pod: Pod, demands: Demands) -> tuple[Preferences, Ranking]:
+        """Return a pod's preferences and groups of nodes, which are usually the previous pod's."""
+        occupancy, meta = self.occupancy, pod.metadata
+        versions = occupancy.epoch, self._siblings and self._siblings.version
+        likeness = demands, meta.namespace, meta.labels, meta.owner_references, versions
+        if self._last is None or self._last[0] != likeness:
+            suited = self._suited(demands)
+            preferences = preferences_of(occupancy, self._siblings, pod)
+            neighbours = topology_counts(occupancy, pod, demands)
+            tallies = preferences.tallies() + (neighbours.tallies() if neighbours else ())
+            key = demands.group, *demands.asked.items(), demands.scored, demands.ports, tallies
+            ranking = self._rankings.pop(key, None) or Ranking(occupancy, suited, pod.spec, tallies)
+            self._rankings[key] = ranking
+            if len(self._rankings) > MOST_RANKINGS:
+                del self._rankings[next(iter(self._rankings))]
+            self._last = likeness, (preferences, ranking)
+        return self._last[1]
 
     def _suited(self, demands: Demands) -> list[Machine]:
         """Return the nodes that are feasible regardless of other pods, cached per template."""
         if self._version != self.machines.version:
             self._version = self.machines.version
             self._fit.clear()
+            self._rankings.clear()
         found = self._fit.get(demands.group)
         if found is None:
             nodes = self.machines.by_name.values()
-            found = self._fit[demands.group] = [m for m in nodes if not _filter_by_node(m, demands)]
+            found = self._fit[demands.group] = [m for m in nodes if not filter_by_node(m, demands)]
         return found
 
+    def _eligible(self, demands: Demands) -> Iterable[Machine]:
+        nodes = self.machines.by_name
+        if demands.names is None:
+            return nodes.values()
+        return [nodes[name] for name in demands.names if name in nodes]
 
-def _equivalence_key(pod: Pod) -> tuple[object, ...]:
+    # ---- pods that fit nowhere
+
+    def why_none(self, pod: Pod, forced: int | None) -> str:
+        """Return the scheduler's message for a pod that `pick` could not place."""
+        return self.diagnose(pod, forced).message
+
+    def diagnose(self, pod: Pod, forced: int | None) -> Diagnosis:
+        """Explain why `pick` could not place a pod, and look for pods to preempt."""
+        count = len(self.machines.by_name)
+        if forced is not None:
+            gone = forced <= self.machines.last
+            detail = ", which no longer exists" if gone else f" of {count}"
+            return Diagnosis(f"the profile demands node {forced}{detail}")
+        if not count:
+            return Diagnosis(NO_NODES)
+        found = self._known(pod) or self._diagnose(pod)
+        if not found.nominated and not pod.status.nominated_node_name:
+            self._hopeless[_equivalence_key(pod)] = found
+        return found
+
+    def _diagnose(self, pod: Pod) -> Diagnosis:
+        demands, occupancy, nodes = demands_of(pod.spec), self.occupancy, self.machines.by_name
+        occupancy.refresh()
+        if demands.names is None:
+            results = self.obstacles(pod)
+        else:  # looking at the other nodes would make a DaemonSet quadratic
+            named = self._eligible(demands)
+            results = {m.name: first_failure(occupancy, m, pod, demands) for m in named}
+        failures = {name: failure for name, failure in results.items() if failure}
+        message = unavailable(len(nodes), failures.values(), NOT_NAMED)
+        if demands.names == ():
+            message = f"0/{len(nodes)} nodes are available: {TERMS_CONFLICT}."
+        prefix = f"{message} {NO_CLAIMS}, preemption:"
+        if why := ineligible(occupancy, pod, failures):
+            return Diagnosis(f"{prefix} {why}", pod.status.nominated_node_name)
+        helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
+        found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
+        if any(priority < demands.priority for priority in occupancy.priorities):
+            found = find_preemption(occupancy, pod, helpful, self._budgets())
+        if isinstance(found, Preemption):
+            return Diagnosis(message, found.node, found)
+        return Diagnosis(f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}")
+
+    def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
+        """Return the reasons why a pod does not fit each node, by node name."""
+        demands = demands_of(pod.spec)
+        self.occupancy.refresh()
+        return {
+            machine.name: first_failure(self.occupancy, machine, pod, demands)
+            if demands.names is None or machine.name in demands.names
+            else FilterFailure((NOT_NAMED,), True)
+            for machine in self.machines.by_name.values()
+        }
+
+    def _known(self, pod: Pod) -> Diagnosis | None:
+        """Return the cached diagnosis for an equivalent pod, if it is still valid."""
+        state = self.machines.version, self.occupancy.state
+        if self._since != state:
+            self._since = state
+            self._hopeless.clear()
+        if not self._hopeless or pod.status.nominated_node_name:
+            return None
+        return self._hopeless.get(_equivalence_key(pod))
+
+
+def _equivalence_key(pod: Pod) -> Hashable:
     """Return a key that is equal for pods that fit the same nodes."""
     meta = pod.metadata
     return demands_of(pod.spec), meta.namespace, tuple(sorted(meta.labels.items()))
 
 
-def _filter_by_node(machine: Machine, demands: Demands) -> str:
-    """Return why a pod does not fit a node regardless of other pods, or an empty string."""
-    if machine.unschedulable and not tolerated(UNSCHEDULABLE, demands.tolerations):
-        return CORDONED
-    if demands.names is None and (not machine.ready or machine.frozen):
-        return TAINTED  # by the node lifecycle controller
-    if machine.taints and untolerated(machine.taints, demands.tolerations) is not None:
-        return TAINTED
-    if demands.labels is not None and not meets(demands.labels, machine.name, machine.labels):
-        return NODE_AFFINITY_MISMATCH
-    return ""
+def _best(candidates: list[Candidate], preferences: Preferences) -> list[Candidate]:
+    """Return the candidates with the highest score."""
+    if len(candidates) == 1:
+        return candidates
+    totals = scores(candidates, preferences)
+    top = max(totals)
+    return [candidate for candidate, total in zip(candidates, totals, strict=True) if total == top]
 
 
-def _filter_by_pods(
-    occupancy: Occupancy, machine: Machine, demands: Demands, neighbours: TopologyCounts | None
-) -> FilterFailure | None:
-    """Run the filters that depend on other pods: ports, resources, affinity and spread."""
-    place, has = occupancy.place(machine.name), machine.allocatable
-    if demands.ports and collide(demands.ports, place.ports):
-        return FilterFailure((PORTS_TAKEN,), False)
-    short = list(insufficient(demands.asked, has, place.taken)) if demands.asked else ()
-    full = "pods" not in has or len(place.pods) >= has["pods"]
-    if short or full:
-        reasons = (*(["Too many pods"] if full else []), *(f"Insufficient {n}" for n in short))
-        return FilterFailure(reasons, any(demands.asked[name] > has.get(name, 0) for name in short))
-    found = filter_by_topology(neighbours, machine.name, machine.labels) if neighbours else None
-    return FilterFailure((found[0],), found[1]) if found else None
-
-
-def _first_failure(
-    occupancy: Occupancy, machine: Machine, demands: Demands, neighbours: TopologyCounts | None
-) -> FilterFailure | None:
-    """Return all the reasons from the first filter that rejects a node."""
-    if reason := _filter_by_node(machine, demands):
-        return FilterFailure((reason,), True)
-    return _filter_by_pods(occupancy, machine, demands, neighbours)
-
-
-# ---- messages
-
-
-def unschedulable_message(
-    obstacles: Iterable[FilterFailure | None], *, conflict: bool = False, preempts: bool = True
-) -> str:
-    """Return the kube-scheduler message for an unschedulable pod.
-
-    Args:
-        obstacles: The filter result for each node.
-        conflict: Whether the pod's affinity terms conflict, so that no node was evaluated.
-        preempts: Whether the pod is allowed to preempt others.
-    """
-    found = [obstacle for obstacle in obstacles if obstacle is not None]
-    head = f"0/{len(found)} nodes are available:"
-    reasons = (
-        "pod affinity terms conflict" if conflict else _counted(r for o in found for r in o.reasons)
-    )
-    tail = "not eligible due to preemptionPolicy=Never."
-    if preempts:
-        tail = f"{head} {_counted(_victims(found))}."
-    return f"{head} {reasons}. preemption: {tail}"
-
-
-def _victims(obstacles: Iterable[FilterFailure]) -> Iterator[str]:
-    for obstacle in obstacles:
-        yield (
-            "Preemption is not helpful for scheduling"
-            if obstacle.final
-            else "No preemption victims found for incoming pod"
-        )
-
-
-def _counted(reasons: Iterable[str]) -> str:
-    return ", ".join(sorted(f"{count} {reason}" for reason, count in Counter(reasons).items()))
-
-
-# ---- inter-pod affinity and topology spread
-
-
-POD_AFFINITY_MISMATCH = "node(s) didn't match pod affinity rules"
-ANTI_AFFINITY_MISMATCH = "node(s) didn't match pod anti-affinity rules"
-EXISTING_ANTI_AFFINITY = "node(s) didn't satisfy existing pods anti-affinity rules"
-SPREAD_MISMATCH = "node(s) didn't match pod topology spread constraints"
-SPREAD_LABEL_MISSING = f"{SPREAD_MISMATCH} (missing required label)"
-
-
-class TopologyCounts(NamedTuple):
-    """The pod counts per topology domain that the scheduler uses to filter nodes for a pod.
-
-    Attributes:
-        spread: Each spread constraint, its pod counts and whether it selects this pod.
-        near: For each affinity term, the counts of the pods that match all terms.
-        alone: Whether this pod is the first to match its own affinity terms.
-        apart: For each anti-affinity term, the counts of the matching pods.
-        repelling: The counts of the existing pods whose anti-affinity matches this pod.
-    """
-
-    spread: list[tuple[Spread, Tally, bool]]
-    near: list[Tally]
-    alone: bool
-    apart: list[Tally]
-    repelling: list[Tally]
-
-
-def topology_counts(occupancy: Occupancy, pod: Pod, demands: Demands) -> TopologyCounts | None:
-    """Count the existing pods that affect where a pod can be scheduled.
-
-    Return None if no inter-pod affinity, anti-affinity or topology spread constraint applies.
-    """
-    repelling = occupancy.repelling(pod)
-    if not demands.neighbours:
-        return TopologyCounts([], [], False, [], repelling) if repelling else None
-    terms = pod_terms(pod)
-    near = [_matching(occupancy, terms.near, term.topology_key) for term in terms.near]
-    labels = occupancy.namespaces.get(pod.metadata.namespace, {})
-    alone = not any(t.total for t in near) and all(t.matches(pod, labels) for t in terms.near)
-    apart = [_matching(occupancy, (term,), term.topology_key) for term in terms.apart]
-    return TopologyCounts(_spread(occupancy, pod, demands), near, alone, apart, repelling)
-
-
-def _matching(occupancy: Occupancy, terms: tuple[PodTerm, ...], key: str) -> Tally:
-    """Count the pods that match all terms, per topology domain."""
-
-    def wants(pod: Pod) -> bool:
-        labels = occupancy.namespaces.get(pod.metadata.namespace, {})
-        return all(term.matches(pod, labels) for term in terms)
-
-    return occupancy.tally((terms, key), wants, partial(occupancy.domains, key))
-
-
-def _spread(occupancy: Occupancy, pod: Pod, demands: Demands) -> list[tuple[Spread, Tally, bool]]:
-    every, namespace = spreads(pod), pod.metadata.namespace
-    keys = tuple(spread.topology_key for spread in every)
-
-    def domains(spread: Spread) -> Mapping[str, str]:
-        return {
-            m.name: m.labels[spread.topology_key]
-            for m in occupancy.machines.by_name.values()
-            if all(key in m.labels for key in keys)
-            and spread.includes(pod.spec, m.name, m.labels, m.taints)
-        }
-
-    return [
-        (
-            spread,
-            occupancy.tally(
-                (spread, namespace, keys, demands.group),
-                partial(spread.counts, namespace=namespace),
-                partial(domains, spread),
-            ),
-            spread.selector.matches(pod.metadata.labels),
-        )
-        for spread in every
-    ]
-
-
-def filter_by_topology(
-    found: TopologyCounts, node: str, labels: Mapping[str, str]
-) -> tuple[str, bool] | None:
-    """Return the reason why a pod does not fit a node, or None if it fits.
-
-    The reason is paired with a flag that is True if removing the node's pods would not help.
-    """
-    for spread, tally, own in found.spread:
-        if spread.topology_key not in labels:
-            return SPREAD_LABEL_MISSING, True
-        here = tally.counts.get(labels[spread.topology_key], 0)
-        if not spread.allows(here, tally.least, len(tally.counts), own):
-            return SPREAD_MISMATCH, False
-    counts = [tally.near(node) for tally in found.near]
-    if None in counts or (not all(counts) and not found.alone):
-        return POD_AFFINITY_MISMATCH, True
-    if any(tally.near(node) for tally in found.apart):
-        return ANTI_AFFINITY_MISMATCH, False
-    if any(tally.near(node) for tally in found.repelling):
-        return EXISTING_ANTI_AFFINITY, False
-    return None
+def _distance(candidates: list[Candidate], start: int, count: int) -> int:
+    """Return the number of steps from ``start`` to the next candidate, in a circle of nodes."""
+    nearest = count
+    for candidate in candidates:
+        positions = candidate.positions
+        following = positions[bisect_left(positions, start) % len(positions)]
+        nearest = min(nearest, (following - start) % count)
+    return nearest

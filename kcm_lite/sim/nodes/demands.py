@@ -10,7 +10,7 @@ from kcm_lite.api.core import PodSpec, Toleration
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.scheduling.hostports import HostPort, host_ports
 from kcm_lite.api.scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
-from kcm_lite.api.scheduling.resources import requested_amounts
+from kcm_lite.api.scheduling.resources import _scored_amounts, requested_amounts
 
 
 class Demands(msgspec.Struct, frozen=True, eq=False):
@@ -25,6 +25,8 @@ class Demands(msgspec.Struct, frozen=True, eq=False):
         asked: Resource requests, in millicores for CPU and whole units otherwise.
         ports: The pod's host ports.
         neighbours: Whether the pod has inter-pod affinity, anti-affinity or spread constraints.
+        scored: The CPU and memory that the pod counts for when nodes are scored.
+        priority: The pod's priority.
     """
 
     group: bytes
@@ -34,6 +36,8 @@ class Demands(msgspec.Struct, frozen=True, eq=False):
     asked: Mapping[str, int]
     ports: tuple[HostPort, ...]
     neighbours: bool
+    scored: tuple[int, int] = (0, 0)
+    priority: int = 0
 
 
 @by_identity
@@ -49,6 +53,8 @@ def demands_of(spec: PodSpec) -> Demands:
         requested_amounts(spec),
         host_ports(spec),
         bool(spreads or affinity.get("podAffinity") or affinity.get("podAntiAffinity")),
+        _scored_amounts(spec),
+        spec.priority or 0,
     )
 
 

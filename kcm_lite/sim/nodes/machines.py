@@ -192,7 +192,7 @@ class Machines:
         machine = self.by_name.get(name)
         if machine is None:
             ordinal = node.metadata.labels.get("ordinal", "")
-            number = int(ordinal) if ordinal.isdigit() else len(self.by_name) + 1
+            number = int(ordinal) if ordinal.isdigit() else self.last + 1
             machine = self.by_name[name] = Machine(name, number, ready=False)
             self.last = max(self.last, number)
         self._update(
