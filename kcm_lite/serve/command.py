@@ -23,6 +23,7 @@ from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
+from kcm_lite.sim._admission import require_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes._addresses import NodeAddresses
 from kcm_lite.sim.nodes._podevents import PodEvents
@@ -68,6 +69,7 @@ def begin(
         scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
     )
     populate(cluster, scenario)
+    require_priority_classes(cluster.server)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     if controllers is None or controllers:

@@ -38,6 +38,11 @@ from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle
+from kcm_lite.sim._admission import (
+    assume_priority_classes,
+    expect_priority_classes,
+    taint_joining_nodes,
+)
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults.process import ManagerProcess, Process
@@ -153,6 +158,7 @@ class Cluster:
         self.trace = Trace(detail=detail)
         self.release = LATEST if api is None else text_of(api.release)
         self.server = new_server(self.clock, self.trace, seed, api)
+        assume_priority_classes(self.server.registry)
         self.extensions = Extensions(self.server)
         self.machines = Machines()
         self.kubelets = Kubelets(
@@ -191,6 +197,8 @@ class Cluster:
         self.clock.settle(until=0.0)  # the caches sync without advancing the clock
         registry.rng = chance
         self.transport.latency = latency
+        if "node-lifecycle-controller" in self._controllers:  # nothing else removes the taint
+            taint_joining_nodes(registry)
         self.note(CLUSTER, f"{len(self.machines.by_name)} nodes, {', '.join(self._controllers)}")
         self.faults = Injection(self, seed)
         for fault in faults:
@@ -296,6 +304,7 @@ class Cluster:
                 for i, m in enumerate(written)
             ]
         reserve(self.server.registry, prepared)
+        expect_priority_classes(self.server.registry, prepared)
         lines, objects = [], []
         for i in _after_their_crds(prepared):
             obj, manifest, before = prepared[i], written[i], len(self.trace.records)

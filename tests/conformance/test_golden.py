@@ -13,11 +13,19 @@ import pytest
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.parse import parse_scenario
-from kcm_lite.sim.scenario.run import run_scenario
 from tests.golden.__main__ import main
 from tests.golden.compare import compare
 from tests.golden.normalize import normalize
-from tests.golden.replay import OWN, Recording, Result, find_runs, load, replay, score_document
+from tests.golden.replay import (
+    OWN,
+    Recording,
+    Result,
+    find_runs,
+    load,
+    replay,
+    run_as_recorded,
+    score_document,
+)
 
 RUNS = find_runs(OWN, ["*"])
 FIDELITY = Path(__file__).parents[2] / "book" / "data" / "fidelity_golden.json"
@@ -93,7 +101,7 @@ def test_the_page_on_fidelity_shows_this_score() -> None:
 def pair() -> tuple[dict[str, Any], dict[str, Any], dict[str, Any]]:
     """A scenario, its recording, and our run of it."""
     document = load_documents((OWN / "scenarios" / "rs-pod-deleted.yaml").read_text())[0]
-    run = run_scenario(parse_scenario(document), detail=False)
+    run = run_as_recorded(parse_scenario(document))
     ours = normalize(run.cluster.trace, namespace=run.scenario.id, start=START)
     golden = load(OWN / "golden" / "rs-pod-deleted.json.gz")
     return dict(document.raw), golden, ours

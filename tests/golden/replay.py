@@ -9,11 +9,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.nodes import _scheduler
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.golden.compare import Part, Verdict, compare
@@ -151,6 +153,12 @@ def replay(recording: Recording) -> Result:
     return result
 
 
+def run_as_recorded(scenario: Any) -> Any:
+    """Run a scenario with the recordings' stand-in scheduler, for which feasible nodes all tie."""
+    with mock.patch.object(_scheduler, "_best", lambda candidates, preferences: candidates):
+        return run_scenario(scenario, detail=False)
+
+
 def _replay(recording: Recording, result: Result) -> None:
     text = recording.scenario.read_text(encoding="utf-8")
     document = load_documents(text, str(recording.scenario))[0]
@@ -160,7 +168,7 @@ def _replay(recording: Recording, result: Result) -> None:
     if missing := missing_parts(document.raw, golden):
         result.status, result.reason = "skipped", f"not built: {', '.join(missing)}"
         return
-    run = run_scenario(parse_scenario(document), detail=False)
+    run = run_as_recorded(parse_scenario(document))
     if run.refused:  # no recorded action was
         raise LookupError(f"{run.refused[0].action}: {run.refused[0].message}")
     watched = {key.partition("/")[0] for key in golden["objects"]}

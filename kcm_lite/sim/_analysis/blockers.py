@@ -26,6 +26,8 @@ from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.nodes._binder import other_scheduler
+from kcm_lite.sim.nodes._filters import NO_CLAIMS
 from kcm_lite.sim.nodes._probes import fatal_probe
 from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
 from kcm_lite.trace import ApiWrite
@@ -217,8 +219,8 @@ def _scheduler_message(pod: Pod) -> str:
     """Return the scheduler's message without the preemption details."""
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition is None or condition.status != "False":
-        return ""
-    return condition.message.partition(" preemption:")[0]
+        return other_scheduler(pod)
+    return condition.message.partition(" preemption:")[0].removesuffix(f" {NO_CLAIMS},")
 
 
 def _pending_state(pod: Pod) -> str:

@@ -16,9 +16,11 @@ from kcm_lite.api.batch import (
     LEGACY_JOB_NAME,
     Job,
 )
+from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
+from kcm_lite.api.scheduling._priority import PRIORITY_CLASS
 from kcm_lite.api.scheme import BY_KIND, resource_of
 from kcm_lite.api.serial import DecodeError, decode
 from kcm_lite.api.strategy import STRATEGIES
@@ -71,7 +73,10 @@ def _group_kind(inert: Inert) -> tuple[str, str]:
 
 
 def _after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
-    """Return the indexes in order, but move each custom resource behind the CRD that defines it."""
+    """Return the indexes in order, but move each custom resource behind the CRD that defines it.
+
+    PriorityClasses move before the first pod, because its admission needs them.
+    """
     untyped = {i: obj for i, obj in enumerate(objects) if isinstance(obj, Inert)}
     first_crd: dict[tuple[Any, Any], int] = {}
     for i, obj in untyped.items():
@@ -79,7 +84,12 @@ def _after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
             spec = obj.raw.get("spec") or {}
             first_crd.setdefault((spec.get("group"), (spec.get("names") or {}).get("kind")), i)
     earliest = {i: first_crd.get(_group_kind(obj), -1) + 0.5 for i, obj in untyped.items()}
-    return sorted(range(len(objects)), key=lambda i: max(i, earliest.get(i, 0)))
+    places = [max(i, earliest.get(i, 0)) for i in range(len(objects))]
+    first_pod = next((i for i, obj in enumerate(objects) if isinstance(obj, Pod)), len(objects))
+    for i, obj in untyped.items():
+        if i > first_pod and (obj.api_version, obj.kind) == PRIORITY_CLASS:
+            places[i] = first_pod - 0.5
+    return sorted(range(len(objects)), key=places.__getitem__)
 
 
 def in_namespace(obj: T, namespace: str) -> T:

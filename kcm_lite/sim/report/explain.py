@@ -56,6 +56,7 @@ slice        EndpointSlice               the numbers of total and ready endpoint
 addresses    Endpoints                   the numbers of ready and unready addresses
 count        ResourceQuota               the namespace's resource usage
 pending      scheduler                   why the pod does not fit on each node
+preempt      scheduler                   the pod that needs the room, and both priorities
 ============ =========================== =========================================================
 
 Explanations also include these details from other trace records:

@@ -13,6 +13,7 @@ from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim._admission import expect_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.manifests import _after_their_crds
@@ -110,6 +111,7 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
     later = [step.args.get("object") for step in scenario.actions]
     reserve(cluster.server.registry, [*scenario.objects, *later])
+    expect_priority_classes(cluster.server.registry, [*scenario.objects, *later])
     objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
         restore(cluster, objects)
