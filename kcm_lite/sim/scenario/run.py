@@ -15,6 +15,7 @@ from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim._admission import expect_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.manifests import _after_their_crds
@@ -126,6 +127,7 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
     later = [obj for step in scenario.actions for obj in _objects_of(step)]
     reserve(cluster.server.registry, [*scenario.objects, *later])
+    expect_priority_classes(cluster.server.registry, [*scenario.objects, *later])
     objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
         restore(cluster, objects)
