@@ -191,6 +191,9 @@ class Session:
     def _check_globals(self, module: ModuleType, statement: Statement) -> None:
         """Reject a misspelled name now, before it breaks every cluster in the notebook."""
         for name, line in undefined_globals(compiled(module, statement), vars(module)):
+            if hasattr(module, name):  # renamed since the reader copied the notebook
+                self._package.journal.set_item(vars(module), name, getattr(module, name))
+                continue
             if name in self._package.notebook:
                 hint = " Exported code cannot see the notebook's variables."
             else:

@@ -279,3 +279,13 @@ def test_a_sweep_does_not_lose_edits_silently(monkeypatch):
 def test_live_cells_need_a_kernel():
     with pytest.raises(RuntimeError, match="need an IPython kernel"):
         notebook.enable_live_cells()
+
+
+def test_a_cell_of_an_earlier_release_can_use_a_name_that_was_renamed():
+    cell = "#| export apiserver.patch\ndef first(document):\n    return look(document, ['0'])\n"
+    try:
+        module, _ = SESSION.apply(cell, "<cell>")
+        assert module.first(["a"]) == "a"
+    finally:
+        SESSION.restore()
+    assert "look" not in vars(module)
