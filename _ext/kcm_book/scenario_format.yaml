@@ -12,7 +12,9 @@ scenario:
     A scenario defines a simulated cluster, the actions and faults to apply to it, and assertions
     about the result.
   keys:
-    version: Version of the file format.
+    version: >-
+      Version of the file format. Use 2 in new files; see
+      [Scenario versions](guide_pods.md#scenario-versions).
     id: >-
       Name of the scenario and of the namespace that it runs in. Use at most 63 lowercase letters,
       digits and hyphens.
@@ -612,6 +614,22 @@ action.setPodReady:
       do: setPodReady
       pick: ready
       ready: false
+
+action.failProbe:
+  text: >-
+    Makes a probe of running pods fail for a while, as when a dependency is down. At the probe's
+    failure threshold, the container is restarted or becomes unready.
+  shares: [timing, pick]
+  keys:
+    probe: The kind of probe that fails. Pods that have no such probe are not affected.
+    for: How long the probe fails, even if the container restarts.
+  example: |
+    actions:
+    - at: 10
+      do: failProbe
+      pick: all
+      probe: liveness
+      for: 45s
 
 action.setNodeReady:
   text: Sets a node's Ready condition, or stops its heartbeats.

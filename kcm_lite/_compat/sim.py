@@ -93,3 +93,21 @@ def unschedulable_message(
     spared = [o._replace(reasons=(_filters.NO_VICTIMS,)) for o in found if not o.final]
     tail = _filters.unavailable(len(found), spared, _filters.NOT_HELPFUL)
     return f"{head} preemption: {tail if preempts else _filters.NEVER_PREEMPTS}"
+
+
+CONTAINER_REFERENCES = {
+    "envFrom[].configMapRef": ("ConfigMap", "name"),
+    "env[].valueFrom.configMapKeyRef": ("ConfigMap", "name"),
+    "envFrom[].secretRef": ("Secret", "name"),
+    "env[].valueFrom.secretKeyRef": ("Secret", "name"),
+}
+
+
+REFERENCES = {
+    **{f"containers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
+    **{f"initContainers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
+    "volumes[].configMap": ("ConfigMap", "name"),
+    "volumes[].secret": ("Secret", "secretName"),
+    "volumes[].projected.sources[].configMap": ("ConfigMap", "name"),
+    "volumes[].projected.sources[].secret": ("Secret", "name"),
+}

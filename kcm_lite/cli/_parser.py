@@ -417,6 +417,13 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
     )
     for flag, metavar, convert, text in WHAT_IF_OPTIONS:
         _add(group, flag, metavar, text, convert)
+    group.add_argument(
+        "--fail-pull",
+        action="store_const",
+        const=True,
+        help="make image pulls fail (ImagePullBackOff); with --set-image or --apply, only new "
+        "pods are affected",
+    )
 
 
 WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
@@ -436,6 +443,13 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "with the new image are affected, and with --apply only pods with a new template",
     ),
     (
+        "--crash",
+        "TIME",
+        duration,
+        "make containers exit with code 1 this long after every start, e.g. 20s "
+        "(CrashLoopBackOff); with --set-image or --apply, only new pods are affected",
+    ),
+    (
         "--start",
         "TIME|RANGE",
         duration_or_range,
@@ -446,13 +460,14 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "--ready",
         "TIME|RANGE",
         duration_or_range,
-        "time a running pod takes to become ready (default: 1s)",
+        "time the application takes to respond to probes after its container starts (default: 1s)",
     ),
     (
         "--duration",
         "TIME|RANGE",
         duration_or_range,
-        "how long each Job or CronJob pod runs before it exits (default: 10s)",
+        "how long each Job or CronJob pod runs before it exits (default: the time that a "
+        "trivial command such as sleep 30 takes, or else 10s)",
     ),
     (
         "--exit-code",

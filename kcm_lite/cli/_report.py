@@ -184,7 +184,8 @@ def common_state(answer: WorkloadOutcome) -> str:
     """Return a workload's state in terms that apply to every kind."""
     if answer.data.get("stuck") or answer.data.get("crashLoop"):
         return "stuck"
-    return COMMON_STATES.get(answer.state, answer.state)
+    state = COMMON_STATES.get(answer.state, answer.state)
+    return "failed" if state == "finished" and answer.data.get("crashLoop") else state
 
 
 def outcome_lines(

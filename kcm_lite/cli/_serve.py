@@ -8,8 +8,6 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 
-import msgspec
-
 from kcm_lite._extras import install_hint
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.yaml import ManifestError
@@ -22,9 +20,10 @@ from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.manager.registry import is_controller_enabled, known_names
 from kcm_lite.serve._kubeconfigfile import check_path
 from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.sim._loader.whatif import JOBS_SUCCEED
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
-from kcm_lite.sim.nodes.profile import Profile, parse_profile
-from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
+from kcm_lite.sim.nodes.profile import Behaviour, Profile
+from kcm_lite.sim.scenario.parse import DEFAULT, VERSION, Scenario
 
 EXTRA = "kcm-lite serve needs the serve extra"
 
@@ -32,7 +31,8 @@ EXTRA = "kcm-lite serve needs the serve extra"
 def scenario_of(args: argparse.Namespace) -> Scenario:
     """Return the scenario that the command line describes.
 
-    Job pods succeed after ten seconds, unless a scenario configures pod behavior.
+    Job pods without a trivial command succeed after ten seconds,
+    unless a scenario configures pod behavior.
 
     Raises:
         BadInput: A file is invalid.
@@ -43,12 +43,18 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
     if args.paths or args.scenario:
         options = Options(tuple(args.paths), args.scenario, seed=args.seed, nodes=args.nodes)
         found = read_input(options)
+    profile = found.profile
     written = args.scenario or found.id != "default"
-    if written and found.profile != Profile():
+    if written and profile != Profile(version=profile.version):
         return found
-    ending = parse_profile({"overrides": [{"match": {"owner": "Job"}, "exit": {"after": 10}}]})
-    overrides = (*ending.overrides, *found.profile.overrides)
-    return replace(found, profile=msgspec.structs.replace(found.profile, overrides=overrides))
+    # Clients compare a served cluster with a real one, where a pod without probes is ready as
+    # soon as it runs.
+    profile = Profile(
+        default=Behaviour(implicit_probe=False),
+        overrides=(JOBS_SUCCEED, *profile.overrides),
+        version=profile.version if written else VERSION,
+    )
+    return replace(found, profile=profile)
 
 
 def controllers_of(text: str) -> list[str]:

@@ -41,11 +41,12 @@ from tests.support.manifests import pod_with
         (pod_with(volumes=[{"name": "v", "emptyDir": {}}]), []),
         (
             pod_with(
+                {"volumeMounts": [{"name": n, "mountPath": f"/{n}"} for n in "vwx"]},
                 volumes=[
                     {"name": "v", "persistentVolumeClaim": {"claimName": "data"}},
                     {"name": "w", "configMap": {"name": "a"}},
                     {"name": "x", "secret": {"secretName": "b"}},
-                ]
+                ],
             ),
             ["assumed: volume claims are bound, ConfigMap/a, Secret/b exist"],
         ),

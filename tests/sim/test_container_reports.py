@@ -84,7 +84,7 @@ def test_pods_whose_messages_differ_only_by_pod_share_a_line():
             Pod, "default", meta.name, patch, patch_type="merge", subresource="status"
         )
     (line,) = outcome(cluster).data["heldUpBy"]
-    assert line.startswith("2 pods in CrashLoopBackOff: back-off pod=web-")
+    assert line.startswith("2 pods in CrashLoopBackOff: back-off (web-")
 
 
 def running(restarts):

@@ -94,14 +94,14 @@ def test_a_container_recovers_after_the_given_number_of_restarts():
     [
         (pod_with(sh("sleep 3; false")), {}, "CrashLoopBackOff"),
         (pod_with(initContainers=[init(**sh("false"))]), {}, "Init:CrashLoopBackOff"),
-        (pod_with(), {"neverPull": True}, "ErrImagePull"),
+        (pod_with(), {"neverPull": True}, "ImagePullBackOff"),
         (pod_with(sh("sleep 3600")), {}, "Running"),
     ],
 )
 def test_an_endless_loop_lets_the_simulation_settle_but_continues(pod, profile, status):
     cluster = started(pod, **profile)
     assert cluster.settle(until=10_000) < 400
-    assert column(cluster) in (status, status.replace("CrashLoopBackOff", "Error"))
+    assert column(cluster) == status
     before = len(cluster.trace.records)
     cluster.run_for(4000)
     assert len(cluster.trace.records) > before
@@ -444,7 +444,7 @@ def test_statuses_stay_consistent(main, probes, first, sidecar, policy, profile,
     cluster.delete("pod/p")
     cluster.run_for(5)
     assert not cluster.objects(Pod)
-    assert not cluster.kubelets._is_busy()
+    assert not cluster.kubelets._runtimes()
     for write in cluster.trace.of(ApiWrite, resource="pods", subresource="status"):
         assert write.code == 200, write.message
         old, new = write.old, write.new

@@ -17,6 +17,7 @@ from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
+from kcm_lite.sim.nodes._config import references
 from kcm_lite.trace import ApiWrite
 
 ASSUMED = {
@@ -30,21 +31,6 @@ ASSUMED = {
 }
 """Features that are assumed to succeed."""
 
-CONTAINER_REFERENCES = {
-    "envFrom[].configMapRef": ("ConfigMap", "name"),
-    "env[].valueFrom.configMapKeyRef": ("ConfigMap", "name"),
-    "envFrom[].secretRef": ("Secret", "name"),
-    "env[].valueFrom.secretKeyRef": ("Secret", "name"),
-}
-REFERENCES = {
-    **{f"containers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
-    **{f"initContainers[].{path}": to for path, to in CONTAINER_REFERENCES.items()},
-    "volumes[].configMap": ("ConfigMap", "name"),
-    "volumes[].secret": ("Secret", "secretName"),
-    "volumes[].projected.sources[].configMap": ("ConfigMap", "name"),
-    "volumes[].projected.sources[].secret": ("Secret", "name"),
-}
-"""Objects that a container needs in order to start, as (kind, name field) pairs."""
 
 ADMISSION_REFERENCES = {
     "priorityClassName": ("PriorityClass", tuple(SYSTEM_CLASSES)),
@@ -69,14 +55,15 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
 
 def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
-    kinds = ("ConfigMap", "Secret", "ServiceAccount", "PriorityClass")
+    kinds = (kind for kind, _ in ADMISSION_REFERENCES.values())
     there = {
         (resource.kind, obj.metadata.namespace, obj.metadata.name)
         for resource in map(resource_named, kinds)
         for obj in cluster.objects(resource.type, namespace="")
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
-    for namespace, spec in _specs(cluster):
+    for pod in _one_pod_per_owner(cluster):
+        namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
         scheduler = spec.get("schedulerName", "default-scheduler")
         if scheduler != "default-scheduler":
@@ -85,24 +72,21 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
             name, home = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
             if name and name not in usual and (kind, home, name) not in there:
                 missing[f"{kind}/{name}"] = None
-        for path, (kind, field) in REFERENCES.items():
-            for reference in values_at(spec, path):
-                name = reference.get(field)
-                if name == "kube-root-ca.crt":  # every namespace has it
-                    continue
-                if name and not reference.get("optional") and (kind, namespace, name) not in there:
-                    missing[f"{kind}/{name}"] = None
+        for ref in references(pod.spec):
+            assumed = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
+            if assumed and ref.name != "kube-root-ca.crt":  # every real namespace has that one
+                missing[f"{ref.kind}/{ref.name}"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
 
 
-def _specs(cluster: Cluster) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Yield the namespace and spec of one pod per controller, and of every standalone pod."""
+def _one_pod_per_owner(cluster: Cluster) -> Iterator[Pod]:
+    """Yield one pod per controller, and every standalone pod."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):
         ref = controller_of(pod)
         if (key := ref.uid if ref else pod.metadata.uid) not in known:
             known.add(key)
-            yield pod.metadata.namespace, to_wire(pod.spec)
+            yield pod
 
 
 def assumption_lines(cluster: Cluster) -> list[str]:

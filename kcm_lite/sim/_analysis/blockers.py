@@ -167,15 +167,12 @@ def _create_error(scene: FinalState, obj: Object, *, short: bool) -> list[str]:
 
 def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -> list[str]:
     """Return one line per pod state, with a count and the first few pod names."""
-    groups: dict[str, tuple[str, list[str]]] = {}
+    groups: dict[str, list[str]] = {}
     for pod in pods:
-        meta, state = pod.metadata, _pod_state(scene, pod)
-        # The kubelet's messages name the pod, which must not give every pod a line of its own.
-        same = state.replace(f"{meta.name}_{meta.namespace}({meta.uid})", "")
-        groups.setdefault(same, (state, []))[1].append(meta.name)
+        groups.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
     return [
         f"{len(names)} {adjective}{plural(len(names))} {state} ({_first_names(names)})"
-        for state, names in groups.values()
+        for state, names in groups.items()
     ]
 
 
@@ -229,6 +226,9 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
         return _pending_state(pod)
     if pod.status.phase != "Running":
         return pod.status.phase.lower()
+    seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
+    if seen is not None and (why := fatal_probe(pod.spec, seen.behaviour.ready_after)):
+        return f"restarting repeatedly: {why}"
     if problem := container_problem(pod):
         return f"in {problem}"
     again = any(s.restart_count for s in pod.status.container_statuses)
@@ -237,9 +237,6 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
         return f"running{more}"
     if is_ready(pod):
         return "ready but waiting for minReadySeconds"
-    seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
-    if seen is not None and (why := fatal_probe(pod.spec, seen.behaviour.ready_after)):
-        return f"restarting repeatedly: {why}"
     return f"running but not ready{more}"
 
 
@@ -258,7 +255,7 @@ def _scheduler_message(pod: Pod) -> str:
 def _pending_state(pod: Pod) -> str:
     """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
     if problem := container_problem(pod):
-        return f"not started on {pod.spec.node_name}: {problem}"
+        return f"not started: {problem}"
     images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
     return f"not started on {pod.spec.node_name}, image {images}"
 

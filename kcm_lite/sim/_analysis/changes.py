@@ -14,13 +14,13 @@ from typing import Any
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.api.serial import encode, to_wire
+from kcm_lite.api.serial import encode
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._analysis.assumptions import REFERENCES, values_at
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input._files import HELM_HOOK
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.nodes._config import references
 from kcm_lite.sim.scenario._newpods import has_new_template, pod_template
 from kcm_lite.sim.scenario._release import AppliedRelease, Result, applied_releases
 
@@ -211,12 +211,8 @@ def _configuration_users(cluster: Cluster) -> dict[Ref, list[Ref]]:
         for obj in objects:
             if kind in (ReplicaSet, Pod) and controller_of(obj) is not None:
                 continue
-            home, spec = obj.metadata.namespace, to_wire((pod_template(obj) or obj).spec)
-            used = {
-                (config, home, reference.get(field))
-                for path, (config, field) in REFERENCES.items()
-                for reference in values_at(spec, path)
-            }
+            home, spec = obj.metadata.namespace, (pod_template(obj) or obj).spec
+            used = {(ref.kind, home, ref.name) for ref in references(spec)}
             for ref in used:
                 out.setdefault(ref, []).append((obj.KIND, home, obj.metadata.name))
     return out

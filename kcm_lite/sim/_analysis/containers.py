@@ -8,12 +8,13 @@ from kcm_lite.api._cells import pod_status
 from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim.nodes._runtime import BACKOFF_RESET
 from kcm_lite.trace import ApiWrite, Trace
 
 CRASH_LOOP = "CrashLoopBackOff"
 STARTING_REASONS = ("", "ContainerCreating", "PodInitializing")
 
-LOOP_RESTARTS, LOOP_SECONDS = 3, 600.0
+LOOP_RESTARTS = 3
 """A container is also in a crash loop while it runs between crashes. It counts as such if it has
 restarted this often, most recently within the time after which the kubelet resets its backoff."""
 
@@ -40,6 +41,7 @@ def container_problem(pod: Pod) -> str:
     # Init:0/1 names no reason, and its containers wait with PodInitializing.
     wanted = "PodInitializing" if "/" in shown else shown.removeprefix("Init:")
     message = next((text for reason, text in details if reason == wanted and text), "")
+    message = message.partition(f" pod={pod.metadata.name}_")[0]  # the report names the pods
     return f"{shown}: {message}" if message else shown
 
 
@@ -95,7 +97,7 @@ def restarts_by_workload(trace: Trace, end: float) -> dict[str, Restarts]:
             if w.new is None or not is_pod_active(obj):
                 del alive[uid]
     for uid, (pod, total) in alive.items():
-        recent = uid in counted and end - counted[uid][1] <= LOOP_SECONDS
+        recent = uid in counted and end - counted[uid][1] <= BACKOFF_RESET
         if any(_is_looping(status, recent) for status in statuses_of(pod)):
             total.looping.append(pod.metadata.name)
     return out

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from math import inf
 from typing import Any
 
@@ -10,7 +10,6 @@ from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.api.serial import encode
 from kcm_lite.api.validation._crd import skipped_checks
-from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._analysis.assumptions import (
     assumption_lines,
     assumptions_of,
@@ -35,7 +34,6 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
-from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
 from kcm_lite.sim.report.tables import Table
@@ -94,7 +92,7 @@ def notes(run: Run) -> list[Sequence[str]]:
         out.append(sorted(skipped))
     if assumptions := assumption_lines(cluster):
         out.append(assumptions)
-    if said := (*scenario.notes, *api_note(scenario.release)):
+    if said := (*scenario.notes, *cluster.kubelets.hints, *api_note(scenario.release)):
         out.append(said)
     if count := cluster.faults.waiting:
         out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
@@ -269,19 +267,6 @@ def as_json(run: Run) -> dict[str, Any]:
             for o in run.outcomes
         ],
         "objects": objects,
-        "not_simulated": [_without_secrets(i) for i in cluster.inert],
+        "not_simulated": [i.raw for i in cluster.inert],
         "not_followed": [],  # always empty; kept for compatibility
     }
-
-
-def _without_secrets(inert: Inert) -> Mapping[str, Any]:
-    """Return a manifest, but of a Secret's data only the keys."""
-    raw = inert.raw
-    if (inert.api_version, inert.kind) != ("v1", "Secret"):
-        return raw
-    hidden: dict[str, Any] = {
-        key: dict.fromkeys(raw[key], "") for key in ("data", "stringData") if raw.get(key)
-    }
-    if LAST_APPLIED in (annotations := raw["metadata"].get("annotations") or {}):
-        hidden["metadata"] = {**raw["metadata"], "annotations": {**annotations, LAST_APPLIED: ""}}
-    return {**raw, **hidden}

@@ -133,7 +133,9 @@ def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> 
         facts.append(f"{len(names)} {plural(len(names))} in a crash loop ({_first_names(names)})")
     data = outcome.data | {"restarts": found.count, "crashLoop": found.looping}
     reason = outcome.reason or (facts[-1] if names else "")
-    return replace(outcome, facts=(*outcome.facts, *facts), data=data, reason=reason)
+    healthy = outcome.state in ("finished", "complete")
+    line = f"{outcome.line}, but is in a crash loop" if names and healthy else outcome.line
+    return replace(outcome, line=line, facts=(*outcome.facts, *facts), data=data, reason=reason)
 
 
 def _replicated_outcome(

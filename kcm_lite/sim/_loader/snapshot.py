@@ -7,7 +7,7 @@ from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.core import ContainerStateTerminated, Node, Pod
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
@@ -80,10 +80,7 @@ def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], lis
         if not runs or any(pod.status.phase != "Failed" for pod in pods):
             continue
         last = max(runs, key=lambda state: state.exit_code)
-        seconds = 1.0
-        if last.started_at is not None and last.finished_at is not None:
-            seconds = max(seconds, (last.finished_at - last.started_at).total_seconds())
-        end = Exit(after=seconds, code=last.exit_code or 1)
+        end = replace(_exit_like(last), code=last.exit_code or 1)
         match = Match(owner=f"{Job.KIND}/{name}", namespace=namespace)
         overrides.append(Override(match=match, changes={"exit": end, "restarts": -1}))
         count = "its pod has" if len(pods) == 1 else f"all {len(pods)} of its pods have"
@@ -94,13 +91,27 @@ def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], lis
     return overrides, lines
 
 
+def _exit_like(state: ContainerStateTerminated) -> Exit:
+    """Return the run time, of at least one second, and the exit code of a container."""
+    seconds = 1.0
+    if state.started_at is not None and state.finished_at is not None:
+        seconds = max(seconds, (state.finished_at - state.started_at).total_seconds())
+    return Exit(after=seconds, code=state.exit_code)
+
+
 def _failure_of(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
     """Return the behavior that reproduces a pod's failure, and a description of it."""
     status, meta = pod.status, pod.metadata
     for state in (*status.init_container_statuses, *status.container_statuses):
         reason = (state.state.waiting or {}).get("reason") or ""
-        if reason == CRASH_LOOP and state not in status.init_container_statuses:
-            return {"never_ready": True}, f"was in {reason}"
+        if reason == CRASH_LOOP:
+            last = state.last_state.terminated
+            end = _exit_like(last) if last else Exit(after=1.0, code=1)
+            if state in status.init_container_statuses:
+                end = replace(end, code=end.code or 1)
+            return {"never_ready": True, "exits": {state.name: end}}, f"was in {reason}"
+        if reason in ("ErrImagePull", "ImagePullBackOff"):
+            return {"never_pull": (state.name,)}, f"was in {reason}"
         if reason not in STARTING_REASONS:
             return {"never_start": True}, f"was in {reason}"
     ref = controller_of(pod)

@@ -1,7 +1,7 @@
 """What-if options for manifests, such as ``--set-image`` and ``--fail``.
 
 Each option becomes a timed action or a pod behavior override for one workload, the *target*. By
-default, Job pods succeed after `JOB_DURATION` seconds.
+default, Job pods without a trivial command succeed after `JOB_DURATION` seconds.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
 from kcm_lite.sim.scenario._newpods import ROLLING, pod_template
 from kcm_lite.sim.scenario._release import Release
 from kcm_lite.sim.scenario.actions import ACTIONS
-from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.sim.scenario.parse import VERSION, Scenario
 from kcm_lite.sim.scenario.steps import Step, check_action
 
 SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
@@ -61,6 +61,10 @@ def template_of(target: Workload) -> PodTemplateSpec:
 
 JOB_DURATION = 10.0
 """Default run time of a Job's pods, in seconds."""
+
+JOBS_SUCCEED = Override(
+    match=Match(owner="Job"), changes={"default_exit": Exit(after=JOB_DURATION)}
+)
 
 ACTION_TIME = 30.0
 """Default time at which actions run, in seconds, if the first rollout has finished by then."""
@@ -94,6 +98,8 @@ class WhatIf:
     fail: Fraction | None = None
     duration: Span | None = None
     do: tuple[str, ...] = ()
+    crash: float | None = None
+    fail_pull: bool | None = None
 
 
 NO_WHAT_IF = WhatIf()
@@ -108,6 +114,8 @@ SUPPORTED_KINDS: dict[str, tuple[type[Object], ...]] = {
     "fail": BATCH,
     "duration": BATCH,
     "do": WORKLOADS,
+    "crash": LONG_RUNNING,
+    "fail_pull": WORKLOADS,
 }
 """The workload kinds that each option supports."""
 
@@ -181,7 +189,7 @@ def apply_what_if(
     objects = [*objects, *(upgrade.objects if upgrade else ())]
     jobs = [o for o in objects if isinstance(o, Job)]
     cron_jobs = [o for o in objects if isinstance(o, CronJob)]
-    overrides = [_exit_override(Match(owner="Job"), 0, JOB_DURATION)] if jobs or cron_jobs else []
+    overrides = [JOBS_SUCCEED] if jobs or cron_jobs else []
     notes: list[str] = []
     for job in jobs:
         if serving := helpers(job.spec.template.spec):
@@ -218,7 +226,8 @@ def apply_what_if(
         if problems:
             raise BadInput(problems)
     steps.sort(key=lambda step: step.at)
-    profile = replace(scenario.profile, overrides=(*scenario.profile.overrides, *overrides))
+    every = (*scenario.profile.overrides, *overrides)
+    profile = replace(scenario.profile, overrides=every, version=VERSION)
     scenario = with_fields(
         scenario,
         profile=profile,
@@ -241,7 +250,7 @@ def apply_what_if(
 
 def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
     """Return the run's time limit, extended for long durations in options or manifests."""
-    spans = (questions.start, questions.ready, questions.duration)
+    spans = (questions.start, questions.ready, questions.duration, questions.crash)
     waits = [0]
     for obj in objects:
         if isinstance(obj, Deployment):
@@ -467,13 +476,21 @@ def _overrides(target: Workload, questions: WhatIf) -> list[Override]:
         code = 1 if questions.exit_code is None else questions.exit_code
         good = 0 if questions.exit_code is None or questions.fail is not None else code
         duration = JOB_DURATION if questions.duration is None else questions.duration
-        out.append(_exit_override(pods, good, duration))
+        if good or questions.duration is not None or questions.exit_code == 0:
+            out.append(_exit_override(pods, good, duration))
         if questions.fail is not None:
             out.append(_exit_override(replace(pods, share=questions.fail), code, duration))
-    elif questions.fail_ready is not None:
-        images = new_images(target, questions.set_image, []) or None
-        match = replace(pods, share=questions.fail_ready, images=images)
+    images, spec = new_images(target, questions.set_image, []), template_of(target).spec
+    new_pods = replace(pods, images=images) if images else pods
+    if questions.fail_ready is not None:
+        match = replace(new_pods, share=questions.fail_ready)
         out.append(Override(match=match, changes={"never_ready": True}))
+    broken = (*images,) or tuple(c.name for c in spec.containers if c.name not in helpers(spec))
+    if questions.crash is not None:
+        exits = dict.fromkeys(broken, Exit(after=questions.crash, code=1))
+        out.append(Override(match=new_pods, changes={"exits": exits}))
+    if questions.fail_pull:
+        out.append(Override(match=new_pods, changes={"never_pull": broken}))
     return out
 
 

@@ -20,15 +20,17 @@ FIELDS = {"ConfigMap": "configMap", "Secret": "secret"}
 
 
 class Reference(NamedTuple):
-    """A reference that is not optional.
+    """A pod's reference to a ConfigMap or Secret.
 
     Attributes:
+        required: Whether the pod cannot start without the object.
         keys: The keys that the object must have.
         volume: The volume that refers to the object, or empty for an environment variable.
     """
 
     kind: str
     name: str
+    required: bool
     keys: tuple[str, ...] = ()
     volume: str = ""
 
@@ -41,31 +43,30 @@ def env_references(container: Container) -> Iterator[Reference]:
     ]
     for source in sources:
         for kind, field in FIELDS.items():
-            ref = source.get(f"{field}Ref") or source.get(f"{field}KeyRef")
-            if ref and not ref.get("optional"):
-                yield Reference(kind, ref.get("name", ""), (ref["key"],) if "key" in ref else ())
+            if ref := source.get(f"{field}Ref") or source.get(f"{field}KeyRef"):
+                keys = (ref["key"],) if "key" in ref else ()
+                yield Reference(kind, ref.get("name", ""), not ref.get("optional"), keys)
 
 
 def volume_references(spec: PodSpec) -> Iterator[Reference]:
-    """Yield the references in the volumes that a container mounts. The kubelet skips the others."""
+    """Yield the references in a pod's volumes. The kubelet sets up only those that are mounted."""
     containers = (*spec.init_containers, *spec.containers)
     mounted = {m.get("name") for c in containers for m in c.extra.get("volumeMounts") or ()}
     for volume in spec.volumes:
-        if volume.get("name") not in mounted:
-            continue
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in FIELDS.items():
-                if (ref := source.get(field)) and not ref.get("optional"):
+                if ref := source.get(field):
                     keys = tuple(item.get("key", "") for item in ref.get("items") or ())
                     name = ref.get("name") or ref.get("secretName", "")
-                    yield Reference(kind, name, keys, volume["name"])
+                    required = volume["name"] in mounted and not ref.get("optional")
+                    yield Reference(kind, name, required, keys, volume["name"])
 
 
 @by_identity
 def references(spec: PodSpec) -> tuple[Reference, ...]:
     """Return all the references of a pod."""
     env = (ref for c in (*spec.init_containers, *spec.containers) for ref in env_references(c))
-    return (*volume_references(spec), *env)
+    return (*env, *volume_references(spec))
 
 
 class ConfigSources:
@@ -105,7 +106,7 @@ class ConfigSources:
 
     def problem(self, namespace: str, refs: Iterable[Reference]) -> str:
         """Return the kubelet's message for the first unresolved reference, or an empty string."""
-        for ref in refs:
+        for ref in (ref for ref in refs if ref.required):
             obj = self._objects.get((ref.kind, namespace, ref.name))
             if obj is None and not self.is_assumed(namespace, ref):
                 text = f'{ref.kind.lower()} "{ref.name}" not found'

@@ -47,7 +47,7 @@ SYNC_DELAY = 1.0
 
 def backoff(failures: int) -> float:
     """Return the delay after a number of consecutive failures. It doubles up to five minutes."""
-    return min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 8), MAX_BACKOFF) if failures else 0.0
+    return min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 8), MAX_BACKOFF) if failures > 0 else 0.0
 
 
 def needs_runtime(spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
@@ -195,6 +195,18 @@ class PodRuntime:
         """Whether the pod is waiting for a ConfigMap or Secret."""
         return not self.mounted or any(map(_lacks_config, self.runs))
 
+    @property
+    def busy(self) -> bool:
+        """Whether a container is about to fail or recover, even if it is ready now."""
+        active = (run for run in self.runs if run.state.waiting is None)
+        between_crashes = (self._loops(run, run.failures) for run in active)
+        return not self.next_step()[1] or any(between_crashes)
+
+    @property
+    def looping(self) -> bool:
+        """Whether a container is in a crash loop that has reached the maximum backoff."""
+        return any(self._loops(run, run.failures) for run in self.runs)
+
     def retry_config(self) -> None:
         """Try again to start the containers that lack a ConfigMap or Secret."""
         for run in filter(_lacks_config, self.runs):
@@ -256,15 +268,21 @@ class PodRuntime:
         return ((when, run, step) for run in self.runs for step, when in run.pending.items())
 
     def _is_steady(self, run: ContainerRun, step: Step) -> bool:
-        if backoff(run.failed_pulls) == MAX_BACKOFF:
+        # The first wait at the maximum must have begun, so that a report shows the backoff.
+        if backoff(run.failed_pulls - (step is PodRuntime._back_off_pull)) == MAX_BACKOFF:
             return True
         if self.pod.spec.restart_policy != "Always":  # a Job may be waiting for the outcome
             return False
         if step is PodRuntime._exit and run.pending[step] - run.since > BACKOFF_RESET:
-            return self._policy(run) == "Always"
+            first_crash = run.exit is not None and run.exit.code != 0 and not run.restarts
+            return self._policy(run) == "Always" and not first_crash
+        return self._loops(run, run.failures - (step is PodRuntime._restart))
+
+    def _loops(self, run: ContainerRun, failures: int) -> bool:
+        """Return whether a container has reached the maximum backoff and will never recover."""
         fails = self._exit_of(run) or probes.startup_kill(run.spec, self.behaviour.ready_after)
         forever = fails is not None and self.behaviour.restarts <= 0
-        return forever and backoff(run.failures - 1) == MAX_BACKOFF
+        return forever and backoff(failures - 1) == MAX_BACKOFF
 
     def _launch(self) -> None:
         """Start each init container after the previous one, and then all the others."""

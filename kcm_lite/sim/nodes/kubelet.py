@@ -549,10 +549,11 @@ class Kubelets:
         self._plan(self.clock.time(), "sync", seen)
         return True
 
-    def _is_busy(self) -> bool:
-        """Return whether a container is about to fail or recover, even if its pod is ready."""
-        pending = (uid for uid, (when, steady) in self._syncs.items() if not steady)
-        return any(not self.pods[uid].deleting for uid in pending)
+    def _runtimes(self) -> list[PodRuntime]:
+        """Return the runtimes of the pods that are meant to keep running."""
+        pods = (self.pods[uid] for uid in self._syncs)
+        kept = (s for s in pods if s.pod.spec.restart_policy == "Always" and not s.deleting)
+        return [seen.runtime for seen in kept if seen.runtime is not None]
 
     # ---- termination
 

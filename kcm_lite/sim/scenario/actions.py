@@ -214,6 +214,16 @@ def _set_pod_ready(cluster: Cluster, args: Args) -> None:
         cluster.kubelets.set_ready(seen, args["ready"])
 
 
+def _fail_probe(cluster: Cluster, args: Args) -> None:
+    kind, seconds = args["probe"], args["for"]
+    pods = [s for s in picked(cluster, args) if cluster.kubelets._fail_probe(s, kind, seconds)]
+    if not pods:
+        raise LookupError(f"none of the selected pods is running and has a {kind} probe")
+    for seen in pods:
+        name = seen.pod.metadata.name
+        cluster.note("scenario", f"the {kind} probe of Pod/{name} fails for {seconds:g} s")
+
+
 # ---- nodes
 
 
@@ -386,6 +396,11 @@ ACTIONS: dict[str, Action] = {
         _set_pod_phase,
     ),
     "setPodReady": Action({**PICK, "ready": boolean}, ("pick", "ready"), _set_pod_ready),
+    "failProbe": Action(
+        {**PICK, "probe": choice("liveness", "readiness"), "for": duration},
+        ("pick", "probe", "for"),
+        _fail_probe,
+    ),
     "setNodeReady": Action(
         {**NODE, "ready": boolean, "stopHeartbeat": boolean}, ("node", "ready"), _set_node_ready
     ),

@@ -65,13 +65,13 @@ from kcm_lite.sim.input.manifests import Inert, read_manifest
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
 from kcm_lite.sim.nodes.machines import node_name
-from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
+from kcm_lite.sim.nodes.profile import _VERSION, Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
 from kcm_lite.sim.scenario.steps import Step, _objects_of, check_action
 
-VERSION = 2
+VERSION = _VERSION
 """The latest supported version of the scenario format. Older versions are also supported."""
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")

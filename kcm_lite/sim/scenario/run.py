@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
@@ -13,11 +13,13 @@ from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.apiserver.serviceaddresses import reserve
+from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim._admission import expect_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
+from kcm_lite.sim.input.exported import _key
 from kcm_lite.sim.input.manifests import _after_their_crds
 from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -127,7 +129,11 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
     later = [obj for step in scenario.actions for obj in _objects_of(step)]
     reserve(cluster.server.registry, [*scenario.objects, *later])
-    expect_priority_classes(cluster.server.registry, [*scenario.objects, *later])
+    # What a scenario creates later does not exist yet. The old manifests of an upgrade, in
+    # contrast, may rely on objects that only the new ones mention.
+    planned = [obj for s in scenario.actions if s.where != "--apply" for obj in _objects_of(s)]
+    expect_priority_classes(cluster.server.registry, [*scenario.objects, *planned])
+    cluster.kubelets.config.absent.update(_key(obj)[1:] for obj in planned)
     objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
         restore(cluster, objects)
@@ -247,15 +253,42 @@ def _run_until(
 def at_rest(cluster: Cluster, *, _scheduled: bool = True) -> bool:
     """Return whether all workloads have converged and no fault is pending.
 
-    A finished Job that is waiting for its TTL to expire has not converged.
+    A finished Job that is waiting for its TTL to expire has not converged. Neither has a ready pod
+    whose container is about to fail. A crash loop after a finished rollout is a final state.
     """
-    return not cluster.faults.busy and has_converged(cluster, _scheduled=_scheduled)
+    runtimes = cluster.kubelets._runtimes()
+    if cluster.faults.busy or any(runtime.busy for runtime in runtimes):
+        return False
+    owners = (controller_of(runtime.pod) for runtime in runtimes if runtime.looping)
+    looping = _finished_rollouts(cluster, {ref.uid for ref in owners if ref is not None})
+    return has_converged(cluster, _scheduled=_scheduled, _except=looping)
+
+
+def _finished_rollouts(cluster: Cluster, uids: set[str]) -> set[str]:
+    """Return the UIDs of the given ReplicaSets and their Deployments, if those have rolled out.
+
+    As in Kubernetes, such a Deployment is requeued for as long as a pod is unavailable, so the
+    cluster never becomes idle.
+    """
+    done = {
+        d.metadata.uid
+        for d in (cluster.objects(Deployment, namespace="") if uids else ())
+        if (progress := find_condition(d.status, PROGRESSING)) and progress.reason == DONE
+    }
+    return {
+        uid
+        for rs in (cluster.objects(ReplicaSet, namespace="") if done else ())
+        if rs.metadata.uid in uids and (owner := controller_of(rs)) and owner.uid in done
+        for uid in (rs.metadata.uid, owner.uid)
+    }
 
 
 _REPLICATED = (Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet)
 
 
-def has_converged(cluster: Cluster, *, _scheduled: bool = True) -> bool:
+def has_converged(
+    cluster: Cluster, *, _scheduled: bool = True, _except: Container[str] = ()
+) -> bool:
     """Return whether all workloads have reached their desired state, ignoring pending faults."""
     if cluster.draining or cluster._upgrading:
         return False
@@ -263,7 +296,8 @@ def has_converged(cluster: Cluster, *, _scheduled: bool = True) -> bool:
         return False
     for kind in _REPLICATED:
         for obj in cluster.objects(kind, namespace=""):
-            if obj.metadata.deletion_timestamp is not None or verdict_of(obj) != "complete":
+            settled = obj.metadata.uid in _except or verdict_of(obj) == "complete"
+            if obj.metadata.deletion_timestamp is not None or not settled:
                 return False
     if not _jobs_are_done(cluster, scheduled=_scheduled):
         return False
