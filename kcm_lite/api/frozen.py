@@ -17,7 +17,7 @@ from types import UnionType
 from typing import Any, NoReturn, TypeVar, Union
 
 import msgspec
-from msgspec.structs import force_setattr, replace
+from msgspec.structs import astuple, force_setattr, replace
 
 from kcm_lite.api.memo import MOST_KNOWN
 
@@ -126,6 +126,15 @@ def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
     return found[1]  # type: ignore[return-value]
 
 
+def _long_parts(value: Any, empty: FrozenDict, old: Any) -> Any:
+    """Freeze a tuple of structs that hold long tuples of scalar structs, without visiting those."""
+    if type(value) is tuple and all(
+        type(field) in (tuple, str) for part in value for field in astuple(part)
+    ):
+        return value
+    return _value(value, empty)
+
+
 def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
     """Freeze a value of any type."""
     kind = type(value)
@@ -174,6 +183,8 @@ def _plan(cls: type[msgspec.Struct]) -> Plan:
         freeze: Freeze = _value
         if isinstance(field.type, type) and issubclass(field.type, msgspec.Struct):
             freeze = _shared_part if getattr(field.type, "SHARED", False) else _part
+        elif any(getattr(item, "_LONG", False) for item in typing.get_args(field.type)):
+            freeze = _long_parts
         plan.append((field.name, freeze, empty))
     names = [name for name, _, _ in plan]
     if len(names) > 1:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
+from typing import NamedTuple
 
 from kcm_lite.api._conditions import find_condition
 from kcm_lite.api._kinds import Kinds
@@ -27,13 +28,15 @@ from kcm_lite.api.policy import (
     with_condition,
 )
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
-from kcm_lite.client.cache import last_state
+from kcm_lite.client._feed import Feed
+from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, key_of, last_state
 from kcm_lite.client.clientset import Client, get_scale
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
 from kcm_lite.reconcile._owners import resolve_owner
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
@@ -68,6 +71,7 @@ class DisruptionController:
     reminders: dict[tuple[str, str], TimerHandle] = field(default_factory=dict)
     stateful_sets: Cache[StatefulSet] = field(default_factory=lambda: Cache(StatefulSet))
     kinds: Kinds = field(default_factory=Kinds)
+    _trackers: dict[str, _PodTracker] = field(default_factory=dict, init=False, repr=False)
 
 
 def _requeue_after(
@@ -129,11 +133,13 @@ async def _sync_budget(dc: DisruptionController, key: str) -> None:
 
 async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
     """Count a PDB's pods and write the number of allowed disruptions."""
-    pods = get_pods_for_budget(dc, pdb)
-    if not pods:
+    pods = _select_pods(dc, pdb)
+    if not pods.total:
         dc.recorder.event(pdb, "Normal", "NoPods", "No matching pods found")
     try:
-        expected, desired, unmanaged = await get_expected_pod_count(dc, pdb, pods)
+        expected, desired, unmanaged = await get_expected_pod_count(
+            dc, pdb, pods.by_owner, pods.total
+        )
     except (LookupError, ValueError, StatusError, OSError) as error:
         text = f"Failed to calculate the number of expected pods: {error}"
         dc.recorder.event(pdb, "Warning", "CalculateExpectedPodCountFailed", text)
@@ -142,8 +148,8 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
         text = UNMANAGED.format(selector_text(pdb.spec.selector))
         dc.recorder.event(pdb, "Warning", "UnmanagedPods", text)
     now = dc.clock.timestamp()
-    disrupted = build_disrupted_pods(dc, pdb, pods, now)
-    healthy = count_healthy_pods(pods, disrupted)
+    disrupted = build_disrupted_pods(dc, pdb, pods.evicted, now)
+    healthy = pods.other_healthy + count_healthy_pods(pods.evicted, disrupted)
     await update_status(dc, pdb, healthy, desired, expected, disrupted)
     if disrupted:
         wait = min(disrupted.values()) + DELETION_TIMEOUT - dc.clock.now()
@@ -159,9 +165,12 @@ def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> l
 
 
 async def get_expected_pod_count(
-    dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod]
+    dc: DisruptionController, pdb: PodDisruptionBudget, pods: list[Pod], total: int | None = None
 ) -> tuple[int, int, list[str]]:
     """Return the expected and desired healthy pod counts, and the names of unmanaged pods.
+
+    Args:
+        total: The number of selected pods, if ``pods`` has only one for each owner.
 
     Raises:
         LookupError: The expected pod count cannot be determined.
@@ -169,7 +178,7 @@ async def get_expected_pod_count(
     """
     least, most = pdb.spec.min_available, pdb.spec.max_unavailable
     if most is None and isinstance(least, int):
-        return len(pods), least, []
+        return len(pods) if total is None else total, least, []
     if most is None and least is None:
         return 0, 0, []
     expected, unmanaged = await get_expected_scale(dc, pods)
@@ -231,6 +240,68 @@ async def update_status(
     reason = f"{healthy} healthy pods, {desired} needed: {allowed} can be evicted"
     record_decision(dc, AGENT, object_key(pdb), "budget", reason)
     await dc.client.update_status(replace(pdb, status=status))
+
+
+# ---- the pods of a PDB
+
+
+class _Selection(NamedTuple):
+    """What a sync needs to know about a PDB's pods. The lists are in the order of the cache.
+
+    Attributes:
+        total: The number of pods.
+        by_owner: At least the first pod of each owner, and the first unmanaged pod.
+        evicted: At least the pods in ``status.disruptedPods``.
+        other_healthy: The number of healthy pods that are not in ``evicted``.
+    """
+
+    total: int
+    by_owner: list[Pod]
+    evicted: list[Pod]
+    other_healthy: int
+
+
+class _PodTracker:
+    """The pods that one selector matches, grouped by owner, and the number of healthy ones."""
+
+    def __init__(self, pdb: PodDisruptionBudget, pods: Indexer[Pod]) -> None:
+        self.selector, self._healthy = pdb.spec.selector, 0
+        self._matches = label_selector_as_selector(self.selector).matches
+        self._pods = Projection(Feed(pods, NAMESPACE_INDEX, pdb.metadata.namespace), self._row)
+        self._owners = SortedGroups[Pod]()
+
+    def _row(self, pod: Pod, rank: int) -> tuple[int, Pod, str | None, int] | None:
+        if not self._matches(pod.metadata.labels):
+            return None
+        ref = controller_of(pod)
+        return rank, pod, None if ref is None else ref.uid, count_healthy_pods([pod], {})
+
+    def select(self, pdb: PodDisruptionBudget) -> _Selection:
+        """Catch up with the cache, and summarize the pods."""
+        removed, added = self._pods.update()
+        for rank, _, owner, healthy in removed:
+            self._owners.remove(owner, rank)
+            self._healthy -= healthy
+        for rank, pod, owner, healthy in added:
+            self._owners.add(owner, rank, pod)
+            self._healthy += healthy
+        rows, namespace = self._pods.values, pdb.metadata.namespace
+        keys = [f"{namespace}/{name}" for name in pdb.status.disrupted_pods]
+        evicted = [row[1] for row in sorted(rows[key] for key in keys if key in rows)]
+        first = sorted((pods.keys[0], pods.values[0]) for pods in self._owners.values())
+        other_healthy = self._healthy - count_healthy_pods(evicted, {})
+        return _Selection(len(rows), [pod for _, pod in first], evicted, other_healthy)
+
+
+def _select_pods(dc: DisruptionController, pdb: PodDisruptionBudget) -> _Selection:
+    """Summarize a PDB's cached pods, from its tracker if possible."""
+    if not should_track_namespace(dc.pods.indexer, pdb.metadata.namespace):
+        pods = get_pods_for_budget(dc, pdb)
+        return _Selection(len(pods), pods, pods, 0)
+    key = object_key(pdb)
+    if key not in dc._trackers or dc._trackers[key].selector != pdb.spec.selector:
+        dc._trackers[key] = _PodTracker(pdb, dc.pods.indexer)
+    return dc._trackers[key].select(pdb)
 
 
 # ---- stale DisruptionTarget conditions
@@ -399,6 +470,7 @@ def build(context: ControllerContext) -> Run:
         lambda pod, initial: _check_disruption_target(dc, pod),
         lambda old, pod: _check_disruption_target(dc, pod),
     )
+    budgets.add_event_handler(None, None, lambda gone: dc._trackers.pop(key_of(gone), None))
     loop.add_workers(partial(_sync_budget, dc))
     loop.add_workers(partial(sync_stale_pod, dc), queue=dc.stale)
     return loop.run

@@ -24,13 +24,15 @@ from kcm_lite.api.services import (
     SubsetPort,
     is_headless,
 )
-from kcm_lite.client.cache import last_state
+from kcm_lite.client._feed import Feed
+from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -45,6 +47,7 @@ from kcm_lite.reconcile.servicepods import (
     has_endpoints,
     has_hostname,
     pods_of,
+    selects,
     services_to_update,
 )
 from kcm_lite.trace import Trace
@@ -165,6 +168,38 @@ def truncated(subsets: Subsets) -> Subsets:
     return tuple(out)
 
 
+class _AddressTracker:
+    """The sorted addresses of one version of a Service, grouped by their ports and readiness."""
+
+    def __init__(self, service: Service, pods: Indexer[Pod]) -> None:
+        self.service = service
+        self._pods = Projection(Feed(pods, NAMESPACE_INDEX, service.metadata.namespace), self._row)
+        self._groups = SortedGroups[EndpointAddress]()
+
+    def _row(self, pod: Pod, rank: int) -> tuple[object, object, EndpointAddress] | None:
+        """Return the group, the sort key and the address of a pod that has an address."""
+        entries = _entries(self.service, pod) if selects(self.service, pod) else None
+        if not entries:
+            return None
+        _, address, ready = entries[0]
+        ports = tuple(port for port, _, _ in entries if port)
+        return (ports, ready), (*_order(address), rank), address
+
+    def subsets(self) -> Subsets | None:
+        """Return the result of `subsets_of`, or None unless all addresses have the same ports."""
+        removed, added = self._pods.update()
+        for group, key, _ in removed:
+            self._groups.remove(group, key)
+        for row in added:
+            self._groups.add(*row)
+        all_ports = {ports for ports, _ in self._groups}
+        if len(all_ports) != 1:
+            return None if all_ports else ()
+        found = {ready: tuple(group.values) for (_, ready), group in self._groups.items()}
+        ready, waiting, ports = found.get(True, ()), found.get(False, ()), all_ports.pop()
+        return (EndpointSubset(addresses=ready, not_ready_addresses=waiting, ports=ports),)
+
+
 # ---- the controller
 
 AGENT, QUEUE = "endpoint-controller", "endpoint"
@@ -197,6 +232,7 @@ class EndpointsController:
     stale: dict[str, str] = field(default_factory=dict)
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
     entries: PerPod[Entries] = field(default_factory=PerPod)
+    _trackers: dict[str, _AddressTracker] = field(default_factory=dict, init=False, repr=False)
 
 
 async def sync_service(ec: EndpointsController, key: str) -> None:
@@ -212,11 +248,10 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
         return
     if not has_endpoints(service):
         return
-    pods = pods_of(service, ec.pods.indexer)
-    changed = ec.triggers.of(service, pods)
+    changed = ec.triggers._of_cached(service, ec.pods.indexer)
     if old is not None and ec.stale.get(key) == old.metadata.resource_version:
         raise RuntimeError(f"endpoints informer cache is out of date, {key}")
-    whole = subsets_of(service, pods, ec.entries)
+    whole = _desired_subsets(ec, service)
     if old is not None and is_up_to_date(old, service, whole):
         return
     meta = old.metadata if old is not None else _meta(service)
@@ -227,6 +262,17 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
         annotations[OVER_CAPACITY] = "truncated"
     meta = replace(meta, labels=labels_of(service), annotations=annotations)
     await write(ec, service, old, Endpoints(metadata=meta, subsets=subsets))
+
+
+def _desired_subsets(ec: EndpointsController, service: Service) -> Subsets:
+    """Return the subsets for a Service's cached pods, from its tracker if possible."""
+    key, pods = object_key(service), ec.pods.indexer
+    if should_track_namespace(pods, service.metadata.namespace):
+        if key not in ec._trackers or ec._trackers[key].service is not service:
+            ec._trackers[key] = _AddressTracker(service, pods)
+        if (subsets := ec._trackers[key].subsets()) is not None:
+            return subsets
+    return subsets_of(service, pods_of(service, pods), ec.entries)
 
 
 def _meta(service: Service) -> ObjectMeta:
@@ -291,6 +337,7 @@ async def _delete_endpoints(ec: EndpointsController, key: str) -> None:
     """Delete the Endpoints of a deleted Service, and clear its in-memory state."""
     ec.triggers.forget(key)
     ec.entries.forget(key)
+    ec._trackers.pop(key, None)
     ec.stale.pop(key, None)
     try:
         await ec.client.delete(Endpoints, *split_key(key))

@@ -7,13 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import object_key
+from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.meta import object_key, split_key
 from kcm_lite.api.services import Service, ServicePort
+from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.reconcile._incremental import should_track_namespace
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
 
 V = TypeVar("V")
@@ -94,8 +98,15 @@ def has_hostname(pod: Pod, service: Service) -> bool:
 
 def addresses_of(pod: Pod, family: str) -> list[str]:
     """Return a pod's IP addresses in the given family, ``IPv4`` or ``IPv6``."""
-    found = [ip_address(ip.ip) for ip in pod.status.pod_ips]
-    return [str(ip) for ip in found if f"IPv{ip.version}" == family]
+    found = [_parse_address(ip.ip) for ip in pod.status.pod_ips]
+    return [address for own_family, address in found if own_family == family]
+
+
+@lru_cache(maxsize=MOST_KNOWN)  # both controllers parse it after every change to the pod
+def _parse_address(text: str) -> tuple[str, str]:
+    """Return an IP address's family and canonical form."""
+    address = ip_address(text)
+    return f"IPv{address.version}", str(address)
 
 
 def find_port(pod: Pod, port: ServicePort) -> int | None:
@@ -165,6 +176,7 @@ class TriggerTimes:
 
     def __init__(self) -> None:
         self._seen: dict[str, dict[str, datetime]] = {}
+        self._feeds: dict[str, tuple[Service, Feed[Pod]]] = {}
 
     def of(self, service: Service, pods: Iterable[Pod]) -> datetime | None:
         """Return the time of the earliest newly observed change, or None if there is none.
@@ -172,21 +184,46 @@ class TriggerTimes:
         The changes considered are the Service's creation and each pod's last readiness transition.
         """
         meta = service.metadata
-        key, born = f"{meta.namespace}/{meta.name}", meta.creation_timestamp
-        now: dict[str, datetime] = {}
-        for pod in pods:
-            ready = pod_ready_condition(pod)
-            if ready is not None and ready.last_transition_time is not None:
-                now[pod.metadata.name] = ready.last_transition_time
+        key, now = f"{meta.namespace}/{meta.name}", _transition_times(pods)
         before, self._seen[key] = self._seen.get(key), now
-        if before is None:
-            return born
-        changed = [t for name, t in now.items() if name not in before or t > before[name]]
-        return min(changed, default=None)
+        return meta.creation_timestamp if before is None else _earliest_change(before, now)
+
+    def _of_cached(self, service: Service, pods: Indexer[Pod]) -> datetime | None:
+        """Return the result of `of` for the selected pods, examining only those that changed."""
+        key, namespace = object_key(service), service.metadata.namespace
+        if not should_track_namespace(pods, namespace):
+            self._feeds.pop(key, None)
+            return self.of(service, pods_of(service, pods))
+        if key not in self._feeds or self._feeds[key][0] is not service:
+            self._feeds[key] = service, Feed(pods, NAMESPACE_INDEX, namespace)
+        changed = self._feeds[key][1].read()
+        if changed is None:
+            return self.of(service, pods_of(service, pods))
+        seen, names = self._seen[key], (split_key(pod_key)[1] for pod_key in changed)
+        before = {name: seen.pop(name) for name in names if name in seen}
+        now = _transition_times(p for p in map(pods.get, changed) if p and selects(service, p))
+        seen.update(now)
+        return _earliest_change(before, now)
 
     def forget(self, key: str) -> None:
         """Stop tracking a deleted Service."""
         self._seen.pop(key, None)
+        self._feeds.pop(key, None)
+
+
+def _transition_times(pods: Iterable[Pod]) -> dict[str, datetime]:
+    """Return the time of each pod's last readiness transition, by name."""
+    times = {}
+    for pod in pods:
+        ready = pod_ready_condition(pod)
+        if ready is not None and ready.last_transition_time is not None:
+            times[pod.metadata.name] = ready.last_transition_time
+    return times
+
+
+def _earliest_change(before: dict[str, datetime], now: dict[str, datetime]) -> datetime | None:
+    changed = [t for name, t in now.items() if name not in before or t > before[name]]
+    return min(changed, default=None)
 
 
 def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str, str]:

@@ -108,8 +108,8 @@ async def cleanup_history(
 ) -> None:
     """Delete the oldest unused revisions until ``revisionHistoryLimit`` is met."""
     limit = 10 if ds.spec.revision_history_limit is None else ds.spec.revision_history_limit
-    live = {pod.metadata.labels.get(REVISION_LABEL) for pod in pods}
     surplus = len(old) - limit
+    live = {pod.metadata.labels.get(REVISION_LABEL) for pod in pods} if surplus > 0 else ()
     for revision in old:
         if surplus <= 0:
             return

@@ -19,6 +19,7 @@ from kcm_lite.controllers.daemonset.placement import (
     for_node,
     node_should_run,
     pod_template,
+    target_node,
 )
 from kcm_lite.controllers.daemonset.types import (
     BURST_REPLICAS,
@@ -28,9 +29,23 @@ from kcm_lite.controllers.daemonset.types import (
     decide,
 )
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_ready
+from kcm_lite.reconcile.podutil import (
+    is_pod_active,
+    is_pod_available,
+    is_pod_ready,
+    is_pod_terminal,
+)
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
+
+_EXAMPLES = 3
+"""The number of ineligible nodes that a placement decision names."""
+
+
+def _counted_node(pod: Pod) -> str:
+    """Return the name of the node that a pod counts for, or an empty string if there is none."""
+    gone = is_pod_terminal(pod) and pod.metadata.deletion_timestamp is not None
+    return "" if gone else target_node(pod)
 
 
 async def manage(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
@@ -39,6 +54,13 @@ async def manage(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) ->
     Raises:
         Exception: A pod could not be created or deleted.
     """
+    await _manage(dsc, view, pods, 0, 0)
+
+
+async def _manage(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, more_fit: int, more_unfit: int
+) -> None:
+    """Manage the nodes in ``view``, which omits this many eligible and ineligible nodes."""
     needing: list[str] = []
     leaving: list[str] = []
     not_fit: dict[str, str] = {}
@@ -58,8 +80,9 @@ async def manage(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) ->
         if not pod.spec.node_name
     ]
     if not_fit:
-        some = "; ".join(f"not {name}: {why}" for name, why in [*not_fit.items()][:3])
-        fit = f"{len(known) - len(not_fit)} of {len(known)} nodes should run a pod"
+        some = "; ".join(f"not {name}: {why}" for name, why in [*not_fit.items()][:_EXAMPLES])
+        eligible, total = len(known) - len(not_fit) + more_fit, len(known) + more_fit + more_unfit
+        fit = f"{eligible} of {total} nodes should run a pod"
         decide(dsc, view.ds, "place", object_key(view.ds), f"{fit}; {some}")
     await sync_nodes(dsc, view, leaving, needing)
 

@@ -141,6 +141,14 @@ def with_surge(
 
 
 # %% book/15_statefulset_daemonset.ipynb#sd-rolling-update
+def _limits(ds: DaemonSet, eligible: int) -> tuple[int, int]:
+    """Resolve ``maxSurge`` and ``maxUnavailable`` for this number of eligible nodes."""
+    max_surge, max_unavailable = surge_count(ds, eligible), unavailable_count(ds, eligible)
+    if eligible and not max_surge and not max_unavailable:
+        max_unavailable = 1  # otherwise the update could never start
+    return max_surge, max_unavailable
+
+
 async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
     """Perform the next step of a rolling update.
 
@@ -150,10 +158,7 @@ async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsBy
     """
     ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
     eligible = [name for name, node in nodes.items() if node_should_run(node, ds).run]
-    max_surge = surge_count(ds, len(eligible))
-    max_unavailable = unavailable_count(ds, len(eligible))
-    if eligible and not max_surge and not max_unavailable:
-        max_unavailable = 1  # otherwise the update could never start
+    max_surge, max_unavailable = _limits(ds, len(eligible))
     names = dict.fromkeys([*pods, *eligible])
     places = [classify_node_pods(name, pods.get(name, ()), ds, view.digest) for name in names]
     if max_surge:

@@ -16,13 +16,14 @@ from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.controllers.daemonset import handlers
+from kcm_lite.controllers.daemonset._tracker import NodeTracker, manage_tracked, roll_tracked, track
 from kcm_lite.controllers.daemonset.history import (
     claim_revisions,
     cleanup_history,
     construct_history,
 )
-from kcm_lite.controllers.daemonset.manage import manage, seniority
-from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run, target_node
+from kcm_lite.controllers.daemonset.manage import _counted_node, manage, seniority
+from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
 from kcm_lite.controllers.daemonset.rolling import rolling_update
 from kcm_lite.controllers.daemonset.types import (
     AGENT,
@@ -33,6 +34,7 @@ from kcm_lite.controllers.daemonset.types import (
     SyncState,
     decide,
 )
+from kcm_lite.reconcile._incremental import with_counts
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -44,7 +46,6 @@ from kcm_lite.reconcile.podutil import (
     index_by_pod_controller,
     is_pod_available,
     is_pod_ready,
-    is_pod_terminal,
 )
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
@@ -66,6 +67,7 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
     if ds is None:
         dsc.expectations.delete_expectations(key)
         dsc.consistency.clear(key)
+        dsc._trackers.pop(key, None)
         return
     if ds.metadata.deletion_timestamp is not None:
         return  # its revisions and pods may already have been deleted
@@ -76,32 +78,54 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
     revisions = await claim_revisions(dsc, ds, selector)
     current, old = await construct_history(dsc, ds, revisions)
     digest = current.metadata.labels.get(REVISION_LABEL, current.metadata.name)
-    view = SyncState(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
+    tracker = track(dsc, ds, selector, digest)
+    if tracker is None:
+        view = SyncState(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
+    else:
+        view = SyncState(ds, (), digest)
     may_act = dsc.expectations.satisfied_expectations(key)
     error: Exception | None = None
     if may_act:
         try:
-            await update_daemon_set(dsc, view, selector)
+            await update_daemon_set(dsc, view, selector, tracker)
             every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=False)
             await cleanup_history(dsc, ds, old, [*every, *view.adopted])
         except Exception as failure:
             error = failure
     try:
-        pods = pods_by_node(dsc, ds, selector, view.adopted)
-        await update_status(dsc, view, pods, processed=may_act)
+        if tracker is None:
+            pods = pods_by_node(dsc, ds, selector, view.adopted)
+            await update_status(dsc, view, pods, processed=may_act)
+        else:
+            await _write_status(dsc, ds, _tracked_status(dsc, view, tracker), processed=may_act)
     except Exception as failure:
         error = error or failure
     if error is not None:
         raise error
 
 
-async def update_daemon_set(dsc: DaemonSetController, view: SyncState, selector: Selector) -> None:
-    """Create and delete pods, then continue the rolling update if expectations are met."""
+async def update_daemon_set(
+    dsc: DaemonSetController,
+    view: SyncState,
+    selector: Selector,
+    tracker: NodeTracker | None = None,
+) -> None:
+    """Create and delete pods, then continue the rolling update if expectations are met.
+
+    Args:
+        tracker: If given, it supplies the nodes and pods.
+    """
     ds, key = view.ds, object_key(view.ds)
-    await manage(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
+    if tracker is None:
+        await manage(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
+    else:
+        await manage_tracked(dsc, view, tracker)
     rolls = ds.spec.update_strategy.type == "RollingUpdate"
     if rolls and dsc.expectations.satisfied_expectations(key):
-        await rolling_update(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
+        if tracker is None:
+            await rolling_update(dsc, view, pods_by_node(dsc, ds, selector, view.adopted))
+        else:
+            await roll_tracked(dsc, view, tracker)
 
 
 async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector) -> list[Pod]:
@@ -134,8 +158,7 @@ def pods_by_node(
     pending = [pod for pod in cached if pod is not None and controller_of(pod) is None]
     found: PodsByNode = {}
     for pod in (*filter_claimed_pods(ds, selector, every), *pending):
-        gone = is_pod_terminal(pod) and pod.metadata.deletion_timestamp is not None
-        if not gone and (node := target_node(pod)):
+        if node := _counted_node(pod):
             found.setdefault(node, []).append(pod)
     return found
 
@@ -144,19 +167,18 @@ def pods_by_node(
 
 STATUS_UPDATE_RETRIES = 1
 
+_COUNTS = (
+    *("desired_number_scheduled", "current_number_scheduled", "number_misscheduled"),
+    *("number_ready", "number_available", "updated_number_scheduled"),
+)
+
 
 def calculate_status(
     dsc: DaemonSetController, view: SyncState, pods: PodsByNode
 ) -> DaemonSetStatus:
     """Calculate the status. On a node with several pods, only the oldest counts."""
     ds, now = view.ds, dsc.clock.now()
-    counts: dict[str, Any] = dict.fromkeys(
-        (
-            *("desired_number_scheduled", "current_number_scheduled", "number_misscheduled"),
-            *("number_ready", "number_available", "updated_number_scheduled"),
-        ),
-        0,
-    )
+    counts: dict[str, Any] = dict.fromkeys(_COUNTS, 0)
     for node in view.nodes:
         there = pods.get(node.metadata.name)
         if not node_should_run(node, ds).run:
@@ -176,6 +198,19 @@ def calculate_status(
     return replace(ds.status, number_unavailable=away, **counts)
 
 
+def _tracked_status(
+    dsc: DaemonSetController, view: SyncState, tracker: NodeTracker
+) -> DaemonSetStatus:
+    """Return the result of `calculate_status` for all nodes."""
+    tracker.read_pods()
+    status = calculate_status(dsc, *tracker.unsettled(view))  # has the final `number_unavailable`
+    for names in tracker.updated, tracker.outdated:
+        if names:
+            each = calculate_status(dsc, *tracker.only(view, names.values[:1]))
+            status = with_counts(status, each, len(names), _COUNTS)
+    return status
+
+
 async def update_status(
     dsc: DaemonSetController, view: SyncState, pods: PodsByNode, *, processed: bool
 ) -> None:
@@ -187,7 +222,12 @@ async def update_status(
     Raises:
         StatusError: The fresh read or the second write failed.
     """
-    ds, status = view.ds, calculate_status(dsc, view, pods)
+    await _write_status(dsc, view.ds, calculate_status(dsc, view, pods), processed=processed)
+
+
+async def _write_status(
+    dsc: DaemonSetController, ds: DaemonSet, status: DaemonSetStatus, *, processed: bool
+) -> None:
     generation, seen = ds.metadata.generation, ds.status.observed_generation
     if status != ds.status or seen < generation:
         live = ds

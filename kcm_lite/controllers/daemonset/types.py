@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from typing import Any
 
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
 from kcm_lite.api.core import Node, Pod
@@ -117,6 +118,8 @@ class DaemonSetController:
     backoff: Backoff = field(default_factory=Backoff)
     trace: Trace | None = None
     stale_syncs: Family[Counter] | None = None
+    # The `NodeTracker` for each key. Its module imports this one.
+    _trackers: dict[str, Any] = field(default_factory=dict, init=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

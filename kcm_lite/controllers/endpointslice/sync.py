@@ -16,6 +16,7 @@ from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import NAMESPACE_INDEX
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
+from kcm_lite.controllers.endpointslice._tracker import SliceTracker
 from kcm_lite.controllers.endpointslice.content import Ports, endpoint_of, ports_of
 from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, plan_writes
 from kcm_lite.controllers.endpointslice.types import (
@@ -29,6 +30,7 @@ from kcm_lite.controllers.endpointslice.types import (
     service_key,
 )
 from kcm_lite.reconcile._decisions import Traced, record_decision
+from kcm_lite.reconcile._incremental import should_track_namespace
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
 
@@ -45,6 +47,7 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
         ec.written.forget(key)
         ec.triggers.forget(key)
         ec.entries.forget(key)
+        ec._trackers.pop(key, None)
         return
     if not has_endpoints(service):
         return
@@ -65,15 +68,18 @@ async def reconcile(
 
     Slices with any other address type are deleted.
     """
-    key, pods = object_key(service), pods_of(service, ec.pods.indexer)
-    changed, families = ec.triggers.of(service, pods), service.spec.ip_families or ("IPv4",)
+    key, families = object_key(service), service.spec.ip_families or ("IPv4",)
+    changed = ec.triggers._of_cached(service, ec.pods.indexer)
     plans, errors = [], []
     for family in families:
-        wanted, lost = wanted_endpoints(ec, service, pods, family)
+        own = [s for s in slices if s.address_type == family]
+        if (plan := _tracked_plan(ec, service, own, family)) is not None:
+            plans.append(plan)
+            continue
+        wanted, lost = wanted_endpoints(ec, service, pods_of(service, ec.pods.indexer), family)
         for name in lost:
             node = ec.pods.indexer.items[f"{service.metadata.namespace}/{name}"].spec.node_name
             errors.append(f"skipping Pod {name} for Service {key}: Node {node} Not Found")
-        own = [s for s in slices if s.address_type == family]
         plans.append(plan_writes(service, own, wanted, family, ec.most))
     plans += [Plan(delete=[s]) for s in slices if s.address_type not in families]
     for plan in plans:
@@ -82,6 +88,18 @@ async def reconcile(
         except ConnectionError as error:
             errors.append(str(error))
     return [*dict.fromkeys(errors)]
+
+
+def _tracked_plan(
+    ec: EndpointSliceController, service: Service, slices: list[EndpointSlice], family: str
+) -> Plan | None:
+    """Plan the writes from what has changed, or return None if all pods must be examined."""
+    if not should_track_namespace(ec.pods.indexer, service.metadata.namespace):
+        return None
+    trackers = ec._trackers.setdefault(object_key(service), {})
+    if family not in trackers or trackers[family].service is not service:
+        trackers[family] = SliceTracker(service, family, ec.pods.indexer, ec.nodes.indexer)
+    return trackers[family].plan(slices, ec.most)
 
 
 def slices_of(ec: EndpointSliceController, service: Service) -> list[EndpointSlice]:

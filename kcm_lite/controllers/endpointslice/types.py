@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
@@ -13,6 +14,9 @@ from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.servicepods import PerPod, TriggerTimes
 from kcm_lite.trace import Trace
+
+if TYPE_CHECKING:
+    from kcm_lite.controllers.endpointslice._tracker import SliceTracker
 
 AGENT = "endpointslice-controller"
 MANAGER = "endpointslice-controller.k8s.io"
@@ -108,3 +112,6 @@ class EndpointSliceController:
     written: Written = field(default_factory=Written)
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
     entries: PerPod[Entry | None] = field(default_factory=PerPod)
+    _trackers: dict[str, dict[str, SliceTracker]] = field(
+        default_factory=dict, init=False, repr=False
+    )

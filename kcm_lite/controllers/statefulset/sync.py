@@ -13,6 +13,7 @@ from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import Tombstone, last_state
+from kcm_lite.controllers.statefulset._tracker import ReplicaTracker, manage_tracked_replicas, track
 from kcm_lite.controllers.statefulset.history import (
     adopt_orphan_revisions,
     get_revisions,
@@ -62,6 +63,7 @@ async def sync_stateful_set(ssc: StatefulSetController, key: str) -> None:
     sts = ssc.sets.indexer.get(key)
     if sts is None:
         ssc.consistency.clear(key)
+        ssc._trackers.pop(key, None)
         return
     try:
         selector = label_selector_as_selector(sts.spec.selector)
@@ -70,9 +72,10 @@ async def sync_stateful_set(ssc: StatefulSetController, key: str) -> None:
     every = of_owner(ssc.revisions.indexer, sts)
     revisions = in_order(r for r in every if selector.matches(r.metadata.labels))
     await adopt_orphan_revisions(ssc, sts, revisions)
-    pods = await claim_pods(ssc, sts, selector)
+    tracker = track(ssc, sts, selector)
+    pods = await claim_pods(ssc, sts, selector) if tracker is None else tracker.sample()
     now = ssc.clock.now()
-    status = await update_stateful_set(ssc, sts, pods, revisions)
+    status = await update_stateful_set(ssc, sts, pods, revisions, tracker)
     plan_availability_check(ssc, sts, status, pods, now)
 
 
@@ -81,14 +84,21 @@ async def update_stateful_set(
     sts: StatefulSet,
     pods: list[Pod],
     revisions: list[ControllerRevision],
+    tracker: ReplicaTracker | None = None,
 ) -> StatefulSetStatus:
     """Reconcile the revisions, pods, status and history, and return the new status.
+
+    Args:
+        tracker: If given, it knows all pods, and ``pods`` is only its sample.
 
     Raises:
         Exception: The first error. The status is written even if a pod operation failed.
     """
     view = await get_revisions(ssc, sts, revisions, ssc.clock.now())
-    status, error = await manage_replicas(ssc, view, pods)
+    if tracker is None:
+        status, error = await manage_replicas(ssc, view, pods)
+    else:
+        status, error = await manage_tracked_replicas(ssc, view, tracker)
     status = completed(sts, status)
     if ssc.metrics is not None:
         ssc.metrics.max_unavailable.with_labels(*metric_labels(sts)).set(max_unavailable(sts))

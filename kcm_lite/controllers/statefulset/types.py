@@ -5,8 +5,9 @@ See: upstream ``StatefulSetController``.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Any
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
@@ -92,6 +93,8 @@ class StatefulSetController:
     gates: StatefulSetGates = TODAY
     trace: Trace | None = None
     metrics: StatefulSetMetrics | None = None
+    # The `ReplicaTracker` for each key. Its module imports this one.
+    _trackers: dict[str, Any] = field(default_factory=dict, init=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

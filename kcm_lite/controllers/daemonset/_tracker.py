@@ -1,0 +1,182 @@
+"""Track which nodes need a DaemonSet's attention, so that a sync can skip the others.
+
+A node is *settled* if it should run a pod and has exactly one, which is available, or if it should
+run none and has none. It stays settled until it or one of its pods changes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+
+from kcm_lite.api.apps import DaemonSet
+from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.meta import object_key
+from kcm_lite.api.selectors import Selector
+from kcm_lite.client._feed import Feed
+from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.controllers.daemonset.manage import _EXAMPLES, _counted_node, _manage, sync_nodes
+from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
+from kcm_lite.controllers.daemonset.rolling import (
+    _limits,
+    classify_node_pods,
+    with_surge,
+    without_surge,
+)
+from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, SyncState
+from kcm_lite.reconcile._incremental import (
+    Projection,
+    SortedGroups,
+    SortedValues,
+    adoptable_pods,
+    owned_pods,
+    should_track,
+)
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
+from kcm_lite.reconcile.refmanager import Claim, classify
+
+
+class NodeTracker:
+    """The nodes and pods of a DaemonSet with one spec and revision.
+
+    Attributes:
+        updated, outdated: The names of the settled nodes with a new or an old pod, in pod order.
+        excluded: The names of the settled nodes without a pod, in node order.
+        eligible: The number of nodes that should run a pod.
+    """
+
+    def __init__(
+        self, dsc: DaemonSetController, ds: DaemonSet, selector: Selector, digest: str
+    ) -> None:
+        self._dsc, self._ds, self._selector, self._digest = dsc, ds, selector, digest
+        self._nodes = Projection(
+            Feed(dsc.nodes.indexer, NAMESPACE_INDEX, ""),
+            lambda node, rank: (rank, node, node_should_run(node, ds).run),
+        )
+        self._pods = Projection(owned_pods(dsc.pods.indexer, ds), self._placed)
+        self._orphans = adoptable_pods(dsc.pods.indexer, ds, selector)
+        self._by_node = SortedGroups[Pod]()
+        self._settled: dict[str, tuple[SortedValues[str], int]] = {}
+        self._unsettled: set[str] = set()
+        self.updated, self.outdated = SortedValues[str](), SortedValues[str]()
+        self.excluded = SortedValues[str]()
+        self.eligible, self._now = 0, dsc.clock.now()
+
+    def _placed(self, pod: Pod, rank: int) -> tuple[str | None, int, Pod]:
+        """Return the node that a pod counts for, or None instead if the pod must be released."""
+        mine = classify(self._ds, self._selector, pod) is Claim.MINE
+        return _counted_node(pod) if mine else None, rank, pod
+
+    def is_for(self, ds: DaemonSet, digest: str) -> bool:
+        """Whether the tracked results are still valid for this DaemonSet."""
+        was, meta = self._ds.metadata, ds.metadata
+        before = was.uid, was.annotations, self._ds.spec, self._digest
+        return before == (meta.uid, meta.annotations, ds.spec, digest)
+
+    def start_sync(self) -> bool:
+        """Catch up with the caches, and return False if the sync must examine everything.
+
+        A sync keeps the nodes that it started with, but reads the pods again before each step.
+        """
+        removed, added = self._nodes.update()
+        for sign, nodes in (-1, removed), (1, added):
+            for _, node, run in nodes:
+                self.eligible += sign * run
+                self._unsettle(node.metadata.name)
+        self.read_pods()
+        self._orphans.update()
+        all_nodes = len(self._nodes.values) == len(self._dsc.nodes.indexer)
+        return all_nodes and None not in self._by_node and not self._orphans.values
+
+    def read_pods(self) -> None:
+        """Catch up with the pod cache and the clock."""
+        removed, added = self._pods.update()
+        for name, rank, _ in removed:
+            self._by_node.remove(name, rank)
+        for name, rank, pod in added:
+            self._by_node.add(name, rank, pod)
+        for name, _, _ in (*removed, *added):
+            if name:
+                self._unsettle(name)
+        before, self._now = self._now, self._dsc.clock.now()
+        if self._now < before:  # the clock was set back, so pods may be unavailable again
+            for name in [*self._settled]:
+                self._unsettle(name)
+        self._unsettled = {name for name in self._unsettled if not self._settle(name, self._now)}
+
+    def _unsettle(self, name: str) -> None:
+        self._unsettled.add(name)
+        if name in self._settled:
+            names, rank = self._settled.pop(name)
+            names.remove(rank)
+
+    def _settle(self, name: str, now: datetime) -> bool:
+        """Record a node as settled if it is, and return whether syncs can skip it."""
+        there = self._by_node.get(name)
+        if name not in self._nodes.values:
+            return there is None
+        rank, _, run = self._nodes.values[name]
+        if there is None and not run:
+            names = self.excluded
+        elif there is not None and run and len(there) == 1:
+            rank, pod, wait = there.keys[0], there.values[0], self._ds.spec.min_ready_seconds
+            if not (is_pod_active(pod) and is_pod_available(pod, wait, now)):
+                return False
+            names = self.updated if is_updated(pod, self._ds, self._digest) else self.outdated
+        else:
+            return False
+        names.add(rank, name)
+        self._settled[name] = names, rank
+        return True
+
+    def unsettled(self, view: SyncState, more: Iterable[str] = ()) -> tuple[SyncState, PodsByNode]:
+        """Return the sync's state and pods for only the unsettled nodes, and any ``more``."""
+        return self.only(view, [*self._unsettled, *more])
+
+    def only(self, view: SyncState, names: list[str]) -> tuple[SyncState, PodsByNode]:
+        """Return the sync's state and pods for only these nodes, in the order of the caches."""
+        known, by_node = self._nodes.values, self._by_node
+        nodes: list[Node] = [node for _, node, _ in sorted(known[n] for n in names if n in known)]
+        occupied = sorted((by_node[name].keys[0], name) for name in names if name in by_node)
+        pods = {name: [*by_node[name].values] for _, name in occupied}
+        return SyncState(view.ds, nodes, view.digest), pods
+
+
+def track(
+    dsc: DaemonSetController, ds: DaemonSet, selector: Selector, digest: str
+) -> NodeTracker | None:
+    """Return an up-to-date tracker, or None if this sync must examine every node and pod."""
+    if not should_track(len(dsc.nodes.indexer)):
+        return None
+    tracker: NodeTracker | None = dsc._trackers.get(object_key(ds))
+    if tracker is None or not tracker.is_for(ds, digest):
+        tracker = dsc._trackers[object_key(ds)] = NodeTracker(dsc, ds, selector, digest)
+    return tracker if tracker.start_sync() else None
+
+
+async def manage_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
+    """Do what `manage` does, without visiting the settled nodes."""
+    examples = tracker.excluded.values[:_EXAMPLES]
+    fit, unfit = len(tracker.updated) + len(tracker.outdated), len(tracker.excluded) - len(examples)
+    await _manage(dsc, *tracker.unsettled(view, examples), fit, unfit)
+
+
+async def roll_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
+    """Do what `rolling_update` does, visiting only the settled nodes that could be next."""
+    tracker.read_pods()
+    max_surge, max_unavailable = _limits(view.ds, tracker.eligible)
+    following = tracker.outdated.values[: max_surge or max_unavailable]
+    view, pods = tracker.unsettled(view, following)
+    nodes = {node.metadata.name: node for node in view.nodes}
+    # Every unsettled node without a pod is eligible.
+    places = [
+        classify_node_pods(name, pods.get(name, ()), view.ds, view.digest)
+        for name in dict.fromkeys([*pods, *nodes])
+    ]
+    if max_surge:
+        skipped = len(tracker.updated) + len(tracker.outdated) - len(following)  # all available
+        wanted = tracker.eligible - skipped
+        to_delete, to_create = with_surge(dsc, view, places, nodes, max_surge, wanted)
+    else:
+        to_delete, to_create = without_surge(dsc, view, places, max_unavailable), []
+    await sync_nodes(dsc, view, to_delete, to_create)
