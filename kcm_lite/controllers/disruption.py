@@ -286,10 +286,12 @@ class _PodTracker:
             self._owners.add(owner, rank, pod)
             self._healthy += healthy
         rows, namespace = self._pods.values, pdb.metadata.namespace
-        keys = [f"{namespace}/{name}" for name in pdb.status.disrupted_pods]
-        evicted = [row[1] for row in sorted(rows[key] for key in keys if key in rows)]
-        first = sorted((pods.keys[0], pods.values[0]) for pods in self._owners.values())
-        other_healthy = self._healthy - count_healthy_pods(evicted, {})
+        evicted, other_healthy = [], self._healthy
+        if pdb.status.disrupted_pods:
+            keys = [f"{namespace}/{name}" for name in pdb.status.disrupted_pods]
+            evicted = [row[1] for row in sorted(rows[key] for key in keys if key in rows)]
+            other_healthy -= count_healthy_pods(evicted, {})
+        first = sorted([(pods.keys[0], pods.values[0]) for pods in self._owners.values()])
         return _Selection(len(rows), [pod for _, pod in first], evicted, other_healthy)
 
 
@@ -430,7 +432,8 @@ def _check_disruption_target(dc: DisruptionController, pod: Pod) -> None:
 
 def _enqueue_budget(dc: DisruptionController, pod: Pod) -> None:
     """Enqueue the PDB that selects a pod. If several do, use the first."""
-    found = [p for p in dc.budgets.lister().list(pod.metadata.namespace) if matches(p, pod)]
+    budgets = dc.budgets.indexer.by_index(NAMESPACE_INDEX, pod.metadata.namespace)
+    found = [pdb for pdb in budgets if matches(pdb, pod)]
     if len(found) > 1:
         meta, name = pod.metadata, found[0].metadata.name
         text = f'Pod "{meta.namespace}"/"{meta.name}" matches multiple PodDisruptionBudgets.'

@@ -40,6 +40,7 @@ from kcm_lite.reconcile.servicepods import (
     MAX_RETRIES,
     PerPod,
     TriggerTimes,
+    _per_template,
     addresses_of,
     annotated,
     can_be_reached,
@@ -76,12 +77,17 @@ def subsets_of(
 
 
 def _entries(service: Service, pod: Pod) -> Entries:
+    found = _listing(service, pod)
+    return [] if found is None else [(port, *found) for port in _ports(service, pod)]
+
+
+def _listing(service: Service, pod: Pod) -> tuple[EndpointAddress, bool] | None:
+    """Return a pod's address and whether it is listed as ready, or None if it is not listed."""
     late = service.spec.publish_not_ready_addresses
     ips = addresses_of(pod, (service.spec.ip_families or ("IPv4",))[0])
     if not (can_be_reached(pod, terminating=late) and ips):
-        return []
-    address, ready = _address(service, pod, ips[0]), late or is_pod_ready(pod)
-    return [(port, address, ready) for port in _ports(service, pod)]
+        return None
+    return _address(service, pod, ips[0]), late or is_pod_ready(pod)
 
 
 def repacked(subsets: Subsets) -> Subsets:
@@ -175,14 +181,14 @@ class _AddressTracker:
         self.service = service
         self._pods = Projection(Feed(pods, NAMESPACE_INDEX, service.metadata.namespace), self._row)
         self._groups = SortedGroups[EndpointAddress]()
+        self._ports = _per_template(lambda pod: tuple(_ports(service, pod)))
 
     def _row(self, pod: Pod, rank: int) -> tuple[object, object, EndpointAddress] | None:
         """Return the group, the sort key and the address of a pod that has an address."""
-        entries = _entries(self.service, pod) if selects(self.service, pod) else None
-        if not entries:
+        found = _listing(self.service, pod) if selects(self.service, pod) else None
+        if found is None or not (ports := self._ports(pod)):
             return None
-        _, address, ready = entries[0]
-        ports = tuple(port for port, _, _ in entries if port)
+        address, ready = found
         return (ports, ready), (*_order(address), rank), address
 
     def subsets(self) -> Subsets | None:
@@ -195,8 +201,9 @@ class _AddressTracker:
         all_ports = {ports for ports, _ in self._groups}
         if len(all_ports) != 1:
             return None if all_ports else ()
-        found = {ready: tuple(group.values) for (_, ready), group in self._groups.items()}
-        ready, waiting, ports = found.get(True, ()), found.get(False, ()), all_ports.pop()
+        found = {ready: group.snapshot() for (_, ready), group in self._groups.items()}
+        ready, waiting = found.get(True, ()), found.get(False, ())
+        ports = tuple(filter(None, all_ports.pop()))
         return (EndpointSubset(addresses=ready, not_ready_addresses=waiting, ports=ports),)
 
 

@@ -64,17 +64,18 @@ class Projection(Generic[T, V]):
             keys = values | group
         elif not keys:
             return (), ()
-        added = {}
+        added, outdated = {}, []
         try:
             for key in keys:
-                if key in group:
-                    value = self._compute(group[key], group.ranks[key])
-                    if value is not None:
-                        added[key] = value
+                value = self._compute(group[key], group.ranks[key]) if key in group else None
+                if value is not None:
+                    added[key] = value
+                if key in values:
+                    outdated.append(key)
         except Exception:
             self._feed.rewind()  # so that the retry sees these changes again
             raise
-        removed = [values.pop(key) for key in keys if key in values]
+        removed = [*map(values.pop, outdated)]
         values.update(added)
         return removed, [*added.values()]
 
@@ -82,11 +83,12 @@ class Projection(Generic[T, V]):
 class SortedValues(Generic[V]):
     """Values in the order of their keys, which must be unique."""
 
-    __slots__ = ("keys", "values")
+    __slots__ = ("_snapshot", "keys", "values")
 
     def __init__(self) -> None:
         self.keys: list[Any] = []
         self.values: list[V] = []
+        self._snapshot: tuple[V, ...] | None = None
 
     def __len__(self) -> int:
         return len(self.keys)
@@ -96,11 +98,19 @@ class SortedValues(Generic[V]):
         at = bisect_left(self.keys, key)
         self.keys.insert(at, key)
         self.values.insert(at, value)
+        self._snapshot = None
 
     def remove(self, key: Any) -> None:
         """Remove a key that is present."""
         at = bisect_left(self.keys, key)
         del self.keys[at], self.values[at]
+        self._snapshot = None
+
+    def snapshot(self) -> tuple[V, ...]:
+        """Return the values, as the same tuple until they change, so that objects can share it."""
+        if self._snapshot is None:
+            self._snapshot = tuple(self.values)
+        return self._snapshot
 
 
 class SortedGroups(dict[Any, SortedValues[V]]):
@@ -115,7 +125,7 @@ class SortedGroups(dict[Any, SortedValues[V]]):
     def remove(self, group: Any, key: Any) -> None:
         """Remove a key that is present in a group."""
         self[group].remove(key)
-        if not self[group]:
+        if not self[group].keys:
             del self[group]
 
 

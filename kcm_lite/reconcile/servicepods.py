@@ -5,6 +5,7 @@ See: upstream ``k8s.io/endpointslice/util``.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable
 from datetime import datetime
 from functools import lru_cache
@@ -13,7 +14,7 @@ from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.memo import MOST_KNOWN
-from kcm_lite.api.meta import object_key, split_key
+from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
@@ -121,6 +122,21 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
     return None
 
 
+def _per_template(resolve: Callable[[Pod], V]) -> Callable[[Pod], V]:
+    """Cache a function of a pod's containers, which the pods of one template have in common."""
+    recent: deque[tuple[object, V]] = deque(maxlen=2)  # a rollout alternates between two templates
+
+    def cached(pod: Pod) -> V:
+        containers = pod.spec.containers, pod.spec.init_containers
+        for known, result in recent:
+            if known == containers:
+                return result
+        recent.appendleft((containers, resolve(pod)))
+        return recent[0][1]
+
+    return cached
+
+
 # ---- Services that select a pod
 
 
@@ -199,9 +215,15 @@ class TriggerTimes:
         changed = self._feeds[key][1].read()
         if changed is None:
             return self.of(service, pods_of(service, pods))
-        seen, names = self._seen[key], (split_key(pod_key)[1] for pod_key in changed)
-        before = {name: seen.pop(name) for name in names if name in seen}
-        now = _transition_times(p for p in map(pods.get, changed) if p and selects(service, p))
+        seen, before, selected = self._seen[key], {}, []
+        for pod_key in changed:
+            if (name := pod_key[len(namespace) + 1 :]) in seen:
+                before[name] = seen.pop(name)
+            if (pod := pods.items.get(pod_key)) is not None and selects(service, pod):
+                selected.append(pod)
+        if not selected:
+            return None
+        now = _transition_times(selected)
         seen.update(now)
         return _earliest_change(before, now)
 

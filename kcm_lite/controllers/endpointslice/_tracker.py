@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from operator import attrgetter
+from functools import cache, partial
 from typing import NamedTuple
 
 from kcm_lite.api.core import Node, Pod
@@ -12,17 +12,25 @@ from kcm_lite.api.frozen import frozen
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
-from kcm_lite.controllers.endpointslice.content import Ports, endpoint_of, has_labels_of, ports_of
+from kcm_lite.controllers.endpointslice.content import (
+    Ports,
+    endpoint_of,
+    has_labels_of,
+    new_slice,
+    ports_of,
+)
 from kcm_lite.controllers.endpointslice.packing import (
     Identity,
     Plan,
     Wanted,
     _is_owned,
+    _place,
+    _with_endpoints,
     identity,
-    plan_writes,
+    reuse,
 )
 from kcm_lite.reconcile._incremental import Projection
-from kcm_lite.reconcile.servicepods import can_be_reached, selects
+from kcm_lite.reconcile.servicepods import _per_template, can_be_reached, selects
 
 
 class _Backend(NamedTuple):
@@ -40,7 +48,6 @@ class _Contents(NamedTuple):
     source: EndpointSlice
     ports: Ports | None
     members: frozenset[Endpoint]
-    by_key: Wanted
 
 
 class SliceTracker:
@@ -54,63 +61,58 @@ class SliceTracker:
         self._backends = Projection(feed, self._backend)
         self._node_feed = Feed(nodes, NAMESPACE_INDEX, "")
         self._node_labels: dict[str, object] = {}  # of the nodes that endpoints were built from
+        self._ports_of = _per_template(partial(ports_of, service))
+        self._blank = cache(partial(new_slice, service, family=family))
         self._ports = Counter[Ports | None]()
         self._desired: dict[Identity, _Backend] = {}
         self._slices: dict[str, _Contents] = {}
-        self._slice_of: dict[Identity, str] = {}
+        self._listed: dict[Identity, tuple[str, Endpoint]] = {}  # with the name of its slice
         self._differing: set[Identity] = set()  # may also contain some that no longer differ
 
     def plan(self, slices: Sequence[EndpointSlice], most: int) -> Plan | None:
         """Return the result of `plan_writes`, or None if it needs all pods and slices.
 
-        That is the case if ports or labels differ, a node is unknown, or an endpoint is duplicated.
+        That is the case if there are no endpoints, ports or labels differ, a node is unknown, or an
+        endpoint is duplicated.
         """
         self._read_pods()
         if not self._read_slices(slices):
-            self._slices, self._slice_of = {}, {}
+            self._slices, self._listed = {}, {}
             self._differing.update(self._desired)
             return None
-        self._differing = {key for key in self._differing if self._differs(key)}
-        ports = next(iter(self._ports), None)
-        if ports is None or len(self._ports) > 1:
+        ports = next(iter(self._ports)) if self._desired and len(self._ports) == 1 else None
+        if ports is None or any(contents.ports != ports for contents in self._slices.values()):
             return None
-        if any(contents.ports != ports for contents in self._slices.values()):
-            return None
-        if slices and not self._differing:
-            return Plan()
-        names = self._affected(slices, most)
-        wanted: Wanted = {}
-        for name in names:
-            wanted |= self._slices[name].by_key
-        for key in self._differing:
-            wanted.pop(key, None)
-        changed = [self._desired[key] for key in self._differing if key in self._desired]
-        wanted.update((b.key, b.endpoint) for b in sorted(changed, key=attrgetter("rank")))
-        affected = [found for found in slices if found.metadata.name in names]
-        return plan_writes(self.service, affected, {ports: wanted}, self._family, most)
+        plan, (kept, new) = Plan(), self._compare()
+        unchanged, changed = [], []
+        for found in slices if kept or new else ():
+            endpoints = kept.get(found.metadata.name)
+            if endpoints is None:
+                unchanged.append(found)
+            elif endpoints:
+                changed.append(_with_endpoints(found, endpoints, self.service))
+            else:
+                plan.delete.append(found)
+        _place(plan, self.service, unchanged, changed, new, self._blank(ports), most)
+        reuse(plan)
+        return plan
 
-    def _affected(self, slices: Sequence[EndpointSlice], most: int) -> set[str]:
-        """Return the names of the slices that are out of date or could receive new endpoints."""
-        listed = [self._slice_of[key] for key in self._differing if key in self._slice_of]
-        names, new = set(listed), len(self._differing) - len(listed)
-        emptied = len(listed) == sum(len(self._slices[name].members) for name in names)
-        if not (new or emptied):
-            return names
-        others = [found for found in slices if found.metadata.name not in names]
-        if emptied and others:  # without any of them, the Service would seem to need a placeholder
-            names.add(others[0].metadata.name)
-        roomy = [found for found in others if len(found.endpoints) < most] if new else []
-        for found in sorted(roomy, key=lambda found: -len(found.endpoints)):
-            names.add(found.metadata.name)
-            if len(found.endpoints) + new <= most:
-                break  # fuller slices are preferred, so no later one can be chosen
-        return names
-
-    def _differs(self, key: Identity) -> bool:
-        backend, name = self._desired.get(key), self._slice_of.get(key)
-        if backend is None or name is None:
-            return backend is not None or name is not None
-        return backend.endpoint != self._slices[name].by_key[key]
+    def _compare(self) -> tuple[dict[str, list[Endpoint]], Wanted]:
+        """Return the endpoints that each outdated slice keeps, and those that are in no slice."""
+        kept: dict[str, list[Endpoint]] = {}
+        new: list[_Backend] = []
+        for key in [*self._differing]:
+            backend, (name, listed) = self._desired.get(key), self._listed.get(key, ("", None))
+            if listed == (backend and backend.endpoint):
+                self._differing.remove(key)
+            elif listed is not None:
+                if name not in kept:
+                    kept[name] = [*self._slices[name].source.endpoints]
+                at = kept[name].index(listed)
+                kept[name][at : at + 1] = [backend.endpoint] if backend else []
+            elif backend is not None:
+                new.append(backend)
+        return kept, {backend.key: backend.endpoint for backend in sorted(new)}
 
     def _backend(self, pod: Pod, rank: int) -> _Backend | None:
         service, node_name = self.service, pod.spec.node_name
@@ -119,7 +121,7 @@ class SliceTracker:
         node = self._nodes.get(node_name)
         self._node_labels[node_name] = node and node.metadata.labels
         endpoint = frozen(endpoint_of(pod, node, service, self._family))
-        ports = None if node is None else ports_of(service, pod)
+        ports = None if node is None else self._ports_of(pod)
         return _Backend(rank, ports, identity(endpoint), endpoint)
 
     def _relabelled(self, names: Iterable[str] | None) -> bool:
@@ -150,6 +152,7 @@ class SliceTracker:
     def _read_slices(self, slices: Sequence[EndpointSlice]) -> bool:
         """Record the endpoints that the slices gained and lost. Return False for a duplicate."""
         before, self._slices = self._slices, {}
+        lost: list[Endpoint] = []
         gained: list[tuple[str, Endpoint]] = []
         for found in slices:
             name = found.metadata.name
@@ -163,23 +166,21 @@ class SliceTracker:
                 members = frozenset(map(frozen, found.endpoints))
             if len(members) < len(found.endpoints):
                 return False
-            had, by_key = (frozenset(), {}) if old is None else (old.members, old.by_key)
-            self._unlist(map(identity, had - members), by_key)
+            had = frozenset() if old is None else old.members
+            lost += had - members
             gained += [(name, endpoint) for endpoint in members - had]
             usual = _is_owned(found, self.service) and has_labels_of(found, self.service)
-            ports = found.ports if usual and members else None
-            self._slices[name] = _Contents(found, ports, members, by_key)
+            self._slices[name] = _Contents(
+                found, found.ports if usual and members else None, members
+            )
         for old in before.values():
-            self._unlist([*old.by_key], old.by_key)
+            lost += old.members
+        for key in map(identity, lost):
+            del self._listed[key]
+            self._differing.add(key)
         for name, endpoint in gained:
-            key = identity(endpoint)
-            if key in self._slice_of:
+            if (key := identity(endpoint)) in self._listed:
                 return False
-            self._slice_of[key], self._slices[name].by_key[key] = name, endpoint
+            self._listed[key] = name, endpoint
             self._differing.add(key)
         return True
-
-    def _unlist(self, keys: Iterable[Identity], by_key: Wanted) -> None:
-        for key in keys:
-            del by_key[key], self._slice_of[key]
-            self._differing.add(key)

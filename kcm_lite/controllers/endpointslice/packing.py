@@ -87,6 +87,19 @@ def pack(
             changed.append(_with_endpoints(old, kept, service))
         else:
             unchanged.append(old)
+    _place(plan, service, unchanged, changed, wanted, blank, most)
+
+
+def _place(
+    plan: Plan,
+    service: Service,
+    unchanged: list[EndpointSlice],
+    changed: list[EndpointSlice],
+    wanted: Wanted,
+    blank: EndpointSlice,
+    most: int,
+) -> None:
+    """Place the endpoints that are not in a slice yet, and add all updates to the plan."""
     # 2. Fill the slices that must be written anyway, starting with the fullest.
     changed.sort(key=lambda s: -len(s.endpoints))
     for i, old in enumerate(changed):
