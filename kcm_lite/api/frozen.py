@@ -17,9 +17,10 @@ from types import UnionType
 from typing import Any, NoReturn, TypeVar, Union
 
 import msgspec
-from msgspec.structs import astuple, force_setattr, replace
+from msgspec.structs import force_setattr, replace
 
 from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.services import Endpoints, EndpointSubset
 
 S = TypeVar("S", bound=msgspec.Struct)
 
@@ -91,12 +92,13 @@ def frozen(struct: S, before: S | None = None) -> S:
     Args:
         before: A frozen struct of the same type. Parts shared with it are skipped.
     """
-    try:
-        hash(struct)  # succeeds only if there is no mutable dict or list at any depth
-    except TypeError:
-        pass
-    else:
-        return struct
+    if type(struct) is not Endpoints:  # hashing one would visit up to 1,000 addresses
+        try:
+            hash(struct)  # succeeds only if there is no mutable dict or list at any depth
+        except TypeError:
+            pass
+        else:
+            return struct
     changes: dict[str, Any] = {}
     values_of, steps = _plans.get(type(struct)) or _plan(type(struct))
     known = _NOTHING if before is None else values_of(before)
@@ -126,10 +128,10 @@ def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
     return found[1]  # type: ignore[return-value]
 
 
-def _long_parts(value: Any, empty: FrozenDict, old: Any) -> Any:
-    """Freeze a tuple of structs that hold long tuples of scalar structs, without visiting those."""
+def _subsets(value: Any, empty: FrozenDict, old: Any) -> Any:
+    """Freeze the subsets of an Endpoints object. Its addresses and ports contain only scalars."""
     if type(value) is tuple and all(
-        type(field) in (tuple, str) for part in value for field in astuple(part)
+        type(s.addresses) is type(s.not_ready_addresses) is type(s.ports) is tuple for s in value
     ):
         return value
     return _value(value, empty)
@@ -183,8 +185,8 @@ def _plan(cls: type[msgspec.Struct]) -> Plan:
         freeze: Freeze = _value
         if isinstance(field.type, type) and issubclass(field.type, msgspec.Struct):
             freeze = _shared_part if getattr(field.type, "SHARED", False) else _part
-        elif any(getattr(item, "_LONG", False) for item in typing.get_args(field.type)):
-            freeze = _long_parts
+        elif field.type == tuple[EndpointSubset, ...]:
+            freeze = _subsets
         plan.append((field.name, freeze, empty))
     names = [name for name, _, _ in plan]
     if len(names) > 1:

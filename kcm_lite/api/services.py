@@ -158,8 +158,6 @@ class SubsetPort(Struct, frozen=True, kw_only=True, cache_hash=True):
 class EndpointSubset(Struct, frozen=True, kw_only=True):
     """Addresses that have the same ports."""
 
-    _LONG: ClassVar[bool] = True  # tells `frozen` not to visit every address on every write
-
     addresses: tuple[EndpointAddress, ...] = ()
     not_ready_addresses: tuple[EndpointAddress, ...] = ()
     ports: tuple[SubsetPort, ...] = ()

@@ -41,6 +41,7 @@ from kcm_lite.reconcile.servicepods import (
     PerPod,
     TriggerTimes,
     _per_template,
+    _stamped,
     addresses_of,
     annotated,
     can_be_reached,
@@ -267,7 +268,7 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
     subsets = truncated(whole)
     if subsets is not whole:
         annotations[OVER_CAPACITY] = "truncated"
-    meta = replace(meta, labels=labels_of(service), annotations=annotations)
+    meta = _stamped(meta, labels_of(service), annotations)
     await write(ec, service, old, Endpoints(metadata=meta, subsets=subsets))
 
 

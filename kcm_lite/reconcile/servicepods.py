@@ -6,17 +6,18 @@ See: upstream ``k8s.io/endpointslice/util``.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
+from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import MOST_KNOWN
-from kcm_lite.api.meta import object_key
+from kcm_lite.api.meta import ObjectMeta, object_key, replace
 from kcm_lite.api.services import Service, ServicePort
-from kcm_lite.client._feed import Feed
+from kcm_lite.client._feed import Feed, group_of
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.reconcile._incremental import should_track_namespace
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
@@ -143,8 +144,11 @@ def _per_template(resolve: Callable[[Pod], V]) -> Callable[[Pod], V]:
 def services_of(pod: Pod, services: Indexer[Service]) -> dict[str, None]:
     """Return the keys of the Services that select a pod."""
     namespace = pod.metadata.namespace
-    found = services.by_index(NAMESPACE_INDEX, namespace)
-    return {f"{namespace}/{s.metadata.name}": None for s in found if selects(s, pod)}
+    found: dict[str, None] = {}
+    for key, service in group_of(services, NAMESPACE_INDEX, namespace).items():
+        if selects(service, pod):
+            found[key] = None
+    return found
 
 
 def services_to_update(
@@ -162,7 +166,8 @@ def services_to_update(
         pod = new if new is not None else old
         return () if pod is None else services_of(pod, services)
     changed = _reached_otherwise(old, new)
-    if old.metadata.labels == new.metadata.labels and _host(old) == _host(new):
+    same_host = old.spec is new.spec or _host(old) == _host(new)
+    if same_host and old.metadata.labels == new.metadata.labels:
         return services_of(new, services) if changed else ()
     before, now = services_of(old, services), services_of(new, services)
     if changed:
@@ -254,6 +259,26 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
     if changed is not None:
         out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
     return out
+
+
+def _stamped(
+    meta: ObjectMeta, labels: Mapping[str, str], annotations: dict[str, str]
+) -> ObjectMeta:
+    """Return ``meta`` with these labels and annotations, in maps that consecutive writes share.
+
+    The API server does not have to validate or copy a frozen map that it has seen before.
+    """
+    shared = _shared_maps(tuple(labels.items()), tuple(annotations.items()))
+    if shared.labels is meta.labels and shared.annotations is meta.annotations:
+        return meta
+    return replace(meta, labels=shared.labels, annotations=shared.annotations)
+
+
+@lru_cache(maxsize=1024)
+def _shared_maps(
+    labels: tuple[tuple[str, str], ...], annotations: tuple[tuple[str, str], ...]
+) -> ObjectMeta:
+    return frozen(ObjectMeta(labels=dict(labels), annotations=dict(annotations)))
 
 
 # ---- retries

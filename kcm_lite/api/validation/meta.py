@@ -233,9 +233,10 @@ def validate_generic_meta_update(new: ObjectMeta, old: ObjectMeta) -> Causes:
         causes.append(invalid("metadata.generation", new.generation, detail))
     for name, path in _IMMUTABLE:
         causes += immutable(getattr(new, name), getattr(old, name), path)
-    causes += validate_labels(new.labels, "metadata.labels")
-    causes += validate_annotations(new.annotations, "metadata.annotations")
-    causes += validate_owner_references(new.owner_references, "metadata.ownerReferences")
+    if _validate_shared(new):  # usually cached, and includes these checks
+        causes += validate_labels(new.labels, "metadata.labels")
+        causes += validate_annotations(new.annotations, "metadata.annotations")
+        causes += validate_owner_references(new.owner_references, "metadata.ownerReferences")
     return causes
 
 

@@ -23,16 +23,22 @@ from kcm_lite.controllers.endpointslice.types import (
     AGENT,
     GOING,
     MANAGER,
+    SERVICE_NAME,
     EndpointSliceController,
     Entry,
     Written,
     is_ours,
-    service_key,
 )
 from kcm_lite.reconcile._decisions import Traced, record_decision
 from kcm_lite.reconcile._incremental import should_track_namespace
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
+from kcm_lite.reconcile.servicepods import (
+    _stamped,
+    annotated,
+    can_be_reached,
+    has_endpoints,
+    pods_of,
+)
 
 
 async def sync_service(ec: EndpointSliceController, key: str) -> None:
@@ -109,10 +115,11 @@ def slices_of(ec: EndpointSliceController, service: Service) -> list[EndpointSli
 
 def slices_kept(slices: Cache[EndpointSlice], key: str, manager: str) -> list[EndpointSlice]:
     """Return a Service's slices that are managed by ``manager`` and are not being deleted."""
+    namespace, name = split_key(key)
     return [
         found
-        for found in slices.indexer.by_index(NAMESPACE_INDEX, split_key(key)[0])
-        if service_key(found) == key
+        for found in slices.indexer.by_index(NAMESPACE_INDEX, namespace)
+        if found.metadata.labels.get(SERVICE_NAME, "") == name
         and is_ours(found, manager)
         and found.metadata.deletion_timestamp is None
     ]
@@ -195,8 +202,9 @@ async def execute_plan(client: Client, written: Written, plan: Plan, *, create: 
 
 
 def _since(found: EndpointSlice, changed: datetime | None) -> EndpointSlice:
-    annotations = annotated(dict(found.metadata.annotations), changed)
-    return replace(found, metadata=replace(found.metadata, annotations=annotations))
+    meta = found.metadata
+    annotations = annotated(dict(meta.annotations), changed)
+    return replace(found, metadata=_stamped(meta, meta.labels, annotations))
 
 
 def _record_plan(source: Traced, agent: str, key: str, plan: Plan) -> None:
