@@ -12,6 +12,8 @@ See book/performance.md for results.
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
+from statistics import fmean
 from typing import Any, NamedTuple
 
 from runs import apart, costs, finish
@@ -109,6 +111,11 @@ def rolled(rollout: Rollout) -> dict[str, Any]:
     return {"rollout": str(rollout), "pods": rollout.pods, **costs(lambda: run(rollout))}
 
 
+def averaged(runs: Sequence[dict[str, Any]]) -> dict[str, Any]:
+    """Return a result with the mean CPU time. The minimum would favor the shorter of two runs."""
+    return {**runs[0], "cpu": fmean(run["cpu"] for run in runs)}
+
+
 def main() -> int:
     """Measure and print the table."""
     options = argparse.ArgumentParser(description=__doc__.splitlines()[0])
@@ -122,7 +129,7 @@ def main() -> int:
     for rollout, baseline, target in LARGE if args.large else USUAL:
         # Alternate the two runs, so that a change in the machine's speed affects both.
         pairs = [(apart(rolled, rollout), apart(rolled, baseline)) for _ in range(args.repeat)]
-        run, base = (min(side, key=lambda run: run["cpu"]) for side in zip(*pairs, strict=True))
+        run, base = (averaged(side) for side in zip(*pairs, strict=True))
         run["ratio"] = ratio = run["cpu"] / base["cpu"]
         missed |= target is not None and ratio > target
         runs += [run, base]

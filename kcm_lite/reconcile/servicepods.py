@@ -14,7 +14,7 @@ from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.frozen import frozen
-from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.memo import MOST_KNOWN, by_identity
 from kcm_lite.api.meta import ObjectMeta, object_key, replace
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client._feed import Feed, group_of
@@ -257,8 +257,13 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
     """Return the annotations with the trigger time set, or removed if it is unknown."""
     out = {k: v for k, v in annotations.items() if k != TRIGGER_TIME}
     if changed is not None:
-        out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
+        out[TRIGGER_TIME] = _format_time(changed)
     return out
+
+
+@by_identity  # many pods change within the same second
+def _format_time(when: datetime) -> str:
+    return when.isoformat().replace("+00:00", "Z")
 
 
 def _stamped(

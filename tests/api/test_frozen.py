@@ -17,6 +17,7 @@ from kcm_lite.api.core import ConfigMap, Container, Node, NodeStatus, Pod, PodSp
 from kcm_lite.api.frozen import FrozenDict, FrozenList, frozen
 from kcm_lite.api.meta import LabelSelector, Object, ObjectMeta, replace
 from kcm_lite.api.serial import decode, encode
+from kcm_lite.api.services import EndpointAddress, Endpoints, EndpointSubset
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 
@@ -206,3 +207,10 @@ def test_parts_that_were_left_out_are_shared_and_frozen(server: APIServer) -> No
     with pytest.raises(TypeError, match=r"ObjectMeta\.labels"):
         Pod().metadata.labels["a"] = "b"  # type: ignore[index]
     assert Pod().metadata.labels == {}
+
+
+def test_lists_in_endpoints_are_frozen():
+    subset = EndpointSubset(addresses=[EndpointAddress(ip="10.0.0.1")])
+    (stored,) = frozen(Endpoints(subsets=(subset,))).subsets
+    with pytest.raises(TypeError, match="cannot be changed in place"):
+        stored.addresses.clear()

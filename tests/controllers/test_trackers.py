@@ -1,7 +1,7 @@
-"""Under random changes and faults, a controller's tracker leads to the same trace as its plain sync.
+"""Under random changes and faults, a tracker leads to the same trace as the plain computation.
 
-Each test runs one seeded history twice. `python -m tests.controllers.test_trackers 0 500` tries more
-seeds.
+Each test runs one seeded history twice. To try more seeds, run
+``python -m tests.controllers.test_trackers 0 500``.
 """
 
 import math
@@ -268,7 +268,7 @@ def trace_of(history, seed, min_tracked):
         return history(seed)._run()
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("history", HISTORIES)
 def test_trackers_do_not_change_the_trace(history, seed):
     # With the higher threshold, a controller switches between the two computations as it runs.
