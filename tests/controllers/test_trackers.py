@@ -279,6 +279,35 @@ def test_trackers_do_not_change_the_trace(history, seed):
         assert with_tracker == without or repr(with_tracker) == repr(without)
 
 
+def surge_past_a_tainted_node(cluster):
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    cluster.apply(workload("DaemonSet", updateStrategy=strategy))
+    cluster.run_for(20)
+    cluster.patch("node/node-2", {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}})
+    cluster.set_image("daemonset/web", {"web": "web:2"})
+
+
+def set_the_clock_back(cluster):
+    cluster.apply(workload("StatefulSet", replicas=3, minReadySeconds=5))
+    cluster.run_for(40)
+    cluster.inject(faults.ClockSkew(at=cluster.now, ahead=-30, lasts=15))
+    cluster.run_for(1)
+    cluster.patch("pod/web-0", {"metadata": {"labels": {"tier": "web"}}})
+
+
+@pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back])
+def test_trackers_do_not_change_the_trace_of_a_rare_case(case):
+    traces = []
+    for min_tracked in 0, math.inf:
+        with mock.patch.object(_incremental, "MIN_TRACKED", min_tracked):
+            cluster = Cluster(nodes=6)
+            case(cluster)
+            cluster.run_for(100)
+            traces.append([*map(repr, cluster.trace.records)])
+            cluster.close()
+    assert traces[0] == traces[1]
+
+
 @pytest.mark.parametrize(
     ("kind", "plain"),
     [
