@@ -20,6 +20,7 @@ import msgspec
 from msgspec.structs import force_setattr, replace
 
 from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.services import Endpoints, EndpointSubset
 
 S = TypeVar("S", bound=msgspec.Struct)
 
@@ -91,12 +92,13 @@ def frozen(struct: S, before: S | None = None) -> S:
     Args:
         before: A frozen struct of the same type. Parts shared with it are skipped.
     """
-    try:
-        hash(struct)  # succeeds only if there is no mutable dict or list at any depth
-    except TypeError:
-        pass
-    else:
-        return struct
+    if type(struct) is not Endpoints:  # hashing one would visit up to 1,000 addresses
+        try:
+            hash(struct)  # succeeds only if there is no mutable dict or list at any depth
+        except TypeError:
+            pass
+        else:
+            return struct
     changes: dict[str, Any] = {}
     values_of, steps = _plans.get(type(struct)) or _plan(type(struct))
     known = _NOTHING if before is None else values_of(before)
@@ -124,6 +126,15 @@ def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
         new = _part(struct, empty, old)
         found = _known[id(struct)] = struct, new
     return found[1]  # type: ignore[return-value]
+
+
+def _subsets(value: Any, empty: FrozenDict, old: Any) -> Any:
+    """Freeze the subsets of an Endpoints object. Its addresses and ports contain only scalars."""
+    if type(value) is tuple and all(
+        type(s.addresses) is type(s.not_ready_addresses) is type(s.ports) is tuple for s in value
+    ):
+        return value
+    return _value(value, empty)
 
 
 def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
@@ -174,6 +185,8 @@ def _plan(cls: type[msgspec.Struct]) -> Plan:
         freeze: Freeze = _value
         if isinstance(field.type, type) and issubclass(field.type, msgspec.Struct):
             freeze = _shared_part if getattr(field.type, "SHARED", False) else _part
+        elif field.type == tuple[EndpointSubset, ...]:
+            freeze = _subsets
         plan.append((field.name, freeze, empty))
     names = [name for name, _, _ in plan]
     if len(names) > 1:

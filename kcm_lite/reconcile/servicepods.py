@@ -5,15 +5,21 @@ See: upstream ``k8s.io/endpointslice/util``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections import deque
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import object_key
+from kcm_lite.api.frozen import frozen
+from kcm_lite.api.memo import MOST_KNOWN, by_identity
+from kcm_lite.api.meta import ObjectMeta, object_key, replace
 from kcm_lite.api.services import Service, ServicePort
+from kcm_lite.client._feed import Feed, group_of
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.reconcile._incremental import should_track_namespace
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
 
 V = TypeVar("V")
@@ -94,8 +100,15 @@ def has_hostname(pod: Pod, service: Service) -> bool:
 
 def addresses_of(pod: Pod, family: str) -> list[str]:
     """Return a pod's IP addresses in the given family, ``IPv4`` or ``IPv6``."""
-    found = [ip_address(ip.ip) for ip in pod.status.pod_ips]
-    return [str(ip) for ip in found if f"IPv{ip.version}" == family]
+    found = [_parse_address(ip.ip) for ip in pod.status.pod_ips]
+    return [address for own_family, address in found if own_family == family]
+
+
+@lru_cache(maxsize=MOST_KNOWN)  # both controllers parse it after every change to the pod
+def _parse_address(text: str) -> tuple[str, str]:
+    """Return an IP address's family and canonical form."""
+    address = ip_address(text)
+    return f"IPv{address.version}", str(address)
 
 
 def find_port(pod: Pod, port: ServicePort) -> int | None:
@@ -110,14 +123,32 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
     return None
 
 
+def _per_template(resolve: Callable[[Pod], V]) -> Callable[[Pod], V]:
+    """Cache a function of a pod's containers, which the pods of one template have in common."""
+    recent: deque[tuple[object, V]] = deque(maxlen=2)  # a rollout alternates between two templates
+
+    def cached(pod: Pod) -> V:
+        containers = pod.spec.containers, pod.spec.init_containers
+        for known, result in recent:
+            if known == containers:
+                return result
+        recent.appendleft((containers, resolve(pod)))
+        return recent[0][1]
+
+    return cached
+
+
 # ---- Services that select a pod
 
 
 def services_of(pod: Pod, services: Indexer[Service]) -> dict[str, None]:
     """Return the keys of the Services that select a pod."""
     namespace = pod.metadata.namespace
-    found = services.by_index(NAMESPACE_INDEX, namespace)
-    return {f"{namespace}/{s.metadata.name}": None for s in found if selects(s, pod)}
+    found: dict[str, None] = {}
+    for key, service in group_of(services, NAMESPACE_INDEX, namespace).items():
+        if selects(service, pod):
+            found[key] = None
+    return found
 
 
 def services_to_update(
@@ -135,7 +166,8 @@ def services_to_update(
         pod = new if new is not None else old
         return () if pod is None else services_of(pod, services)
     changed = _reached_otherwise(old, new)
-    if old.metadata.labels == new.metadata.labels and _host(old) == _host(new):
+    same_host = old.spec is new.spec or _host(old) == _host(new)
+    if same_host and old.metadata.labels == new.metadata.labels:
         return services_of(new, services) if changed else ()
     before, now = services_of(old, services), services_of(new, services)
     if changed:
@@ -165,6 +197,7 @@ class TriggerTimes:
 
     def __init__(self) -> None:
         self._seen: dict[str, dict[str, datetime]] = {}
+        self._feeds: dict[str, tuple[Service, Feed[Pod]]] = {}
 
     def of(self, service: Service, pods: Iterable[Pod]) -> datetime | None:
         """Return the time of the earliest newly observed change, or None if there is none.
@@ -172,29 +205,85 @@ class TriggerTimes:
         The changes considered are the Service's creation and each pod's last readiness transition.
         """
         meta = service.metadata
-        key, born = f"{meta.namespace}/{meta.name}", meta.creation_timestamp
-        now: dict[str, datetime] = {}
-        for pod in pods:
-            ready = pod_ready_condition(pod)
-            if ready is not None and ready.last_transition_time is not None:
-                now[pod.metadata.name] = ready.last_transition_time
+        key, now = f"{meta.namespace}/{meta.name}", _transition_times(pods)
         before, self._seen[key] = self._seen.get(key), now
-        if before is None:
-            return born
-        changed = [t for name, t in now.items() if name not in before or t > before[name]]
-        return min(changed, default=None)
+        return meta.creation_timestamp if before is None else _earliest_change(before, now)
+
+    def _of_cached(self, service: Service, pods: Indexer[Pod]) -> datetime | None:
+        """Return the result of `of` for the selected pods, examining only those that changed."""
+        key, namespace = object_key(service), service.metadata.namespace
+        if not should_track_namespace(pods, namespace):
+            self._feeds.pop(key, None)
+            return self.of(service, pods_of(service, pods))
+        if key not in self._feeds or self._feeds[key][0] is not service:
+            self._feeds[key] = service, Feed(pods, NAMESPACE_INDEX, namespace)
+        changed = self._feeds[key][1].read()
+        if changed is None:
+            return self.of(service, pods_of(service, pods))
+        seen, before, selected = self._seen[key], {}, []
+        for pod_key in changed:
+            if (name := pod_key[len(namespace) + 1 :]) in seen:
+                before[name] = seen.pop(name)
+            if (pod := pods.items.get(pod_key)) is not None and selects(service, pod):
+                selected.append(pod)
+        if not selected:
+            return None
+        now = _transition_times(selected)
+        seen.update(now)
+        return _earliest_change(before, now)
 
     def forget(self, key: str) -> None:
         """Stop tracking a deleted Service."""
         self._seen.pop(key, None)
+        self._feeds.pop(key, None)
+
+
+def _transition_times(pods: Iterable[Pod]) -> dict[str, datetime]:
+    """Return the time of each pod's last readiness transition, by name."""
+    times = {}
+    for pod in pods:
+        ready = pod_ready_condition(pod)
+        if ready is not None and ready.last_transition_time is not None:
+            times[pod.metadata.name] = ready.last_transition_time
+    return times
+
+
+def _earliest_change(before: dict[str, datetime], now: dict[str, datetime]) -> datetime | None:
+    changed = [t for name, t in now.items() if name not in before or t > before[name]]
+    return min(changed, default=None)
 
 
 def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str, str]:
     """Return the annotations with the trigger time set, or removed if it is unknown."""
     out = {k: v for k, v in annotations.items() if k != TRIGGER_TIME}
     if changed is not None:
-        out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
+        out[TRIGGER_TIME] = _format_time(changed)
     return out
+
+
+@by_identity  # many pods change within the same second
+def _format_time(when: datetime) -> str:
+    return when.isoformat().replace("+00:00", "Z")
+
+
+def _stamped(
+    meta: ObjectMeta, labels: Mapping[str, str], annotations: dict[str, str]
+) -> ObjectMeta:
+    """Return ``meta`` with these labels and annotations, in maps that consecutive writes share.
+
+    The API server does not have to validate or copy a frozen map that it has seen before.
+    """
+    shared = _shared_maps(tuple(labels.items()), tuple(annotations.items()))
+    if shared.labels is meta.labels and shared.annotations is meta.annotations:
+        return meta
+    return replace(meta, labels=shared.labels, annotations=shared.annotations)
+
+
+@lru_cache(maxsize=1024)
+def _shared_maps(
+    labels: tuple[tuple[str, str], ...], annotations: tuple[tuple[str, str], ...]
+) -> ObjectMeta:
+    return frozen(ObjectMeta(labels=dict(labels), annotations=dict(annotations)))
 
 
 # ---- retries
