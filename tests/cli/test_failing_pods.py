@@ -70,6 +70,18 @@ def test_a_failing_liveness_probe_restarts_every_pod():
     assert "has a readiness probe" in simulate([probed], "--do", action.format("readiness")).out
 
 
+def test_pods_that_have_recovered_are_not_in_a_crash_loop():
+    probed = container(deployment(), livenessProbe={"tcpSocket": {"port": 80}})
+    report = simulate([probed], "--do", "failProbe, probe: liveness, for: 5m, pick: all")
+    assert report.verdict(WEB)["restarts"] > 9
+    assert report.verdict(WEB)["crashLoop"] == []
+
+
+def test_the_time_limit_allows_for_a_long_command():
+    report = simulate([container(job(), command=["sleep", "2h"])])
+    assert report.verdict("Job/batch")["state"] == "Complete"
+
+
 def test_a_pod_waits_for_an_object_that_a_later_action_creates():
     scenario = {
         "id": "late",

@@ -72,7 +72,9 @@ class FinalState:
     @cached_property
     def restarts(self) -> dict[str, Restarts]:
         """The container restarts, indexed by the workload's UID."""
-        return restarts_by_workload(self.cluster.trace, self.cluster.now)
+        runtimes = self.cluster.kubelets._runtimes()
+        recovered = {runtime.pod.metadata.uid for runtime in runtimes if runtime.recovered}
+        return restarts_by_workload(self.cluster.trace, self.cluster.now, recovered)
 
     @cached_property
     def refused(self) -> dict[str, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass, field
 
 from kcm_lite.api._cells import pod_status
@@ -68,8 +69,16 @@ class Restarts:
         return f"{times} in {where}" + (f"; last termination: {self.last}" if self.last else "")
 
 
-def restarts_by_workload(trace: Trace, end: float) -> dict[str, Restarts]:
-    """Return the restarts by the UID of the topmost controller, or of a pod that has none."""
+def restarts_by_workload(
+    trace: Trace, end: float, recovered: Container[str] = ()
+) -> dict[str, Restarts]:
+    """Return the restarts by the UID of the topmost controller, or of a pod that has none.
+
+    Args:
+        trace: The run.
+        end: Its duration.
+        recovered: The UIDs of the pods that are known to have stopped crashing.
+    """
     owners: dict[str, str] = {}
     counted: dict[str, tuple[int, float]] = {}  # by pod: its restarts, and the time of the last
     alive: dict[str, tuple[Pod, Restarts]] = {}
@@ -97,7 +106,7 @@ def restarts_by_workload(trace: Trace, end: float) -> dict[str, Restarts]:
             if w.new is None or not is_pod_active(obj):
                 del alive[uid]
     for uid, (pod, total) in alive.items():
-        recent = uid in counted and end - counted[uid][1] <= BACKOFF_RESET
+        recent = uid in counted and uid not in recovered and end - counted[uid][1] <= BACKOFF_RESET
         if any(_is_looping(status, recent) for status in statuses_of(pod)):
             total.looping.append(pod.metadata.name)
     return out

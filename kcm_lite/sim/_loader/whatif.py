@@ -29,7 +29,7 @@ from kcm_lite.sim.input.durations import LONGEST_SPAN, START
 from kcm_lite.sim.input.exported import Key, _key
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import Inert
-from kcm_lite.sim.nodes._containers import helpers
+from kcm_lite.sim.nodes._containers import command_result, helpers
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
 from kcm_lite.sim.scenario._newpods import ROLLING, pod_template
 from kcm_lite.sim.scenario._release import Release
@@ -258,8 +258,19 @@ def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
         elif isinstance(obj, Job):
             deadline, keep = obj.spec.active_deadline_seconds, obj.spec.ttl_seconds_after_finished
             waits.append((deadline or 0) + (keep or 0))
-    more = ROUNDS * sum(map(_upper_bound, spans)) + min(max(waits), DAY) + (questions.at or 0.0)
+    longest = sum(map(_upper_bound, spans)) + max(map(_command_seconds, objects), default=0.0)
+    more = ROUNDS * longest + min(max(waits), DAY) + (questions.at or 0.0)
     return min(TIME_LIMIT + more, LONGEST_SPAN) if more > TIME_LIMIT / 2 else TIME_LIMIT
+
+
+def _command_seconds(obj: Object | Inert) -> float:
+    """Return how long the trivial commands take that must end before a workload can finish."""
+    if isinstance(obj, Inert) or (template := pod_template(obj)) is None:
+        return 0.0
+    spec = template.spec
+    containers = (*spec.init_containers, *(spec.containers if isinstance(obj, BATCH) else ()))
+    results = filter(None, map(command_result, containers))
+    return sum(result.seconds for result in results if result.seconds <= DAY)
 
 
 def _upper_bound(span: Span | None) -> float:

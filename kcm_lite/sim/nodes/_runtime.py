@@ -207,6 +207,12 @@ class PodRuntime:
         """Whether a container is in a crash loop that has reached the maximum backoff."""
         return any(self._loops(run, run.failures) for run in self.runs)
 
+    @property
+    def recovered(self) -> bool:
+        """Whether every container is running or has completed, and none is going to fail."""
+        fine = (run.state.running or (run.done and not run.exit_code) for run in self.runs)
+        return all(fine) and not self.busy
+
     def retry_config(self) -> None:
         """Try again to start the containers that lack a ConfigMap or Secret."""
         for run in filter(_lacks_config, self.runs):
