@@ -625,6 +625,16 @@ action.failProbe:
     for: How long the probe fails, even if the container restarts.
   example: |
     actions:
+    - at: 2
+      do: patch
+      kind: Deployment
+      name: web
+      patch:
+        spec:
+          template:
+            spec:
+              containers:
+              - {name: web, livenessProbe: {httpGet: {port: 80}}}
     - at: 10
       do: failProbe
       pick: all

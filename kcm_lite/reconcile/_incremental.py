@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from kcm_lite._edits import EDITED_MODULES
+from kcm_lite import _edits
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.selectors import Selector
@@ -36,7 +36,7 @@ def should_track(size: int) -> bool:
 
     Trackers assume the shipped rules, so a reader's edit to a notebook cell disables them.
     """
-    return size >= MIN_TRACKED and not EDITED_MODULES
+    return size >= MIN_TRACKED and not _edits.EDITED_MODULES
 
 
 def should_track_namespace(pods: Indexer[Pod], namespace: str) -> bool:

@@ -472,7 +472,7 @@ def test_a_namespace_named_null_is_the_scenarios_own() -> None:
 def test_every_action_of_the_format_is_there() -> None:
     words = (
         "create apply patch scale setImage restart delete deleteOwned scaleOwned "
-        "deletePod evictPod relabelPod annotatePod setPodPhase setPodReady "
+        "deletePod evictPod relabelPod annotatePod setPodPhase setPodReady failProbe "
         "setNodeReady addNode removeNode taintNode labelNode cordonNode drain upgradeNodes "
         "pause resume undo status history restartManager"
     )
