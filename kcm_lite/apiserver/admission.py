@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import cast
+from typing import Any, cast
 
 from kcm_lite.api._kinds import plain
 from kcm_lite.api._quota import (
@@ -129,7 +129,8 @@ _PRIORITY_CLASS = cast(Resource, plain(*PRIORITY_CLASS)).type
 
 def _priority_classes(reg: Registry) -> Mapping[str, OpenObject]:
     """Return the stored PriorityClasses, by name."""
-    return cast("Mapping[str, OpenObject]", reg.store.tables[_PRIORITY_CLASS].objects)
+    classes: Mapping[str, Any] = reg.store.tables[_PRIORITY_CLASS].objects
+    return classes
 
 
 def _default_class(classes: Mapping[str, OpenObject]) -> str:
@@ -158,7 +159,7 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
         return obj if same else replace(obj, spec=_with_priority(spec, "", kept, policy))
     if expected is not None and spec.priority is not None:
         return obj  # a pod that was exported from a cluster has been admitted before
-    name = spec.extra.get("priorityClassName") or _default_class(classes)
+    name = spec.extra.get("priorityClassName") or (_default_class(classes) if classes else "")
     value, policy = SYSTEM_CLASSES.get(name, 0), "PreemptLowerPriority"
     if name in classes:
         value, policy = (
@@ -169,17 +170,20 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
         if expected is None or name in expected:
             raise forbidden(obj, f"no PriorityClass with name {name} was found")
         policy = spec.preemption_policy or policy  # the class is assumed to exist
-    for what, given, computed in (
-        ("integer value of priority", spec.priority, value),
-        ("string value of PreemptionPolicy", spec.preemption_policy, policy),
-    ):
-        if given is not None and given != computed:
-            raise forbidden(
-                obj,
-                f"the {what} ({given}) must not be provided in pod spec; priority admission "
-                f"controller computed {computed} from the given PriorityClass name",
-            )
+    if spec.priority not in (None, value):
+        raise _overridden(obj, "integer value of priority", spec.priority, value)
+    if spec.preemption_policy not in (None, policy):
+        raise _overridden(obj, "string value of PreemptionPolicy", spec.preemption_policy, policy)
     return replace(obj, spec=_with_priority(spec, name, value, policy))
+
+
+def _overridden(pod: Pod, what: str, given: object, computed: object) -> Forbidden:
+    """Return the error for a pod that contradicts its PriorityClass."""
+    return forbidden(
+        pod,
+        f"the {what} ({given}) must not be provided in pod spec; priority admission "
+        f"controller computed {computed} from the given PriorityClass name",
+    )
 
 
 def _single_default(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:

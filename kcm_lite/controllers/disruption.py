@@ -424,9 +424,11 @@ def _cached_scale(
 
 def _check_disruption_target(dc: DisruptionController, pod: Pod) -> None:
     """Schedule or cancel the cleanup of a pod's DisruptionTarget condition."""
-    if (mark := stale_condition(pod)) is not None:
-        _requeue_after(dc, dc.stale, object_key(pod), time_left(dc, mark))
-    elif dc.reminders:
+    for condition in pod.status.conditions:  # inlined, because this runs for every pod event
+        if condition.type == DISRUPTION_TARGET and (mark := stale_condition(pod)) is not None:
+            _requeue_after(dc, dc.stale, object_key(pod), time_left(dc, mark))
+            return
+    if dc.reminders:
         _cancel_requeue(dc, dc.stale, object_key(pod))
 
 

@@ -130,6 +130,7 @@ class Occupancy:
         self._domains: dict[Hashable, dict[str, str]] = {}
         self._buckets: dict[str, dict[str, Bucket]] = {}  # by label key and value
         self._unindexed: list[Tally] = []  # the tallies that are in no bucket
+        self._last_match: tuple[object, list[Tally]] | None = None  # consecutive pods are alike
         self._log: list[str] = []  # the node of each of the latest changes
         self._version = -1
 
@@ -138,7 +139,7 @@ class Occupancy:
         namespace = event.object
         assert isinstance(namespace, Namespace)
         self.namespaces[namespace.metadata.name] = namespace.metadata.labels
-        self._version = -1
+        self._version, self._last_match = -1, None
 
     def place(self, node: str) -> Usage:
         """Return the pods and resource usage of a node, which does not have to exist."""
@@ -232,13 +233,20 @@ class Occupancy:
             (place.ports.append if by > 0 else place.ports.remove)(port)
         if demands.neighbours:
             self._declare(node, pod, by)
+        meta = pod.metadata
+        likeness = meta.labels, meta.namespace, meta.deletion_timestamp
+        if self._last_match is None or self._last_match[0] != likeness:
+            self._last_match = likeness, self._tallies_of(pod)
+        for tally in self._last_match[1]:
+            tally.shift(node, by)
+
+    def _tallies_of(self, pod: Pod) -> list[Tally]:
+        """Return the tallies that count a pod."""
         tallies, labels = self._unindexed, pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels and (bucket := buckets.get(labels[key])) is not None:
                 tallies = tallies + bucket.tallies
-        for tally in tallies:
-            if tally.wants(pod):
-                tally.shift(node, by)
+        return [tally for tally in tallies if tally.wants(pod)]
 
     # ---- the log of changes
 
@@ -295,6 +303,7 @@ class Occupancy:
             return
         self._version = self.machines.version
         self.epoch += 1
+        self._last_match = None
         for cache in (self._tallies, self._domains, self._unindexed, self.repelled, self._weighted):
             cache.clear()
         for buckets in self._buckets.values():
@@ -314,14 +323,14 @@ class Occupancy:
 
         Args:
             key: Identifies the pod selector and the topology.
-            wants: Returns whether a pod matches.
+            wants: Returns whether a pod matches, by its labels, namespace and deletion timestamp.
             nodes: Returns the domain of each eligible node.
             selector: A selector that every matching pod satisfies.
         """
         found = self._tallies.get(key)
         if found is None:
             found = self._tallies[key] = Tally(wants, nodes())
-            bucket = self._bucket_for(selector)
+            bucket, self._last_match = self._bucket_for(selector), None
             (bucket.tallies if bucket else self._unindexed).append(found)
             for seen in bucket.pods if bucket else self._bound():
                 if wants(seen.pod):

@@ -99,8 +99,7 @@ def started_status(
     seen: PodState, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS
 ) -> PodStatus:
     """Return the status of a pod that has just started on a node with the given addresses."""
-    ip = _pod_ip(seen)
-    state = _running(now)
+    ip, state = _pod_ip(seen), _running(now)
     return replace(
         seen.pod.status,
         observed_generation=seen.pod.metadata.generation,

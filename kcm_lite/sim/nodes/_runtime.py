@@ -20,7 +20,6 @@ from kcm_lite.api.core import (
     ContainerStateRunning,
     ContainerStateTerminated,
     Pod,
-    PodSpec,
 )
 from kcm_lite.api.golang import format_duration
 from kcm_lite.api.meta import Condition
@@ -48,22 +47,6 @@ SYNC_DELAY = 1.0
 def backoff(failures: int) -> float:
     """Return the delay after a number of consecutive failures. It doubles up to five minutes."""
     return min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 8), MAX_BACKOFF) if failures > 0 else 0.0
-
-
-def needs_runtime(spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
-    """Return whether any container has to wait, takes time to initialize, or restarts."""
-    if behaviour.never_pull or probes.fatal_probe(spec, behaviour.ready_after):
-        return True
-    for container in spec.init_containers:
-        instant = None if is_sidecar(container) else Exit(after=0.0)
-        if init_exit_of(container, behaviour) != instant or probes.has_probes(container):
-            return True
-    for container in spec.containers:
-        end, policy = exit_of(container, behaviour), container.restart_policy or spec.restart_policy
-        restarts = end and (policy == "Always" or (policy == "OnFailure" and end.code))
-        if restarts and (version > 1 or not is_scripted(container, behaviour)):
-            return True
-    return False
 
 
 class Environment(NamedTuple):

@@ -37,11 +37,10 @@ from kcm_lite.eventloop import SECOND
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.nodes._binder import Binder
-from kcm_lite.sim.nodes._config import ConfigSources, references
+from kcm_lite.sim.nodes._config import ConfigSources
 from kcm_lite.sim.nodes._containers import (
     KILLED,
     ScheduledExit,
-    scheduled_exits,
     stop_of,
 )
 from kcm_lite.sim.nodes._podevents import PodEvents
@@ -54,8 +53,9 @@ from kcm_lite.sim.nodes._podstatus import (
     runtime_status,
     started_status,
 )
-from kcm_lite.sim.nodes._probes import probe_of, slowest_ready_time
-from kcm_lite.sim.nodes._runtime import SYNC_DELAY, Environment, PodRuntime, needs_runtime
+from kcm_lite.sim.nodes._probes import probe_of
+from kcm_lite.sim.nodes._runtime import SYNC_DELAY, Environment, PodRuntime
+from kcm_lite.sim.nodes._startplan import StartPlan, pod_ready_time
 from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
@@ -185,6 +185,7 @@ class Kubelets:
         self.events = PodEvents(server, clock, machines)
         self.hints: dict[str, None] = {}
         self._environment = Environment(clock, self.config, self.events._record, profile.version)
+        self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
         self._syncs: dict[str, tuple[float, bool]] = {}  # by uid, the last `next_step` planned
 
@@ -382,22 +383,23 @@ class Kubelets:
         behaviour, now, spec = seen.behaviour, self.clock.timestamp(), seen.pod.spec
         if seen.done:
             return
-        refs = references(spec)
-        if needs_runtime(spec, behaviour, self.profile.version) or (
-            refs and self.config.problem(seen.pod.metadata.namespace, refs)
+        plan = self._start_plan
+        if plan is None or not plan.is_for(spec, behaviour):
+            plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
+        if plan.needs_runtime or (
+            plan.references and self.config.problem(seen.pod.metadata.namespace, plan.references)
         ):
             seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
             self._sync(seen, due)
             return
         seen.started = seen.running_since = seen.ready_since = now
-        wait = _ready_delay(seen)
-        seen.ready = wait == 0
-        self._report(seen, started_status(seen, now, self._host_ips(seen)))
-        if 0 < wait < math.inf:
-            self._plan(due + wait, "ready", seen)
-        if endings := scheduled_exits(spec, behaviour, due):
-            seen.endings = endings
-            for ending in endings:
+        seen.ready = plan.ready_after == 0
+        self._report(seen, started_status(seen, now, self.host_ips.get(spec.node_name, HOST_IPS)))
+        if 0 < plan.ready_after < math.inf:
+            self._plan(due + plan.ready_after, "ready", seen)
+        if plan.exits:
+            seen.endings = [end._replace(due=due + end.due) for end in plan.exits]
+            for ending in seen.endings:
                 self._plan(ending.due, "exit", seen)
 
     def _host_ips(self, seen: PodState) -> tuple[PodIP, ...]:
@@ -472,7 +474,7 @@ class Kubelets:
             seen.restarts += 1
             seen.started = self.clock.timestamp()
             self._set_ready(seen, False)
-            if (wait := _ready_delay(seen)) < math.inf:
+            if (wait := pod_ready_time(seen.pod.spec, seen.behaviour)) < math.inf:
                 self._plan(due + wait, "ready", seen)
         self._plan(again.due, "exit", seen)
 
@@ -637,15 +639,6 @@ class Kubelets:
 @lru_cache(maxsize=64)  # hundreds of pods share a due time
 def _to_nanoseconds(seconds: float) -> float:
     return round(seconds * SECOND) / SECOND
-
-
-def _ready_delay(seen: PodState) -> float:
-    """Return the seconds until a pod that has just started is ready, which can be infinite."""
-    behaviour = seen.behaviour
-    if behaviour.never_ready:
-        return math.inf
-    containers = seen.pod.spec.containers
-    return slowest_ready_time(containers, behaviour.ready_after, behaviour.bare_ready_after)
 
 
 def _has_port_conflict(seen: PodState) -> bool:
