@@ -151,14 +151,12 @@ def _with_priority(spec: PodSpec, name: str, value: int | None, policy: str | No
 def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Copy the value and the preemption policy of a pod's PriorityClass into the pod."""
     assert isinstance(obj, Pod)
-    spec, classes, expected = obj.spec, _priority_classes(reg), reg._expected_classes
+    spec, classes = obj.spec, _priority_classes(reg)
     if isinstance(old, Pod):  # a manifest that replaces a pod lacks these fields
         kept = old.spec.priority if spec.priority is None else spec.priority
         policy = spec.preemption_policy or old.spec.preemption_policy
         same = (kept, policy) == (spec.priority, spec.preemption_policy)
         return obj if same else replace(obj, spec=_with_priority(spec, "", kept, policy))
-    if expected is not None and spec.priority is not None:
-        return obj  # a pod that was exported from a cluster has been admitted before
     name = spec.extra.get("priorityClassName") or (_default_class(classes) if classes else "")
     value, policy = SYSTEM_CLASSES.get(name, 0), "PreemptLowerPriority"
     if name in classes:
@@ -167,9 +165,7 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
             classes[name].extra["preemptionPolicy"],
         )
     elif name and name not in SYSTEM_CLASSES:
-        if expected is None or name in expected:
-            raise forbidden(obj, f"no PriorityClass with name {name} was found")
-        policy = spec.preemption_policy or policy  # the class is assumed to exist
+        raise forbidden(obj, f"no PriorityClass with name {name} was found")
     if spec.priority not in (None, value):
         raise _overridden(obj, "integer value of priority", spec.priority, value)
     if spec.preemption_policy not in (None, policy):
@@ -193,8 +189,6 @@ def _single_default(reg: Registry, request: Request, obj: Object, old: Object | 
     if obj.extra.get("globalDefault") and default and (old is None or default != name):
         why = f"PriorityClass {default} is already marked as default. Only one default can exist"
         raise forbidden(obj, why)
-    if reg._expected_classes is not None and not request.dry_run:
-        reg._expected_classes.add(name)  # so that it is missed if it is deleted
 
 
 # %% book/04b_admission_and_the_wire.ipynb#e25a8b14

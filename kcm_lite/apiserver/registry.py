@@ -78,8 +78,6 @@ class Registry:
     plugins: tuple[Plugin, ...]
     chains: dict[tuple[str, type[Object], str], Chain] = field(default_factory=dict)
     reserved: set[str | int] = field(default_factory=set)  # IPs and ports for future Services
-    # If set, pods may name any PriorityClass that does not exist, except for these.
-    _expected_classes: set[str] | None = None
 
 
 def chain(reg: Registry, verb: str, kind: type[Object], subresource: str = "") -> Chain:

@@ -23,7 +23,6 @@ from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
-from kcm_lite.sim._admission import require_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes._addresses import NodeAddresses
 from kcm_lite.sim.scenario.parse import Scenario
@@ -69,7 +68,7 @@ def begin(
     )
     cluster.kubelets.config.strict = True
     populate(cluster, scenario)
-    require_priority_classes(cluster.server)
+    cluster._priority_classes.require()
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     if controllers is None or controllers:

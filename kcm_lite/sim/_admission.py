@@ -2,44 +2,80 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterable
 from contextlib import suppress
 
-from kcm_lite.api.core import Node
+from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.serial import convert
-from kcm_lite.apiserver.admission import _PRIORITY_CLASS, CREATE, _taint_not_ready
+from kcm_lite.apiserver.admission import (
+    _PRIORITY_CLASS,
+    CREATE,
+    WRITE,
+    _priority_classes,
+    _taint_not_ready,
+    _with_priority,
+)
 from kcm_lite.apiserver.quiet import _separate_uids
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.manifests import Inert
 
 
-def assume_priority_classes(reg: Registry) -> None:
-    """Let pods name a PriorityClass that the input never defines."""
-    reg._expected_classes = set()
+class AssumedPriorityClasses:
+    """Lets pods name a PriorityClass that the input never defines."""
 
+    def __init__(self, server: APIServer) -> None:
+        self._server = server
+        self._lenient = True
+        self._defined = set(SYSTEM_CLASSES)  # a pod is rejected while one of these is missing
+        reg = server.registry
+        reg.plugins = tuple(map(self._relaxed, reg.plugins))
+        reg.plugins += (Plugin("Priority", WRITE, frozenset({_PRIORITY_CLASS}), check=self._note),)
+        reg.chains.clear()
 
-def require_priority_classes(server: APIServer) -> None:
-    """Reject pods with an unknown PriorityClass from now on, and store the built-in classes."""
-    server.registry._expected_classes = None
-    api_version, kind = PRIORITY_CLASS
-    for name, value in SYSTEM_CLASSES.items():
-        raw = {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "value": value}
-        with _separate_uids(server), suppress(AlreadyExists):
-            server.create(convert(raw, _PRIORITY_CLASS), agent="kube-apiserver")
+    def expect(self, objects: Iterable[object]) -> None:
+        """Stop assuming that the classes in ``objects`` exist, because they will be created."""
+        for obj in objects:
+            if isinstance(obj, Inert) and (obj.api_version, obj.kind) == PRIORITY_CLASS:
+                self._defined.add(obj.name)
 
+    def require(self) -> None:
+        """Reject pods with an unknown class from now on, and store the built-in classes."""
+        self._lenient = False
+        api_version, kind = PRIORITY_CLASS
+        for name, value in SYSTEM_CLASSES.items():
+            raw = {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}}
+            built_in = convert(raw | {"value": value}, _PRIORITY_CLASS)
+            with _separate_uids(self._server), suppress(AlreadyExists):
+                self._server.create(built_in, agent="kube-apiserver")
 
-def expect_priority_classes(reg: Registry, objects: Iterable[object]) -> None:
-    """Stop assuming that the PriorityClasses in ``objects`` exist, because they will be created."""
-    if reg._expected_classes is None:
-        return
-    for obj in objects:
-        if isinstance(obj, Inert) and (obj.api_version, obj.kind) == PRIORITY_CLASS:
-            reg._expected_classes.add(obj.name)
+    def _note(self, reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+        if not request.dry_run:
+            self._defined.add(obj.metadata.name)
+
+    def _relaxed(self, plugin: Plugin) -> Plugin:
+        """Return a plugin unchanged, unless it is the one that resolves a pod's priority."""
+        strict = plugin.admit
+        if plugin.name != "Priority" or strict is None:
+            return plugin
+
+        def admit(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+            assert isinstance(obj, Pod)
+            if self._lenient and old is None:
+                if obj.spec.priority is not None:
+                    return obj  # a pod that was exported from a cluster has been admitted before
+                name = obj.spec.extra.get("priorityClassName")
+                if name and name not in self._defined and name not in _priority_classes(reg):
+                    policy = obj.spec.preemption_policy or "PreemptLowerPriority"
+                    return replace(obj, spec=_with_priority(obj.spec, name, 0, policy))
+            return strict(reg, request, obj, old)
+
+        return dataclasses.replace(plugin, admit=admit)
 
 
 def taint_joining_nodes(reg: Registry) -> None:

@@ -39,11 +39,7 @@ from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle
-from kcm_lite.sim._admission import (
-    assume_priority_classes,
-    expect_priority_classes,
-    taint_joining_nodes,
-)
+from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults.process import ManagerProcess, Process
@@ -159,7 +155,7 @@ class Cluster:
         self.trace = Trace(detail=detail)
         self.release = LATEST if api is None else text_of(api.release)
         self.server = new_server(self.clock, self.trace, seed, api)
-        assume_priority_classes(self.server.registry)
+        self._priority_classes = AssumedPriorityClasses(self.server)
         self.extensions = Extensions(self.server)
         self.machines = Machines()
         self.kubelets = Kubelets(
@@ -307,7 +303,7 @@ class Cluster:
                 for i, m in enumerate(written)
             ]
         reserve(self.server.registry, prepared)
-        expect_priority_classes(self.server.registry, prepared)
+        self._priority_classes.expect(prepared)
         lines, objects = [], []
         for i in _after_their_crds(prepared):
             obj, manifest, before = prepared[i], written[i], len(self.trace.records)

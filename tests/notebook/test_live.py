@@ -6,12 +6,14 @@ import multiprocessing
 import sys
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
 import kcm_lite
 from kcm_lite import notebook
 from kcm_lite.notebook._live import SESSION, EditError
+from kcm_lite.sim import Cluster
 from kcm_lite.viz import sweep
 
 CELL = """\
@@ -289,3 +291,28 @@ def test_a_cell_of_an_earlier_release_can_use_a_name_that_was_renamed():
     finally:
         SESSION.restore()
     assert "look" not in vars(module)
+
+
+def test_the_released_definition_of_the_registry_still_runs_a_cluster():
+    cell = """#| export apiserver.registry
+@dataclass(slots=True)
+class Registry:
+    clock: Clock
+    store: Store
+    rng: random.Random
+    trace: Trace | None
+    plugins: tuple[Plugin, ...]
+    chains: dict = field(default_factory=dict)
+    reserved: set = field(default_factory=set)
+"""
+    spec = {"priorityClassName": "unknown", "containers": [{"name": "web", "image": "web:1"}]}
+    try:
+        SESSION.apply(cell, "<cell>")
+        with closing(Cluster()) as cluster:
+            cluster.apply(
+                {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}
+            )
+            cluster.settle(until=60)
+            assert cluster.object("pod/web").status.phase == "Running"
+    finally:
+        SESSION.restore()

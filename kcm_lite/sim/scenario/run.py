@@ -16,7 +16,6 @@ from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._admission import expect_priority_classes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.exported import _key
@@ -132,7 +131,7 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     # What a scenario creates later does not exist yet. The old manifests of an upgrade, in
     # contrast, may rely on objects that only the new ones mention.
     planned = [obj for s in scenario.actions if s.where != "--apply" for obj in _objects_of(s)]
-    expect_priority_classes(cluster.server.registry, [*scenario.objects, *planned])
+    cluster._priority_classes.expect([*scenario.objects, *planned])
     cluster.kubelets.config.absent.update(_key(obj)[1:] for obj in planned)
     objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
     if scenario.live:
