@@ -118,7 +118,8 @@ def add_moved_names(module: ModuleType) -> None:
             others = [key for new in moved.modules for key in vars(import_module(new))]
             return [key for key in (*namespace, *moved.names, *others) if key[0] != "_"]
         if target := moved.locate(name):
-            return getattr(*target)
+            # The search may have imported a submodule of that name, which takes precedence.
+            return namespace[name] if name in namespace else getattr(*target)
         if own_lookup is not None:
             return own_lookup(name)
         raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name)

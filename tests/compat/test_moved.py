@@ -29,6 +29,7 @@ CURRENT = set(source_modules())
         # A module that became a package
         "from kcm_lite.sim.scenario import run_scenario",
         "from kcm_lite.sim.scenario import *; run_scenario",
+        "from kcm_lite.controllers import deployment; deployment.sync.sync_deployment",
         # A package that became a module
         "import kcm_lite.controllers.serviceaccount.sync as sync; sync.sync_namespace",
         "from kcm_lite.controllers.serviceaccount import sync, wiring; sync.run, wiring.build",
@@ -61,6 +62,10 @@ def test_a_pickle_finds_its_class_at_the_old_path():
         ("apiserver.registry.born", "apiserver.registry.with_system_fields"),  # renamed
         ("controllers.job_types.JobGates", "controllers.job.types.JobGates"),  # moved
         ("sim.scenario.run_scenario", "sim.scenario.run.run_scenario"),  # now in a package
+        (
+            "controllers.replicaset.recheck_deletion_timestamp",  # only imported there
+            "controllers.replicaset.sync.recheck_deletion_timestamp",
+        ),
     ],
 )
 def test_patching_an_old_name_patches_the_current_one(old, new):
