@@ -9,6 +9,7 @@
 - ``mathml``: formulas as MathML, which browsers draw themselves
 - ``repository``: where the project lives in public, and the launch links that follow from it
 - ``reference``: the API reference
+- ``source_pages``: the links on the pages of source code
 - ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
 - ``search``: the ranking of search results
 - ``light``: what a page need not load
@@ -44,6 +45,7 @@ from kcm_book import (
     reference,
     repository,
     search,
+    source_pages,
 )
 from kcm_lite.sim._loader import examples
 
@@ -157,6 +159,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
         app.connect("config-inited", listener)
     app.connect("html-page-context", drop_thebe, priority=900)
     app.connect("html-page-context", share_navigation({}))
+    app.connect("html-page-context", source_pages.correct_links_to_reference)
+    app.connect("env-updated", source_pages.drop_modules_without_source)
     app.add_config_value("kcm_moved", {}, "html", (dict,))
     app.connect("env-before-read-docs", execute.fill_cache)
     progress.setup(app)

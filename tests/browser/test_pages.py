@@ -217,7 +217,7 @@ def test_no_link_within_the_site_is_dead(site: Path) -> None:
                 continue  # the settings of an Explorer: see test_links.py
             elif name in pages and unquote(fragment) not in pages[name].anchors:
                 dead.append(f"{path}: {link} (no such place)")
-    assert dead == []
+    assert not dead, "\n".join(dead)
     assert sum(len(page.links) for page in pages.values()) > len(pages)
 
 
