@@ -19,7 +19,7 @@ PAGES = {
     "PodDisruptionBudget": "18_node_dies",
     "reconcile loop": "index",
     "desired state": "index",
-    "CrashLoopBackOff": "deviations",
+    "CrashLoopBackOff": "guide_pods",
     "pytest fixture": "guide_pytest",
     "CRD": "20_your_own_controller",
     "zero downtime": "09_deployment",
