@@ -18,8 +18,13 @@ import kcm_lite
 HEAVY = {"IPython", "anywidget", "ipywidgets", "numpy", "pandas", "plotly"}
 LAZY = {"yaml"}
 """A dependency, but only whoever reads or writes YAML waits for it."""
-EXTRAS = {"testing": {"pytest", "aiohttp"}, "serve": {"aiohttp"}, "remote": {"aiohttp"}}
-"""What a room may need that the package does without: it may be missing."""
+EXTRAS = {
+    "testing": {"pytest", "aiohttp"},
+    "serve": {"aiohttp"},
+    "remote": {"aiohttp"},
+    "_compat.serve_app": {"aiohttp"},
+}
+"""The optional dependencies of subpackages and modules, which may be missing."""
 
 
 def complaints(name: str) -> list[str]:
@@ -33,7 +38,8 @@ def complaints(name: str) -> list[str]:
         with contextlib.redirect_stdout(said), contextlib.redirect_stderr(said):
             importlib.import_module(name)
     except ModuleNotFoundError as error:
-        known = HEAVY if drawing else EXTRAS.get(name.split(".")[1], set())
+        path = name.removeprefix("kcm_lite.")
+        known = HEAVY if drawing else EXTRAS.get(path) or EXTRAS.get(path.split(".")[0], set())
         return [] if error.name in known else [str(error)]
     wrong = [f"says {said.getvalue()!r}"] if said.getvalue() else []
     if not drawing and (early := sorted((HEAVY | LAZY) & set(sys.modules))):

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import astuple
 
-from kcm_lite._compat.api import ServedKinds
 from kcm_lite.api._catalog import ALL_VERBS
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
@@ -20,7 +19,6 @@ from kcm_lite.apiserver._paging import check_resource_version
 from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._live import Live
 from kcm_lite.serve._rest import (
     Call,
@@ -123,7 +121,6 @@ class Managers:
         return write(replace(request, patch_type="apply", field_manager=who.name, force=force))
 
 
-# The old import paths of these two classes lead here, which restores their released attributes.
+# The old import path of this class leads here, which restores its released attribute.
 Live.managers = cached_property(lambda live: Managers(live.server))  # type: ignore[attr-defined]
 Live.managers.__set_name__(Live, "managers")  # type: ignore[attr-defined]
-ApiHandler.served = property(lambda self: ServedKinds(self.live.extensions))  # type: ignore[attr-defined]
