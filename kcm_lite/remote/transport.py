@@ -50,6 +50,8 @@ ONE_CALL = aiohttp.ClientTimeout(total=75.0, sock_connect=10.0)
 KEEP_ALIVE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3}
 """The TCP keepalive idle time and probe interval in seconds, and the probe count."""
 
+_NO_CERTIFICATE = Identity()
+
 
 def new_socket(address: tuple[Any, ...]) -> socket.socket:
     """Return a socket that uses TCP keepalive to detect a dead peer."""
@@ -92,7 +94,7 @@ class HttpTransport:
         self.access, self.credentials = access, Credentials(access)
         self.accounts = ServiceAccounts(self.ask, accounts or {})
         self._sessions: dict[int, aiohttp.ClientSession] = {}  # by connection limit
-        self._tls: tuple[Identity, ssl.SSLContext | bool] | None = None
+        self._tls: dict[Identity, ssl.SSLContext | bool] = {}  # by client certificate
 
     async def close(self) -> None:
         """Close all connections."""
@@ -182,7 +184,10 @@ class HttpTransport:
     async def _send(
         self, call: Call, agent: str, identity: Identity, patience: aiohttp.ClientTimeout
     ) -> aiohttp.ClientResponse:
-        headers = [*self.access.headers, ("Accept", "application/json")]
+        # A service account uses neither the kubeconfig's impersonation nor its certificate, which
+        # the server would prefer to the token.
+        own = self.accounts.credentials(agent) is None
+        headers = [*(self.access.headers if own else ()), ("Accept", "application/json")]
         headers.append(("User-Agent", f"{agent or 'kcm-lite'}/{kcm_lite.__version__}"))
         if identity.authorization:
             headers.append(("Authorization", identity.authorization))
@@ -196,7 +201,7 @@ class HttpTransport:
                 data=call.body,
                 headers=headers,
                 timeout=patience,
-                ssl=self._context(identity),
+                ssl=self._context(self._certificate(identity) if own else _NO_CERTIFICATE),
                 server_hostname=self.access.server_name or None,
                 proxy=self.access.proxy or None,
                 allow_redirects=False,
@@ -212,14 +217,18 @@ class HttpTransport:
             self._sessions[connections] = session
         return self._sessions[connections]
 
-    def _context(self, identity: Identity) -> ssl.SSLContext | bool:
-        """Return the TLS context. A new certificate gets a new context and new connections."""
-        certificate = identity.certificate or self.access.certificate
-        key = identity.key or self.access.key
-        wanted = Identity(certificate=certificate, key=key)
-        if self._tls is None or self._tls[0] != wanted:
-            self._tls = wanted, ssl_context(self.access, wanted)
-        return self._tls[1]
+    def _certificate(self, identity: Identity) -> Identity:
+        """Return the client certificate: the one from an exec plugin, or else the kubeconfig's."""
+        source = identity if identity.certificate else self.access
+        return Identity(certificate=source.certificate, key=source.key)
+
+    def _context(self, certificate: Identity) -> ssl.SSLContext | bool:
+        """Return a certificate's TLS context. Connections are never shared between contexts."""
+        if certificate not in self._tls:
+            if certificate != _NO_CERTIFICATE:  # it supersedes any previous certificate
+                self._tls = {k: v for k, v in self._tls.items() if k == _NO_CERTIFICATE}
+            self._tls[certificate] = ssl_context(self.access, certificate)
+        return self._tls[certificate]
 
     # ---- lists
 

@@ -1,10 +1,13 @@
 """TLS verification: the certificates that we issue, and the servers that we accept."""
 
+import asyncio
 import ssl
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -12,6 +15,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from kcm_lite.client._kubeconfig import Access
 from kcm_lite.manager._pki import self_signed
 from kcm_lite.remote.credentials import Identity, ssl_context
+from kcm_lite.remote.requests import Call
+from kcm_lite.remote.transport import HttpTransport
 
 PEM = serialization.Encoding.PEM
 
@@ -99,3 +104,47 @@ def test_an_expired_certificate_is_rejected(handshake):
     chain, key = issue(timedelta(days=400))
     with pytest.raises(ssl.SSLCertVerificationError, match="expired"):
         handshake(remote(chain), chain, key)
+
+
+def test_a_service_account_sends_its_token_and_no_client_certificate(tmp_path):
+    chain, key = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
+    ca, certificate, private = without_key_identifiers("ca")
+    (tmp_path / "pair.pem").write_bytes(chain + key)
+    serving = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    serving.load_cert_chain(tmp_path / "pair.pem")
+    serving.load_verify_locations(cadata=ca.decode())
+    serving.verify_mode = ssl.CERT_OPTIONAL
+    seen, connections = {}, set()
+
+    async def handle(request):
+        seen.setdefault(request.path.rpartition("/")[2], set()).add(
+            (
+                bool(request.transport.get_extra_info("peercert")),
+                request.headers.get("Authorization"),
+                request.headers.get("Impersonate-User"),
+            )
+        )
+        connections.add(request.transport.get_extra_info("peername"))
+        return web.json_response({"status": {"token": "of-the-account"}})
+
+    async def main():
+        app = web.Application()
+        app.router.add_route("*", "/{path:.*}", handle)
+        server = TestServer(app, host="127.0.0.1")
+        await server.start_server(ssl=serving)
+        access = Access(
+            f"https://127.0.0.1:{server.port}",
+            authority=chain,
+            certificate=certificate,
+            key=private,
+            headers=(("Impersonate-User", "admin"),),
+        )
+        async with server, HttpTransport(access, {"job-controller": "job-controller"}) as transport:
+            for _ in range(3):
+                await transport.ask(Call("GET", "/account", {}), "job-controller")
+                await transport.ask(Call("GET", "/manager", {}), "shared-informers")
+
+    asyncio.run(main())
+    assert seen["account"] == {(False, "Bearer of-the-account", None)}
+    assert seen["manager"] == seen["token"] == {(True, None, "admin")}
+    assert len(connections) == 2
