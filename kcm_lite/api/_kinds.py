@@ -8,7 +8,7 @@ from __future__ import annotations
 import weakref
 from collections.abc import Iterator
 from functools import cache
-from typing import Any
+from typing import Any, cast
 
 from kcm_lite.api._catalog import BUILT_IN, APIResource
 from kcm_lite.api.defaults import DEFAULTS, defaulting
@@ -43,9 +43,11 @@ class Kinds:
 
     Attributes:
         own: The cluster's custom resources, and the untyped built-in kinds that it has used.
+        in_process: Whether the API server runs in this process and keeps `own` up to date.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, in_process: bool = False) -> None:
+        self.in_process = in_process
         self.own: list[Resource] = []
         self._waiting: list[weakref.ref[Signal]] = []
 
@@ -158,6 +160,11 @@ def plain(api_version: str, kind: str) -> Resource | None:
     """Return the resource of an untyped built-in kind, or None if it is unknown or has a class."""
     key = api_version, kind
     return _untyped(BUILT_IN[key]) if key in BUILT_IN and key not in BY_KIND else None
+
+
+def untyped(api_version: str, kind: str) -> type[OpenObject]:
+    """Return the class that clients and informers use for an untyped built-in kind."""
+    return cast(type[OpenObject], _untyped(BUILT_IN[api_version, kind]).type)
 
 
 @cache

@@ -262,7 +262,7 @@ class APIServer(Verbs):
         self.store = new_store(history=history)
         rng = rng or random.Random(0)
         self.registry = Registry(clock, self.store, rng, trace, tuple(admission))
-        self.kinds = Kinds()
+        self.kinds = Kinds(in_process=True)
         for name in NAMESPACES:
             self.create(Namespace(metadata=ObjectMeta(name=name)), agent="kube-apiserver")
 

@@ -22,6 +22,7 @@ from kcm_lite.api.core import (
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.services import Endpoints, Service, ServiceAccount
 from kcm_lite.controllers import (
+    _volume,
     claimprotection,
     disruption,
     endpoints,
@@ -213,6 +214,7 @@ register_controller(
     queue=tainteviction.QUEUE,
 )
 register_controller("ttl-after-finished-controller", ttlafterfinished.build, kind=Job)
+_volume.register()
 # These come last because they watch every kind, and share the informers that the others create.
 register_controller(
     "resourcequota-controller",
