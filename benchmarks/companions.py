@@ -1,6 +1,6 @@
 """Measure how a rollout's CPU time grows with a Service, a disruption budget or a larger workload.
 
-    python benchmarks/companions.py [--large] [--repeat 3] [--json FILE]
+    python benchmarks/companions.py [--large | --sizes 100 1000] [--repeat 3] [--json FILE]
 
 Each run creates a workload and updates its image with the default client rate limits, so its pods
 change one at a time and every change triggers a sync. Each row compares two runs. The exit status
@@ -73,6 +73,15 @@ LARGE: list[Comparison] = [
 ]
 
 
+def sized(sizes: Sequence[int]) -> list[Comparison]:
+    """Compare a Deployment of each size with and without each accompanying object."""
+    return [
+        (Rollout("Deployment", pods, (kind,)), Rollout("Deployment", pods), None)
+        for pods in sizes
+        for kind in COMPANIONS
+    ]
+
+
 def manifests(rollout: Rollout) -> list[dict[str, Any]]:
     """Return the manifests of the accompanying objects and of the workload."""
     template = {"metadata": {"labels": LABELS}, "spec": {"containers": [CONTAINER]}}
@@ -119,14 +128,16 @@ def averaged(runs: Sequence[dict[str, Any]]) -> dict[str, Any]:
 def main() -> int:
     """Measure and print the table."""
     options = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    options.add_argument("--large", action="store_true", help="use ten times the smaller size")
+    sizes = options.add_mutually_exclusive_group()
+    sizes.add_argument("--large", action="store_true", help="use ten times the smaller size")
+    sizes.add_argument("--sizes", type=int, nargs="+", help="roll Deployments of these sizes")
     options.add_argument("--repeat", type=int, default=3)
     options.add_argument("--json", metavar="FILE")
     args = options.parse_args()
     runs: list[dict[str, Any]] = []
     missed = False
     print(f"{'rollout':<34} {'cpu s':>6}  {'baseline':<26} {'cpu s':>6} {'ratio':>6} {'target':>6}")
-    for rollout, baseline, target in LARGE if args.large else USUAL:
+    for rollout, baseline, target in LARGE if args.large else sized(args.sizes or ()) or USUAL:
         # Alternate the two runs, so that a change in the machine's speed affects both.
         pairs = [(apart(rolled, rollout), apart(rolled, baseline)) for _ in range(args.repeat)]
         run, base = (averaged(side) for side in zip(*pairs, strict=True))
