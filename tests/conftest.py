@@ -31,3 +31,9 @@ def bare_cluster():
     cluster = Cluster(controllers=())
     yield cluster
     cluster.close()
+
+
+@pytest.fixture
+def in_tmp_path(tmp_path, monkeypatch):
+    """Run the test in its own temporary directory."""
+    monkeypatch.chdir(tmp_path)

@@ -305,8 +305,8 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "CHECK[,CHECK...]",
         "exit with status 1 if a check fails: stuck (a workload, drain or node upgrade does not "
         "finish, a Job fails, or pods are in a crash loop), rejected (the API server rejects a "
-        "change), outage (a Service loses all ready endpoints, or a workload all available "
-        "pods), or any",
+        "change), outage (a Service loses all ready endpoints or never gets one, or a workload "
+        "loses all available pods), or any",
         _checks,
         action="extend",
         default=[],

@@ -24,10 +24,7 @@ from tests.support.manifests import (
 )
 from tests.support.simulate import container, edited, save, simulate
 
-
-@pytest.fixture(autouse=True)
-def in_tmp_path(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 
 def upgrade(old, new, *options):
@@ -240,3 +237,10 @@ def test_an_unknown_check_lists_the_known_ones(capsys):
     with pytest.raises(SystemExit):
         main(["simulate", "example:web", "--fail-on", "stuk"])
     assert 'got "stuk", want any, or one or more of stuck, rejected' in capsys.readouterr().err
+
+
+def test_a_service_that_never_worked_fails_the_check_only_if_it_is_new():
+    broken = [container(deployment(), command=["false"]), service()]
+    assert upgrade([secret()], broken, "--fail-on", "outage").code == 1
+    report = upgrade(broken, [*broken, secret()], "--fail-on", "outage")
+    assert (report.code, "never had a ready endpoint" in report.out) == (0, True)

@@ -13,10 +13,7 @@ from tests.support.manifests import (
 )
 from tests.support.simulate import container, edited, simulate
 
-
-@pytest.fixture(autouse=True)
-def in_tmp_path(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 
 def slow(workload, seconds):
@@ -74,6 +71,36 @@ def test_every_period_without_a_ready_endpoint_is_reported():
     (start, stop), (_, never) = outage["periods"]
     assert (round(start), round(stop), never) == (30, 42, None)
     assert "from 00:30.0 to 00:42.1, from 01:40.0 to the end" in report.out
+
+
+def crashing():
+    return container(deployment(), command=["false"])
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [
+        [crashing()],
+        [
+            container(
+                deployment(),
+                resources={"limits": {"example.com/gpu": 1}},
+            )
+        ],
+        [manifest("v1", "ResourceQuota", "none", spec={"hard": {"pods": "0"}}), deployment()],
+    ],
+    ids=["crashing", "unschedulable", "rejected"],
+)
+def test_a_service_whose_pods_never_become_ready_is_an_outage(objects):
+    report = simulate([*objects, service()], "--fail-on", "outage")
+    assert "Service/web never had a ready endpoint" in report.out
+    assert report.data["outages"][0]["periods"] == [[0, None]]
+    assert report.code == 1
+
+
+@pytest.mark.parametrize("objects", [[], [deployment(0)], [deployment(name="other")]])
+def test_a_service_that_needs_no_pods_of_the_input_has_no_outage(objects):
+    assert simulate([*objects, pod(), service()]).data["outages"] == []
 
 
 def test_a_deleted_service_has_no_outage():

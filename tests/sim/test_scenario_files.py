@@ -9,10 +9,7 @@ from kcm_lite.sim import BadInput, parse_scenario
 from tests.support.manifests import crd, deployment, secret, widget
 from tests.support.simulate import save, simulate
 
-
-@pytest.fixture(autouse=True)
-def in_tmp_path(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 
 def scenario(*actions, **keys):

@@ -34,7 +34,7 @@ class Failure(NamedTuple):
 def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
     """Return everything that fails a check, given the outcomes of the run's workloads."""
     cluster = run.cluster
-    outages = [outage.line() for outage in service_outages(cluster)]
+    outages = [*_service_outages(cluster)]
     outages += filter(None, (_unavailable(outcome, cluster.now) for outcome in found))
     messages = {
         "stuck": [*_stuck(cluster, found)],
@@ -42,6 +42,14 @@ def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
         "outage": outages,
     }
     return [Failure(check, text) for check, texts in messages.items() for text in texts]
+
+
+def _service_outages(cluster: Cluster) -> Iterator[str]:
+    """Yield the outages, except those of Services that never worked even before ``--apply``."""
+    since = upgrade_time(cluster) or 0.0
+    for outage in service_outages(cluster):
+        if outage.served or outage.periods[0][0] >= since:
+            yield outage.line()
 
 
 def _stuck(cluster: Cluster, found: Sequence[WorkloadOutcome]) -> Iterator[str]:

@@ -1,12 +1,15 @@
-"""Find the periods during which a Service that had a ready endpoint has none."""
+"""Find the periods during which a Service has no ready endpoint."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Any
 
+from kcm_lite.api.apps import ReplicaSet, StatefulSet
+from kcm_lite.api.core import Pod
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, MANAGER, SERVICE_NAME
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.trace import ApiWrite
@@ -24,6 +27,7 @@ class Outage:
         label: The Service as the report names it.
         periods: The start and end of each period. The last end is None if it never recovered.
         seconds: The total length of the periods.
+        served: Whether the Service ever had a ready endpoint.
     """
 
     namespace: str
@@ -31,9 +35,12 @@ class Outage:
     label: str
     periods: list[tuple[float, float | None]]
     seconds: float
+    served: bool
 
     def line(self) -> str:
         """Describe the outage."""
+        if not self.served:
+            return f"{self.label} never had a ready endpoint"
         spans = [
             f"from {stamp(start)} to {'the end' if stop is None else stamp(stop)}"
             for start, stop in self.periods[:MAX_PERIODS]
@@ -53,10 +60,13 @@ class Outage:
 
 
 def service_outages(cluster: Cluster) -> list[Outage]:
-    """Return the outages of a run, as the EndpointSlices show them to kube-proxy."""
-    serving: dict[
-        ServiceKey, set[str]
-    ] = {}  # the slices with a ready endpoint, by existing Service
+    """Return the outages of a run, as the EndpointSlices show them to kube-proxy.
+
+    The wait for a Service's first ready endpoint is an outage only if it never ends.
+    """
+    serving: dict[ServiceKey, set[str]] = {}  # each existing Service's slices that can serve
+    starting: dict[ServiceKey, float] = {}  # when each Service that never served was created
+    reconciled: set[ServiceKey] = set()  # the Services that have had an EndpointSlice
     down: dict[ServiceKey, float] = {}
     periods: dict[ServiceKey, list[tuple[float, float | None]]] = {}
     homes: dict[str, set[str]] = {}
@@ -74,21 +84,25 @@ def service_outages(cluster: Cluster) -> list[Outage]:
             homes.setdefault(key[1], set()).add(key[0])
             if w.new is None or obj.spec.type == "ExternalName":  # it needs no endpoints
                 serving.pop(key, None)
+                starting.pop(key, None)
                 recover(key, w.t)
-            else:
-                serving.setdefault(key, set())
+            elif key not in serving:
+                serving[key], starting[key] = set(), w.t
         elif isinstance(obj, EndpointSlice):
             key = w.namespace, obj.metadata.labels.get(SERVICE_NAME, "")
             if (slices := serving.get(key)) is None:
                 continue
+            reconciled.add(key)
             if w.new is not None and _serves(obj, w.agent):
                 slices.add(obj.metadata.uid)
+                starting.pop(key, None)
                 recover(key, w.t)
             elif obj.metadata.uid in slices:
                 slices.remove(obj.metadata.uid)
                 if not slices:
                     down[key] = w.t
-    for key, start in down.items():
+    never = {k: t for k, t in starting.items() if k in reconciled and _should_serve(cluster, k)}
+    for key, start in (down | never).items():
         periods.setdefault(key, []).append((start, None))
     return [
         Outage(
@@ -97,6 +111,7 @@ def service_outages(cluster: Cluster) -> list[Outage]:
             f"Service/{name}" + (f" in {namespace}" if len(homes[name]) > 1 else ""),
             spans,
             sum((cluster.now if stop is None else stop) - start for start, stop in spans),
+            len(spans) > 1 or (namespace, name) not in never,
         )
         for (namespace, name), spans in sorted(periods.items())
     ]
@@ -106,3 +121,17 @@ def _serves(endpoints: EndpointSlice, agent: str) -> bool:
     # An exported slice lists the pods of another cluster, so losing them is not an outage.
     exported = agent == "user" and endpoints.metadata.labels.get(MANAGED_BY) == MANAGER
     return not exported and any(e.conditions.ready is not False for e in endpoints.endpoints)
+
+
+def _should_serve(cluster: Cluster, key: ServiceKey) -> bool:
+    """Whether a Service selects an active pod, or a pod that a workload fails to create."""
+    namespace, name = key
+    selector = cluster.server.get(Service, namespace, name).spec.selector
+    pods = cluster.objects(Pod, namespace=namespace)
+    labels = [pod.metadata.labels for pod in pods if is_pod_active(pod)]
+    workloads: list[ReplicaSet | StatefulSet] = [
+        *cluster.objects(ReplicaSet, namespace=namespace),
+        *cluster.objects(StatefulSet, namespace=namespace),
+    ]
+    labels += [w.spec.template.metadata.labels for w in workloads if w.spec.replicas]
+    return bool(selector) and any(selector.items() <= own.items() for own in labels)
