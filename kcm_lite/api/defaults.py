@@ -62,6 +62,7 @@ from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheduling._priority import DEFAULT_POLICY
 
 S = TypeVar("S", bound=msgspec.Struct)
 T = TypeVar("T")
@@ -617,7 +618,7 @@ DEFAULTS: Mapping[str, Fill] = {
     "MutatingWebhookConfiguration": _default_mutating_webhooks,
     "NetworkPolicy": _default_network_policy,
     "PersistentVolume": _default_persistent_volume,
-    "PriorityClass": lambda obj: _set_defaults(obj, preemptionPolicy="PreemptLowerPriority"),
+    "PriorityClass": lambda obj: _set_defaults(obj, preemptionPolicy=DEFAULT_POLICY),
     "RoleBinding": _default_role_binding,
     "Secret": _default_secret,
     "StorageClass": lambda obj: _set_defaults(

@@ -42,7 +42,7 @@ from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.api.scheduling._priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.limitranger import violations, with_defaults
@@ -158,7 +158,7 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
         same = (kept, policy) == (spec.priority, spec.preemption_policy)
         return obj if same else replace(obj, spec=_with_priority(spec, "", kept, policy))
     name = spec.extra.get("priorityClassName") or (_default_class(classes) if classes else "")
-    value, policy = SYSTEM_CLASSES.get(name, 0), "PreemptLowerPriority"
+    value, policy = SYSTEM_CLASSES.get(name, 0), DEFAULT_POLICY
     if name in classes:
         value, policy = (
             classes[name].extra.get("value") or 0,

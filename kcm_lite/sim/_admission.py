@@ -10,7 +10,7 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.api.scheduling._priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.serial import convert
 from kcm_lite.apiserver.admission import (
     _PRIORITY_CLASS,
@@ -71,7 +71,7 @@ class AssumedPriorityClasses:
                     return obj  # a pod that was exported from a cluster has been admitted before
                 name = obj.spec.extra.get("priorityClassName")
                 if name and name not in self._defined and name not in _priority_classes(reg):
-                    policy = obj.spec.preemption_policy or "PreemptLowerPriority"
+                    policy = obj.spec.preemption_policy or DEFAULT_POLICY
                     return replace(obj, spec=_with_priority(obj.spec, name, 0, policy))
             return strict(reg, request, obj, old)
 

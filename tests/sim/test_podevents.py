@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.core import Binding, Event, Node, ObjectReference, Pod
+from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import DeleteOptions
-from kcm_lite.api.request import Request
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.nodes import _podevents as podevents
 from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.sim.scenario.parse import Scenario
+from tests.support.apiserver import bind
 
 THERE = "already present on machine and can be accessed by the pod"
 FORCE = DeleteOptions(grace_period_seconds=0)
@@ -127,18 +127,7 @@ def test_another_scheduler_writes_its_own_events(cluster: Cluster) -> None:
     cluster.run_for(5)
     (pod,) = cluster.objects(Pod)
     assert (pod.spec.node_name, pod.status.conditions, reasons(cluster)) == ("", (), [])
-    name, target = pod.metadata.name, ObjectReference(name="node-1")
-    body = Binding(metadata=pod.metadata, target=target)
-    cluster.server.handle(
-        Request(
-            verb="create",
-            type=Pod,
-            namespace="default",
-            name=name,
-            subresource="binding",
-            body=body,
-        )
-    )
+    bind(cluster.server, pod.metadata.name)
     cluster.run_for(20)
     assert reasons(cluster) == ["Pulled", "Created", "Started"]
 

@@ -14,6 +14,9 @@ from kcm_lite.api.validation.field import forbidden, invalid
 
 PRIORITY_CLASS = "scheduling.k8s.io/v1", "PriorityClass"
 
+DEFAULT_POLICY = "PreemptLowerPriority"
+"""The preemption policy of a class or pod that sets none."""
+
 HIGHEST = 1_000_000_000
 """The highest value of a user-defined class."""
 

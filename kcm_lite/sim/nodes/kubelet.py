@@ -394,7 +394,7 @@ class Kubelets:
             return
         seen.started = seen.running_since = seen.ready_since = now
         seen.ready = plan.ready_after == 0
-        self._report(seen, started_status(seen, now, self.host_ips.get(spec.node_name, HOST_IPS)))
+        self._report(seen, started_status(seen, now, self._host_ips(seen)))
         if 0 < plan.ready_after < math.inf:
             self._plan(due + plan.ready_after, "ready", seen)
         if plan.exits:
