@@ -9,20 +9,16 @@ from __future__ import annotations
 
 import asyncio
 import random
-import socket
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, timedelta
 from math import inf
 from pathlib import Path
 
-from kcm_lite.api.coordination import Lease
-from kcm_lite.api.errors import NotFound, StatusError
-from kcm_lite.api.meta import object_key
+from kcm_lite.api.coordination import LeaseSpec
+from kcm_lite.api.errors import StatusError
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client.clientset import Client
-from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.clock import RealClock
 from kcm_lite.controllers.registry import CONTROLLERS, agent_of
 from kcm_lite.manager._process import ManagerRunner
@@ -32,6 +28,7 @@ from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import build_controllers, new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
+from kcm_lite.remote._standby import find_conflict, own_identity, read_lease
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 
@@ -96,21 +93,6 @@ def _with_ca_bundle(completed: CompletedConfig, authority: bytes) -> CompletedCo
     return replace(completed, config=replace(completed.config, client=client))
 
 
-async def _describe_lease_holder(client: Client, namespace: str, name: str) -> str:
-    """Describe a Lease's holder and last renewal. Return an empty string if it is not held."""
-    try:
-        lease = await client.get(Lease, namespace, name)
-    except NotFound:
-        return ""
-    spec, now = lease.spec, datetime.now(UTC)
-    if not spec.holder_identity or spec.renew_time is None:
-        return ""
-    if now > spec.renew_time + timedelta(seconds=spec.lease_duration_seconds or 0):
-        return ""
-    ago = max((now - spec.renew_time).total_seconds(), 0.0)
-    return f"{spec.holder_identity} holds the lease {object_key(lease)}, renewed {ago:.0f} s ago"
-
-
 def run_manager(
     completed: CompletedConfig,
     *,
@@ -130,8 +112,9 @@ def run_manager(
         The exit status and the reason for exiting.
 
     Raises:
-        InvalidOptions: The server is unreachable, another controller manager is the leader, or a
-            file that a controller needs is unusable. No controller was started.
+        InvalidOptions: The server is unreachable, a controller manager other than kcm-lite is
+            renewing the Lease, or a file that a controller needs is unusable. No controller was
+            started.
         SystemExit: A controller raised an unexpected exception, which was logged.
     """
     return asyncio.run(_run(completed, say, token, seconds))
@@ -143,13 +126,12 @@ async def _run(
     access, clock = _connection_settings(completed), RealClock()
     completed = _with_ca_bundle(completed, access.authority)
     config, loop, rng = completed.config, asyncio.get_running_loop(), random.Random()
-    identity = new_identity(socket.gethostname(), rng)
-    elected = config.component.generic.leader_election.leader_elect
+    identity, election = own_identity(rng), config.component.generic.leader_election
     built: list[str] = []
 
     def on_built(name: str) -> None:
         if not built:  # all controllers are built before the loop runs this callback
-            role = f"leading as {identity}" if elected else "running"
+            role = f"leading as {identity}" if election.leader_elect else "running"
             loop.call_soon(lambda: say(f"{role}, with {', '.join(built)}"))
         built.append(name)
         runner.on_built(name)
@@ -157,7 +139,8 @@ async def _run(
     async with HttpTransport(access, accounts_of(completed)) as transport:
         # Detect setup errors, such as an unreadable file, before acquiring the Lease.
         build_controllers(new_context(completed, transport, clock, rng=rng))
-        server = f"{access.server} ({await _preflight(transport, completed)})"
+        client = Client(transport, clock, agent="leader-election", qps=0)
+        version, lease = await _preflight(transport, client, completed)
         with ManagerRunner(config, token, Pause(loop)) as runner:
             manager = Manager(
                 completed,
@@ -170,29 +153,44 @@ async def _run(
                 metrics=runner.metrics,
             )
             runner.expose(lambda: manager, lambda: asyncio.all_tasks(loop))
+            server = f"{access.server} ({version})"
             say(f"kcm-lite's controllers run on {server}: for test clusters only.")
             runner.print_address(say)
-            start(manager)
+
+            async def compete() -> str:
+                # The elector starts immediately, so that the guard does not delay a takeover.
+                if election.leader_elect:
+                    start(manager)
+                if conflict := await find_conflict(client, election, lease, say):
+                    runner.stop()
+                elif not election.leader_elect:
+                    start(manager)
+                return conflict
+
+            guard = clock.spawn(compete(), name="lease guard")
             await runner.wait(seconds)
-            return await runner.shut_down(manager, clock, config.controller_shutdown_timeout or inf)
+            conflict = "" if guard.cancel() else guard.result()
+            timeout = config.controller_shutdown_timeout or inf
+            status = await runner.shut_down(manager, clock, timeout)
+            if conflict:
+                raise _server_problem(completed, conflict)
+            return status
 
 
-async def _preflight(transport: HttpTransport, completed: CompletedConfig) -> str:
-    """Check that the server is reachable and no other leader exists; return its version."""
-    config = completed.config
-    path = config.component.generic.client_connection.kubeconfig
-    flag, value = ("kubeconfig", path) if path else ("master", config.client.host)
-    election = config.component.generic.leader_election
-    client = Client(transport, RealClock(), agent="leader-election", qps=0)
+async def _preflight(
+    transport: HttpTransport, client: Client, completed: CompletedConfig
+) -> tuple[str, LeaseSpec]:
+    """Check that the server accepts our requests, and return its version and the Lease."""
     try:
         version = await transport.ask(Call("GET", "/version", {}))
-        leader = await _describe_lease_holder(
-            client, election.resource_namespace, election.resource_name
-        )
+        lease = await read_lease(client, completed.config.component.generic.leader_election)
     except (StatusError, OSError, ValueError) as error:
-        text = f"{transport.access.server}: {error}"
-        raise InvalidOptions([Problem(text, flag, value=value)]) from None
-    if leader:
-        remedy = "stop that manager first; if it has crashed, its lease will expire"
-        raise InvalidOptions([Problem(f"{leader}: {remedy}", flag, value=value)])
-    return str(version.get("gitVersion", "unknown version"))
+        raise _server_problem(completed, f"{transport.access.server}: {error}") from None
+    return str(version.get("gitVersion", "unknown version")), lease
+
+
+def _server_problem(completed: CompletedConfig, text: str) -> InvalidOptions:
+    """Return an error that names the flag that selected the server."""
+    path = completed.config.component.generic.client_connection.kubeconfig
+    flag, value = ("kubeconfig", path) if path else ("master", completed.config.client.host)
+    return InvalidOptions([Problem(text, flag, value=value)])

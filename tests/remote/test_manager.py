@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
-import subprocess
 import sys
 import time
 from asyncio.subprocess import PIPE, Process
@@ -80,7 +79,7 @@ async def manager(kubeconfig: Path, *flags: str) -> AsyncIterator[Process]:
         sys.executable,
         *("-m", "kcm_lite", *words),
         stdout=PIPE,
-        stderr=subprocess.STDOUT,
+        stderr=PIPE,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
     )
     try:
@@ -128,10 +127,8 @@ async def rollout(client: Client, proxy: Proxy) -> None:
     await until("the Job", finished)
 
 
-def test_a_rollout_and_a_job_through_a_broken_connection(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    async def run(kubeconfig: Path) -> str:
+def test_a_rollout_and_a_job_through_a_broken_connection(tmp_path: Path) -> None:
+    async def run(kubeconfig: Path) -> None:
         access = read_access(kubeconfig)
         port = int(access.server.rpartition(":")[2])
         proxy = Proxy(port)
@@ -148,22 +145,16 @@ def test_a_rollout_and_a_job_through_a_broken_connection(
                 assert "for test clusters only" in hello[0]
                 assert "deployment-controller" in hello[1]
                 await rollout(client, proxy)
-                second = ["controller-manager", "--secure-port=0", "--kubeconfig", str(kubeconfig)]
-                assert await asyncio.to_thread(main, second) == 1
                 process.terminate()
-                rest, _ = await process.communicate()
+                _, rest = await process.communicate()
                 assert process.returncode == 0, rest.decode()
-                return hello[1]
         finally:
             proxy.cut()
             server.close()
             await transport.close()
 
     with served(speed=5, controllers="-*") as cluster:
-        leader = asyncio.run(run(cluster.kubeconfig)).split()[2].rstrip(",")
-    refusal = capsys.readouterr().err
-    assert f"{leader} holds the lease kube-system/kube-controller-manager" in refusal
-    assert "stop that manager first" in refusal
+        asyncio.run(run(cluster.kubeconfig))
 
 
 def test_new_namespaces_get_the_certificate_of_the_kubeconfig() -> None:

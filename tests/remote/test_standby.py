@@ -1,0 +1,85 @@
+"""A manager waits for the Lease, unless another implementation is renewing it."""
+
+import asyncio
+import random
+from datetime import timedelta
+
+import pytest
+
+from kcm_lite.api.coordination import Lease, LeaseSpec
+from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.clock import VirtualClock
+from kcm_lite.manager.options import new_options
+from kcm_lite.remote._standby import find_conflict, own_identity
+from kcm_lite.testing.served import served
+from tests.remote.test_manager import manager
+
+SHORT_LEASE = (
+    "--controllers=deployment",
+    "--leader-elect-lease-duration=6s",
+    "--leader-elect-renew-deadline=5s",
+    "--leader-elect-retry-period=500ms",
+)
+OURS = own_identity(random.Random(0))
+
+
+class Holder:
+    """A client that returns a Lease whose holder renews it every 2 seconds until ``stops``."""
+
+    def __init__(self, identity, stops, skew):
+        self.clock = VirtualClock()
+        self.identity, self.stops = identity, stops
+        self.began = self.clock.now() + timedelta(seconds=skew)
+
+    def spec(self):
+        renewed = self.began + timedelta(seconds=min(self.clock.time(), self.stops) // 2 * 2)
+        return LeaseSpec(
+            holder_identity=self.identity, lease_duration_seconds=15, renew_time=renewed
+        )
+
+    async def get(self, kind, namespace, name):
+        return Lease(metadata=ObjectMeta(name=name), spec=self.spec())
+
+
+@pytest.mark.parametrize(
+    ("identity", "stops", "skew", "elect", "refused"),
+    [
+        ("node_1234", 99, 0, True, True),
+        ("kcm-lite_1234", 99, 0, True, True),  # upstream's manager on a host with our name
+        ("node_1234", 0, 0, True, False),
+        ("node_1234", 2, 0, True, False),  # it renews once more while it shuts down
+        ("node_1234", 0, 3600, False, False),  # its clock is ahead of ours
+        ("", 0, 0, True, False),
+        (OURS, 99, 0, True, False),
+        (OURS, 99, 0, False, True),
+        (OURS, 0, 0, False, False),
+    ],
+    ids=lambda value: "ours" if value == OURS else None,
+)
+def test_only_a_lease_that_is_being_renewed_is_refused(identity, stops, skew, elect, refused):
+    holder, election = Holder(identity, stops, skew), new_options().generic.leader_election
+    election.leader_elect = elect
+    conflict = holder.clock.run(find_conflict(holder, election, holder.spec(), lambda line: None))
+    assert ("is renewing it: stop that manager first" in conflict) == refused
+    assert holder.clock.time() < 20
+
+
+async def read_until(process, text):
+    async with asyncio.timeout(120):
+        while text not in (line := (await process.stdout.readline()).decode()):
+            assert line, (await process.stderr.read()).decode()
+    return line
+
+
+def test_a_second_replica_waits_and_takes_over():
+    async def run(kubeconfig):
+        async with manager(kubeconfig, *SHORT_LEASE) as first:
+            leader = (await read_until(first, "leading as")).split()[2].rstrip(",")
+            async with manager(kubeconfig, *SHORT_LEASE) as second:
+                assert leader in await read_until(second, "waiting for the lease")
+                first.terminate()
+                assert await first.wait() == 0
+                assert leader not in await read_until(second, "leading as")
+
+    with served(controllers="-*") as cluster:
+        asyncio.run(run(cluster.kubeconfig))
