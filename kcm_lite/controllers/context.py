@@ -56,6 +56,7 @@ from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types
 from kcm_lite.controllers.statefulset import sync as statefulset
 from kcm_lite.controllers.statefulset import types as statefulset_types
+from kcm_lite.reconcile._ondemand import Trigger, on_demand
 from kcm_lite.reconcile.loop import METRICS_TODAY, MetricsGates
 
 # Importing CONTROLLERS from here guarantees that it includes the built-in controllers.
@@ -214,6 +215,14 @@ register_controller(
     queue=tainteviction.QUEUE,
 )
 register_controller("ttl-after-finished-controller", ttlafterfinished.build, kind=Job)
+register_controller(
+    "clusterrole-aggregation-controller",
+    on_demand(
+        "kcm_lite.controllers._clusterroleaggregation:build",
+        Trigger("rbac.authorization.k8s.io/v1", "ClusterRole"),
+    ),
+    queue="ClusterRoleAggregator",
+)
 _volume.register()
 # These come last because they watch every kind, and share the informers that the others create.
 register_controller(
