@@ -1,4 +1,4 @@
-"""Write output files and streams without overwriting the user's data."""
+"""Write output files and streams without overwriting the user's data, and describe file errors."""
 
 from __future__ import annotations
 
@@ -119,3 +119,9 @@ def write_file(path: str, text: str) -> None:
             part.replace(target)
     except OSError as error:
         raise OSError(error.errno, error.strerror, path) from None
+
+
+def os_error(error: OSError) -> str:
+    """Format a file system error as Go does."""
+    verb = "read" if isinstance(error, IsADirectoryError) else "open"
+    return f"{verb} {error.filename}: {(error.strerror or '').lower()}"
