@@ -211,7 +211,6 @@ def register(
     RESOURCES.append(resource)
     BY_TYPE[type] = BY_KIND[resource.api_version, resource.kind] = resource
     _add_names(resource)
-    _WAITING[:] = [ref for ref in _WAITING if ref() is not None]
     for ref in _WAITING:
         if (signal := ref()) is not None:
             signal.set()
@@ -284,7 +283,7 @@ class Signal(Protocol):
 
 def tell_of_new_kinds(signal: Signal) -> None:
     """Set ``signal`` whenever a kind is registered. Only a weak reference to it is kept."""
-    _WAITING.append(weakref.ref(signal))
+    _WAITING[:] = [*(ref for ref in _WAITING if ref() is not None), weakref.ref(signal)]
 
 
 def resource_of(obj_or_type: Object | type[Object]) -> Resource:

@@ -12,6 +12,7 @@ from functools import partial
 from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
+from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_KIND
 from kcm_lite.reconcile.loop import ControllerContext, Run
 
@@ -21,11 +22,13 @@ class Trigger(NamedTuple):
 
     Attributes:
         when: For a kind with a class, only an added object for which this returns True counts.
+        on_update: Whether an updated object counts too.
     """
 
     api_version: str
     kind: str
     when: Callable[[Any], object] | None = None
+    on_update: bool = False
 
 
 def on_demand(build: str, *triggers: Trigger) -> Callable[[ControllerContext], Run]:
@@ -46,18 +49,24 @@ def _build(build: str, triggers: tuple[Trigger, ...], context: ControllerContext
         return run
     changed, needed = asyncio.Event(), False
 
-    def on_add(when: Callable[[Any], object] | None, obj: Any, initial: bool) -> None:
+    def notice(when: Callable[[Any], object] | None, obj: Any) -> None:
         nonlocal needed
         if not needed and (when is None or when(obj)):
             needed = True
             changed.set()
 
+    def watch(kind: type[Object], trigger: Trigger) -> None:
+        context.informers.informer(kind).add_event_handler(
+            lambda obj, initial: notice(trigger.when, obj),
+            (lambda old, new: notice(trigger.when, new)) if trigger.on_update else None,
+        )
+
     untyped = set()
-    for api_version, kind, when in triggers:
-        if resource := BY_KIND.get((api_version, kind)):
-            context.informers.informer(resource.type).add_event_handler(partial(on_add, when))
+    for trigger in triggers:
+        if resource := BY_KIND.get(key := (trigger.api_version, trigger.kind)):
+            watch(resource.type, trigger)
         else:
-            untyped.add((api_version, kind))
+            untyped.add(key)
 
     async def run_when_needed() -> None:
         context.kinds.tell(changed)
