@@ -1,0 +1,1 @@
+"""The stories. Every module in this package is imported."""
