@@ -9,6 +9,7 @@ import shutil
 import sys
 import textwrap
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Protocol
@@ -16,6 +17,7 @@ from typing import Any, Protocol
 from kcm_lite._extras import install_hint
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.yaml import ManifestError
+from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
 from kcm_lite.cli._terminal import (
     escape,
@@ -184,12 +186,16 @@ def command(
             if own.all:
                 raise Refused("--all: no report is printed for a real cluster; remove --all")
             seconds = _until(own)
-            return _ended(*remote(said.config, say=say, token=own.token, seconds=seconds)), True
+            with _logging(said.config):
+                status = remote(said.config, say=say, token=own.token, seconds=seconds)
+            return _ended(*status), True
         _check_use(own)
         scenario = _scenario(own)
         if own.real_time:
             return _live(own, said.config, scenario, say), True
-        done, why = manage(said.config, scenario)
+        # In simulated time, the report shows the failures, so the log is optional.
+        with _logging(said.config) if said.config.config._given_flags.get("v") else nullcontext():
+            done, why = manage(said.config, scenario)
     except FlagError as error:
         raise Refused(f"{error} ({error.hint})" if error.hint else error) from None
     except InvalidOptions as error:
@@ -213,7 +219,13 @@ def _live(
     own: OwnFlags, completed: CompletedConfig, scenario: Scenario, say: Callable[[str], None]
 ) -> list[str]:
     """Run in real time and return the exit message."""
-    return _ended(*live(completed, scenario, say=say, token=own.token, endless=not own.until))
+    with _logging(completed):
+        return _ended(*live(completed, scenario, say=say, token=own.token, endless=not own.until))
+
+
+def _logging(completed: CompletedConfig) -> AbstractContextManager[None]:
+    given = completed.config._given_flags
+    return log_to_stderr(given.get("v", 0), given.get("logging-format", "text"))
 
 
 def _ended(code: int, why: str) -> list[str]:

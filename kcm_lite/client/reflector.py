@@ -14,6 +14,7 @@ from typing import Generic, NoReturn, Protocol, TypeVar, cast
 from kcm_lite.api.errors import StatusError, TooManyRequests
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.request import INITIAL_EVENTS_END, ObjectList, WatchClosed, WatchEvent
+from kcm_lite.client._log import log_interruption
 from kcm_lite.client.transport import Watch
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, Trace
@@ -105,6 +106,7 @@ class Reflector(Generic[T]):
         self.name, self.watch_list, self.trace = name, watch_list, trace
         self.backoff = Backoff(clock, rng)
         self.last_sync_resource_version = ""
+        self._failing = False  # whether the sink is stale until the next list succeeds
 
     async def run(self) -> NoReturn:
         """List and watch forever, backing off before each relist."""
@@ -112,7 +114,9 @@ class Reflector(Generic[T]):
             try:
                 await list_and_watch(self)
             except (StatusError, OSError) as error:
+                self._failing = True
                 note(self, str(error))
+                log_interruption(self.name, "list and watch", error)
             await self.clock.sleep(self.backoff.step())
 
 
@@ -141,6 +145,7 @@ def note(reflector: Reflector[T], text: str) -> None:
 # %% book/05_informers.ipynb#4727a1bf
 def sync_with(reflector: Reflector[T], items: Sequence[T], resource_version: str) -> None:
     """Replace the sink's contents with a full list. Raises the same errors as `deliver`."""
+    reflector._failing = False
     try:
         reflector.sink.replace(items, resource_version)
     except (StatusError, OSError) as error:
@@ -181,9 +186,11 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
                 seen += len(events)
         except (TooManyRequests, ConnectionRefusedError) as error:
             note(reflector, f"watch failed, backing off: {error}")
+            log_interruption(reflector.name, "watch", error)
             await clock.sleep(reflector.backoff.step())
         except (WatchClosed, ConnectionError, TimeoutError) as error:
             note(reflector, f"watch closed: {error}")
+            log_interruption(reflector.name, "watch", error)
             if not seen and clock.time() - started < 1.0:
                 return
         finally:

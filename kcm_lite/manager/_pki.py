@@ -9,10 +9,7 @@ See: client-go ``util/cert`` and ``util/keyutil``; upstream ``pkg/serviceaccount
 from __future__ import annotations
 
 import ipaddress
-import json
-import re
 import tempfile
-from base64 import b64decode, urlsafe_b64encode
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -20,8 +17,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kcm_lite._extras import install_hint
+from kcm_lite._files import os_error
+from kcm_lite.api._pem import base64url, der_blocks, jws_segment
 from kcm_lite.api.golang import quote
-from kcm_lite.manager.checks import os_error
 from kcm_lite.manager.files import read, refuse
 from kcm_lite.manager.groups import (
     SecureServingOptions,
@@ -197,30 +195,6 @@ def read_private_keys(path: str, flag: str) -> list[bytes]:
     return found
 
 
-def der_blocks(text: bytes, kind: bytes) -> list[bytes]:
-    """Return the DER data of the PEM blocks whose type matches the regular expression ``kind``."""
-    found = re.findall(rb"-----BEGIN (%b)-----(.*?)-----END \1-----" % kind, text, re.DOTALL)
-    return [data for _, block in found if _is_der(data := _pem_body(block))]
-
-
-def _pem_body(block: bytes) -> bytes:
-    """Decode the base64 body of a PEM block, or return empty bytes if it is invalid."""
-    try:
-        return b64decode(b"".join(block.split()), validate=True)
-    except ValueError:
-        return b""
-
-
-def _is_der(data: bytes) -> bool:
-    """Return whether the data is a complete ASN.1 sequence."""
-    if len(data) < 2 or data[0] != 0x30:
-        return False
-    if data[1] < 0x80:
-        return len(data) == 2 + data[1]
-    size = data[1] & 0x7F
-    return len(data) == 2 + size + int.from_bytes(data[2 : 2 + size], "big")
-
-
 # ---- service account tokens
 
 SIGNING_KEY_FLAG = "service-account-private-key-file"
@@ -262,11 +236,11 @@ def _signer(blocks: list[bytes]) -> Sign:
         raise ValueError(NO_KEY)
     algorithm, signature = _algorithm(key)
     public = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    header = _jwt_segment({"alg": algorithm, "kid": _base64(sha256(public).digest())})
+    header = jws_segment({"alg": algorithm, "kid": base64url(sha256(public).digest())})
 
     def sign(claims: Mapping[str, str]) -> str:
-        text = f"{header}.{_jwt_segment(claims)}"
-        return f"{text}.{_base64(signature(text.encode()))}"
+        text = f"{header}.{jws_segment(claims)}"
+        return f"{text}.{base64url(signature(text.encode()))}"
 
     return sign
 
@@ -300,11 +274,3 @@ def _algorithm(key: Any) -> tuple[str, Callable[[bytes], bytes]]:
         return b"".join(number.to_bytes(size, "big") for number in numbers)
 
     return f"ES{digest.digest_size * 8}", signature
-
-
-def _jwt_segment(content: Mapping[str, str]) -> str:
-    return _base64(json.dumps(content, separators=(",", ":"), sort_keys=True).encode())
-
-
-def _base64(data: bytes) -> str:
-    return urlsafe_b64encode(data).rstrip(b"=").decode()

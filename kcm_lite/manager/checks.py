@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from kcm_lite._files import os_error as os_error
 from kcm_lite.api.golang import format_duration, quote
 from kcm_lite.manager.featuregates import (
     TODAY,
@@ -99,12 +100,6 @@ def manifest_is_readable(values: Values, names: Names) -> Iterator[Problem]:
         yield Problem(f"{text}: failed to read allow list manifest: {os_error(error)}", flag)
 
 
-def os_error(error: OSError) -> str:
-    """Format a file system error as Go does."""
-    verb = "read" if isinstance(error, IsADirectoryError) else "open"
-    return f"{verb} {error.filename}: {(error.strerror or '').lower()}"
-
-
 def _blank(values: list[str]) -> bool:
     return any(not value.strip() for value in values)
 
@@ -188,11 +183,13 @@ def check_logs(options: KubeControllerManagerOptions, gates: FeatureGates) -> No
             Problem("vmodule: Forbidden: Only supported for text log format", "vmodule")
         )
     for flag, field, value in (
-        ("log-text-split-stream", "splitStream", logs.split_stream),
-        ("log-text-info-buffer-size", "infoBufferSize", logs.info_buffer_size),
+        ("log-text-split-stream", "text.splitStream", logs.split_stream),
+        ("log-text-info-buffer-size", "text.infoBufferSize", logs.info_buffer_size),
+        ("log-json-split-stream", "json.splitStream", logs.json_split_stream),
+        ("log-json-info-buffer-size", "json.infoBufferSize", logs.json_info_buffer_size),
     ):
         if value and not gates.enabled("LoggingAlphaOptions"):
-            text = f"options.text.{field}: Forbidden: Feature LoggingAlphaOptions is disabled"
+            text = f"options.{field}: Forbidden: Feature LoggingAlphaOptions is disabled"
             problems.append(Problem(text, flag))
     if problems:
         raise InvalidOptions(problems)

@@ -6,6 +6,7 @@ See: chapter *Options to config*; upstream ``NewControllerManagerCommand``.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -65,7 +66,9 @@ def answer(
         if options.global_flags.version != "false":
             return ParsedCommand([_version(options)])
         check_logs(options, gates)
-        return ParsedCommand(config=complete(new_config(options, now=now)))
+        config = new_config(options, now=now)
+        config._given_flags = {name: copy(flag.value) for name, flag in flags.items() if flag.given}
+        return ParsedCommand(config=complete(config))
     except InvalidOptions as error:
         raise InvalidOptions(_told(p, flags[p.flag]) for p in error.problems) from None
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import copy
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from typing import Any
 
 from kcm_lite.client.clientset import Client, RequestMetrics
 from kcm_lite.client.events import EventRecorder
@@ -175,6 +176,7 @@ class Config:
     authorization: DelegatingAuthorizationOptions | None = None
     leader_migration: LeaderMigration | None = None
     controller_shutdown_timeout: float = 0.0
+    _given_flags: dict[str, Any] = field(default_factory=dict)  # as set on the command line
 
 
 # %% book/02_options.ipynb#77d6287a

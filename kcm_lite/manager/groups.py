@@ -334,10 +334,12 @@ class LoggingOptions(Group, section="logs"):
     """Options for log verbosity and format."""
     format = string("logging-format", "text", "Format of the log output, either 'text' or 'json'")
     flush_frequency = duration("log-flush-frequency", 5.0, "Maximum time for which log messages are buffered before they are written")
-    verbosity = Setting(go.LEVEL, "v", 0, "Verbosity level of the log. Higher numbers produce more detailed output", short="v")
+    verbosity = Setting(go.LEVEL, "v", 0, "Verbosity level of the log. Failures are always logged. Level 2 adds every write request, 4 every sync, and 6 every read request", short="v")
     vmodule = Setting(go.VMODULE, "vmodule", {}, "Comma-separated list of PATTERN=N entries that set the log verbosity to N for the source files that match PATTERN")
     split_stream = boolean("log-text-split-stream", False, "In the text log format, write errors to standard error and informational messages to standard output")
     info_buffer_size = Setting(go.QUANTITY, "log-text-info-buffer-size", Quantity(0), "Size in bytes of the buffer for informational log messages. This applies only if --log-text-split-stream is enabled")
+    json_split_stream = boolean("log-json-split-stream", False, "In the JSON log format, write errors to standard error and informational messages to standard output")
+    json_info_buffer_size = Setting(go.QUANTITY, "log-json-info-buffer-size", Quantity(0), "Size in bytes of the buffer for informational log messages. This applies only if --log-json-split-stream is enabled")
 
 class ComponentGlobalsOptions(Group, section="generic"):
     """Options for version emulation and feature gates."""

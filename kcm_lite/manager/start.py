@@ -25,6 +25,7 @@ from kcm_lite.manager._context import create_controller_context
 from kcm_lite.manager._pki import load_root_ca, load_token_signer
 from kcm_lite.manager.config import CompletedConfig, Config
 from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.manager.files import refuse
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import NAME
 from kcm_lite.manager.registry import (
@@ -33,6 +34,7 @@ from kcm_lite.manager.registry import (
     is_controller_enabled,
     new_controller_descriptors,
 )
+from kcm_lite.reconcile._flags import InvalidFlag
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 from kcm_lite.trace import Note, Trace
 
@@ -97,13 +99,16 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
         None if the controller is skipped; ``context.skipped`` then has the reason.
 
     Raises:
-        InvalidOptions: A file that the controller needs cannot be read.
+        InvalidOptions: A flag or file that the controller needs is invalid.
     """
     reason = _skip(descriptor, context.config)
     if reason:
         context.skipped[descriptor.name] = reason
     elif descriptor.constructor:
-        run = descriptor.constructor(context.controllers)
+        try:
+            run = descriptor.constructor(context.controllers)
+        except InvalidFlag as error:
+            refuse(str(error), error.flag)
         if not isinstance(run, Idle):
             return run
         context.skipped[descriptor.name] = run.reason
@@ -117,6 +122,9 @@ NOT_BUILT = "not implemented in kcm-lite"
 def _skip(descriptor: ControllerDescriptor, config: Config) -> str:
     """Return the reason to skip a controller, or an empty string to build it."""
     gates, component = descriptor.required_feature_gates, config.component
+    # Before v1.29, taint eviction was part of the node lifecycle controller and had no gate.
+    if descriptor.name == "taint-eviction-controller" and not config.feature_gates.since("1.29"):
+        gates = ()
     if not all(map(config.feature_gates.enabled, gates)):
         return f"disabled by a feature gate ({', '.join(gates)})"
     if descriptor.cloud_provider:
@@ -230,7 +238,10 @@ def new_context(
     """Connect a config to a cluster, without starting tasks or sending requests."""
     config, crew = completed.config, TaskTrackingClock(clock)
     requests = None if metrics is None else ClientMetrics(metrics, config.client.host)
-    accounts = config.component.sa_controller
+    accounts, ipam = config.component.sa_controller, config.component.node_ipam_controller
+    settings = {name: flag.value for name, flag in flags_of(config.component).items()}
+    if ipam.secondary_service_cidr:  # the config splits this flag's value into two fields
+        settings["service-cluster-ip-range"] += f",{ipam.secondary_service_cidr}"
     controllers = create_controller_context(
         transport,
         crew,
@@ -239,7 +250,7 @@ def new_context(
         _new_informers(config, transport, crew, rng, trace, requests),
         gates_for(config.feature_gates),
         rng,
-        {name: flag.value for name, flag in flags_of(config.component).items()},
+        settings,
         metrics,
         root_ca=lambda: load_root_ca(accounts.root_ca_file, config.client.authority),
         token_signer=lambda: load_token_signer(accounts.service_account_key_file),

@@ -11,6 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Hashable
 from typing import TypeVar
 
+from kcm_lite.client._log import log_sync
 from kcm_lite.client.workqueue import RateLimitingQueue, ShutDown
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, SyncEnd, SyncStart, Trace
@@ -65,8 +66,10 @@ async def process_next_work_item(
                 trace.write(Note(clock.time(), "panic", f"{controller}, {key!r}: {error!r}"))
             error.add_note(f"in the sync of {key!r} by {controller}")
             raise
+        log_sync(controller, key, error, queue.num_requeues(key))
         queue.add_rate_limited(key)
     else:
+        log_sync(controller, key, None)
         if detail is not None:
             detail.write(SyncEnd(clock.time(), controller, worker, key))
         queue.forget(key)

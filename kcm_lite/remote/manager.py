@@ -14,21 +14,26 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from math import inf
 from pathlib import Path
+from typing import Any
 
 from kcm_lite.api.coordination import LeaseSpec
 from kcm_lite.api.errors import StatusError
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
+from kcm_lite.client._log import logger
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
 from kcm_lite.controllers.registry import CONTROLLERS, agent_of
 from kcm_lite.manager._process import ManagerRunner
+from kcm_lite.manager._startup_report import effective_flags, log_omissions
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
-from kcm_lite.manager.start import build_controllers, new_context
+from kcm_lite.manager.start import new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
+from kcm_lite.remote._requestlog import LoggingTransport
 from kcm_lite.remote._standby import find_conflict, own_identity, read_lease
+from kcm_lite.remote._version import follow_server
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 
@@ -136,11 +141,13 @@ async def _run(
         built.append(name)
         runner.on_built(name)
 
-    async with HttpTransport(access, accounts_of(completed)) as transport:
-        # Detect setup errors, such as an unreadable file, before acquiring the Lease.
-        build_controllers(new_context(completed, transport, clock, rng=rng))
+    async with LoggingTransport(access, accounts_of(completed)) as transport:
         client = Client(transport, clock, agent="leader-election", qps=0)
         version, lease = await _preflight(transport, client, completed)
+        completed, behavior = follow_server(completed, version)
+        # Detect setup errors, such as an unreadable file, before acquiring the Lease.
+        trial = new_context(completed, transport, clock, rng=rng)
+        effective = effective_flags(trial)
         with ManagerRunner(config, token, Pause(loop)) as runner:
             manager = Manager(
                 completed,
@@ -153,9 +160,11 @@ async def _run(
                 metrics=runner.metrics,
             )
             runner.expose(lambda: manager, lambda: asyncio.all_tasks(loop))
-            server = f"{access.server} ({version})"
+            server = f"{access.server} ({version.get('gitVersion', 'unknown version')})"
             say(f"kcm-lite's controllers run on {server}: for test clusters only.")
             runner.print_address(say)
+            logger.info("%s", behavior)
+            log_omissions(trial, effective)
 
             async def compete() -> str:
                 # The elector starts immediately, so that the guard does not delay a takeover.
@@ -179,14 +188,14 @@ async def _run(
 
 async def _preflight(
     transport: HttpTransport, client: Client, completed: CompletedConfig
-) -> tuple[str, LeaseSpec]:
+) -> tuple[dict[str, Any], LeaseSpec]:
     """Check that the server accepts our requests, and return its version and the Lease."""
     try:
         version = await transport.ask(Call("GET", "/version", {}))
         lease = await read_lease(client, completed.config.component.generic.leader_election)
     except (StatusError, OSError, ValueError) as error:
         raise _server_problem(completed, f"{transport.access.server}: {error}") from None
-    return str(version.get("gitVersion", "unknown version")), lease
+    return version, lease
 
 
 def _server_problem(completed: CompletedConfig, text: str) -> InvalidOptions:

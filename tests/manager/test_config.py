@@ -584,6 +584,8 @@ def test_help_and_version_come_before_the_rest() -> None:
          "vmodule: Forbidden: Only supported for text log format"),
         (["--log-text-split-stream"],
          "options.text.splitStream: Forbidden: Feature LoggingAlphaOptions is disabled"),
+        (["--log-json-split-stream"],
+         "options.json.splitStream: Forbidden: Feature LoggingAlphaOptions is disabled"),
         (["--log-text-info-buffer-size=1Ki"],
          "options.text.infoBufferSize: Forbidden: Feature LoggingAlphaOptions is disabled"),
     ],

@@ -1,0 +1,42 @@
+"""Log the controller manager's requests: failures by default, and others with ``-v``."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import Any
+
+from kcm_lite.api.errors import StatusError
+from kcm_lite.client._log import READS, WRITES, log_failure, logger, was_logged
+from kcm_lite.remote.requests import Call
+from kcm_lite.remote.transport import HttpTransport
+
+ROUTINE_CODES = (404, 409, 410, 429)
+"""The responses that controllers and clients expect, and handle by moving on or retrying."""
+
+REPORT_SECONDS = 1.0
+"""How long a controller has to report a failed request itself, along with its key."""
+
+
+class LoggingTransport(HttpTransport):
+    """Logs requests, including failed ones that a controller ignores or retries internally."""
+
+    async def ask(self, call: Call, agent: str = "") -> Any:
+        """Send a request and log its outcome."""
+        source, level = agent or "kcm-lite", READS if call.method == "GET" else WRITES
+        try:
+            response = await super().ask(call, agent)
+        except (StatusError, OSError) as error:
+            if isinstance(error, StatusError) and error.code in ROUTINE_CODES:
+                logger.log(level, "%s: %s %s: %s", source, call.method, call.path, error)
+            else:
+                loop = asyncio.get_running_loop()
+                loop.call_later(REPORT_SECONDS, _log_unreported, source, call, error)
+            raise
+        logger.log(level, "%s: %s %s", source, call.method, call.path)
+        return response
+
+
+def _log_unreported(source: str, call: Call, error: Exception) -> None:
+    if not was_logged(error):
+        log_failure(source, call.method, error, key=call.path, level=logging.WARNING)
