@@ -10,11 +10,13 @@ client-go ``tools/clientcmd``.
 
 from __future__ import annotations
 
+import sys
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, NoReturn
+from urllib.parse import quote
 
 import msgspec
 
@@ -35,6 +37,7 @@ class ExecPlugin:
         api_version: The API version of the ExecCredential input and output.
         hint: Instructions for installing the command.
         cluster: The cluster information to pass to the command, if ``provideClusterInfo`` is set.
+        interactive: Whether the command may read from the terminal.
     """
 
     command: tuple[str, ...]
@@ -42,6 +45,7 @@ class ExecPlugin:
     api_version: str
     hint: str = ""
     cluster: Mapping[str, Any] | None = None
+    interactive: bool = False
 
 
 @dataclass(frozen=True)
@@ -90,6 +94,8 @@ def read_access(path: str | Path, context: str = "") -> Access:
     return Kubeconfig(Path(path), context).access()
 
 
+_EXEC_GROUP = "client.authentication.k8s.io"
+
 # ---- the file format; unknown fields are ignored, as in client-go
 
 
@@ -125,6 +131,11 @@ class _User(msgspec.Struct, frozen=True, rename="kebab"):
     exec: _Exec | None = None
 
 
+class _Extension(msgspec.Struct, frozen=True):
+    name: str = ""
+    extension: Any = None
+
+
 class _Cluster(msgspec.Struct, frozen=True, rename="kebab"):
     server: str = ""
     certificate_authority: str = ""
@@ -132,6 +143,8 @@ class _Cluster(msgspec.Struct, frozen=True, rename="kebab"):
     insecure_skip_tls_verify: bool = False
     tls_server_name: str = ""
     proxy_url: str = ""
+    disable_compression: bool = False
+    extensions: tuple[_Extension, ...] = ()
 
 
 class _Context(msgspec.Struct, frozen=True):
@@ -201,25 +214,43 @@ class Kubeconfig:
     def access(self) -> Access:
         """Return the connection settings, reading the certificates that the context refers to."""
         cluster, user = self._cluster, self._user
-        if "://" not in cluster.server and not self.server.startswith("https://"):
-            user = _User()  # a forgotten scheme must not send credentials in plain text
+        self._validate()
+        headers = tuple(_impersonation(user))
+        if not self.server.lower().startswith("https://"):  # never send credentials in plain text
+            return Access(self.server.rstrip("/"), proxy=cluster.proxy_url, headers=headers)
         if user.auth_provider is not None:
             self._fail("auth-provider: this mechanism is no longer part of Kubernetes; use exec")
         authority = self._data(cluster, "certificate-authority")
+        if authority and cluster.insecure_skip_tls_verify:
+            self._fail("insecure-skip-tls-verify: not allowed with a CA certificate; remove one")
+        certificate = self._data(user, "client-certificate")
         return Access(
             server=self.server.rstrip("/"),
             authority=authority,
             verify=not cluster.insecure_skip_tls_verify,
             server_name=cluster.tls_server_name,
             proxy=cluster.proxy_url,
-            certificate=self._data(user, "client-certificate"),
-            key=self._data(user, "client-key"),
+            certificate=certificate,
+            key=self._data(user, "client-key") if certificate else b"",
             token=user.token,
             token_file=user.token_file and str(self._file.parent / user.token_file),
             basic=(user.username, user.password) if user.username else None,
             plugin=self._plugin(user.exec, authority) if user.exec else None,
-            headers=tuple(_impersonation(user)),
+            headers=headers,
         )
+
+    def _validate(self) -> None:
+        """Reject the combinations of keys that client-go rejects."""
+        user, proxy = self._user, self._cluster.proxy_url
+        if proxy and not proxy.lower().startswith(("http://", "https://", "socks5://")):
+            self._fail("proxy-url: the URL must start with http://, https:// or socks5://")
+        if user.token and (user.username or user.password):
+            self._fail("token: not allowed with username and password; remove one")
+        has_certificate = user.client_certificate or user.client_certificate_data
+        if has_certificate and not (user.client_key or user.client_key_data):
+            self._fail("client-key: this key is missing; set it to the certificate's private key")
+        if (user.as_uid or user.as_groups or user.as_user_extra) and not user.as_user:
+            self._fail("as: this key is missing; as-uid, as-groups and as-user-extra need it")
 
     def _fail(self, problem: str) -> NoReturn:
         raise BadKubeconfig(f"{self._file}: {problem}") from None
@@ -251,12 +282,14 @@ class Kubeconfig:
     def _data(self, owner: _Cluster | _User, key: str) -> bytes:
         """Return the inline data in ``<key>-data``, or the contents of the file at ``<key>``."""
         attribute = key.replace("-", "_")
+        path: str = getattr(owner, attribute)
         if text := getattr(owner, f"{attribute}_data"):
+            if path:
+                self._fail(f"{key}-data: not allowed with {key}; remove one")
             try:
                 return b64decode("".join(text.splitlines()), validate=True)
             except ValueError as error:
                 self._fail(f"{key}-data: the value is not base64: {error}")
-        path: str = getattr(owner, attribute)
         try:
             return (self._file.parent / path).read_bytes() if path else b""
         except OSError as error:
@@ -265,10 +298,15 @@ class Kubeconfig:
     def _plugin(self, spec: _Exec, authority: bytes) -> ExecPlugin:
         if not spec.command:
             self._fail("exec.command: this key is missing; set it to the credential plugin to run")
-        if not spec.api_version.startswith(version := "client.authentication.k8s.io/v1"):
-            self._fail(f'exec.apiVersion: got "{spec.api_version}", want {version}')
-        if spec.interactive_mode == "Always":
-            self._fail("exec.interactiveMode: Always is not supported; use Never or IfAvailable")
+        if spec.api_version not in (f"{_EXEC_GROUP}/v1", f"{_EXEC_GROUP}/v1beta1"):
+            self._fail(f'exec.apiVersion: got "{spec.api_version}", want {_EXEC_GROUP}/v1')
+        if not all(variable.name for variable in spec.env):
+            self._fail("exec.env: a variable has no name")
+        mode, terminal = spec.interactive_mode, sys.stdin is not None and sys.stdin.isatty()
+        if mode not in ("", "Never", "IfAvailable", "Always"):
+            self._fail(f'exec.interactiveMode: got "{mode}", want Never, IfAvailable or Always')
+        if mode == "Always" and not terminal:
+            self._fail("exec.interactiveMode: Always is not supported without a terminal on stdin")
         # The path is absolute, because pathlib would turn ./plugin into a name to find on PATH.
         folder = self._file.absolute().parent
         command = str(folder / spec.command) if "/" in spec.command else spec.command
@@ -277,13 +315,19 @@ class Kubeconfig:
             "tls-server-name": self._cluster.tls_server_name,
             "insecure-skip-tls-verify": self._cluster.insecure_skip_tls_verify,
             "certificate-authority-data": b64encode(authority).decode(),
+            "proxy-url": self._cluster.proxy_url,
+            "disable-compression": self._cluster.disable_compression,
         }
+        extensions = {entry.name: entry.extension for entry in self._cluster.extensions}
+        cluster = {key: value for key, value in cluster.items() if value}
+        cluster["config"] = extensions.get(f"{_EXEC_GROUP}/exec")
         return ExecPlugin(
             (command, *spec.args),
             {variable.name: variable.value for variable in spec.env},
             spec.api_version,
             spec.install_hint,
             cluster if spec.provide_cluster_info else None,
+            terminal and mode != "Never",
         )
 
 
@@ -292,5 +336,6 @@ def _impersonation(user: _User) -> list[tuple[str, str]]:
     headers += [("Impersonate-Uid", user.as_uid)] if user.as_uid else []
     headers += [("Impersonate-Group", group) for group in user.as_groups]
     for key, values in user.as_user_extra.items():
-        headers += [(f"Impersonate-Extra-{key}", value) for value in values]
+        name = "Impersonate-Extra-" + quote(key, safe="!#$&'*+^`|")  # what a header name allows
+        headers += [(name, value) for value in values]
     return headers

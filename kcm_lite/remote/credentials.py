@@ -9,7 +9,9 @@ import asyncio
 import json
 import os
 import ssl
+import sys
 import tempfile
+import threading
 import time
 from asyncio.subprocess import DEVNULL, PIPE
 from base64 import b64encode
@@ -19,13 +21,15 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.api._pem import der_blocks
 from kcm_lite.client._kubeconfig import Access, ExecPlugin
+from kcm_lite.client._log import logger
 
 TOKEN_FILE_SECONDS = 60.0
 """Seconds for which a token file's contents are cached."""
 
 PLUGIN_SECONDS = 30.0
-"""The timeout for a credential plugin, in seconds."""
+"""Seconds after which a warning says that a credential plugin is still running."""
 
 
 class NoCredentials(ConnectionError):
@@ -59,7 +63,7 @@ class Credentials:
     def __init__(self, access: Access) -> None:
         self.access = access
         self._now: Identity | None = None
-        self._lock = asyncio.Lock()
+        self._refresh: asyncio.Task[Identity] | None = None
 
     async def get(self) -> Identity:
         """Return the current credentials.
@@ -67,11 +71,17 @@ class Credentials:
         Raises:
             NoCredentials: The token file or plugin did not provide credentials.
         """
-        if self._now is None or time.monotonic() >= self._now.until:
-            async with self._lock:
-                if self._now is None or time.monotonic() >= self._now.until:
-                    self._now = await self.identify()
-        return self._now
+        if self._now is not None and time.monotonic() < self._now.until:
+            return self._now
+        if self._refresh is None or self._refresh.done():
+            self._refresh = asyncio.create_task(self.identify())
+            self._refresh.add_done_callback(self._remember)
+        # A request that times out must not kill a plugin that is waiting for the user to log in.
+        return await asyncio.shield(self._refresh)
+
+    def _remember(self, refresh: asyncio.Task[Identity]) -> None:
+        if not refresh.cancelled() and refresh.exception() is None:
+            self._now = refresh.result()
 
     async def identify(self) -> Identity:
         """Load new credentials, bypassing the cache."""
@@ -95,14 +105,16 @@ async def identify(access: Access) -> Identity:
     Raises:
         NoCredentials: The token file or plugin did not provide credentials.
     """
-    if access.plugin is not None:
+    static = access.token or access.token_file or access.basic or access.certificate
+    if access.plugin is not None and not static:
         return await ask(access.plugin)
     until, authorization = inf, ""
     if access.token_file:
         try:
             token = Path(access.token_file).read_text(encoding="utf-8").strip()
         except OSError as error:
-            raise NoCredentials(f"{access.token_file}: {error.strerror}") from None
+            if not (token := access.token):
+                raise NoCredentials(f"{access.token_file}: {error.strerror}") from None
         authorization, until = f"Bearer {token}", time.monotonic() + TOKEN_FILE_SECONDS
     elif access.token:
         authorization = f"Bearer {access.token}"
@@ -115,31 +127,40 @@ async def ask(plugin: ExecPlugin) -> Identity:
     """Run an exec plugin and return its credentials.
 
     Raises:
-        NoCredentials: The plugin could not start, failed, timed out or printed invalid output.
+        NoCredentials: The plugin could not start, failed or printed invalid output.
     """
-    spec: dict[str, Any] = {"interactive": False}
+    spec: dict[str, Any] = {"interactive": plugin.interactive}
     if plugin.cluster is not None:
         spec["cluster"] = plugin.cluster
     about = {"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}
-    env = {**os.environ, **plugin.env, "KUBERNETES_EXEC_INFO": json.dumps(about)}
+    env = {**os.environ, **plugin.env, "KUBERNETES_EXEC_INFO": json.dumps(about, default=str)}
     name = plugin.command[0]
+    relay = _StderrRelay()
     try:
         process = await asyncio.create_subprocess_exec(
-            *plugin.command, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, env=env
+            *plugin.command,
+            stdin=None if plugin.interactive else DEVNULL,
+            stdout=PIPE,
+            stderr=None if plugin.interactive else relay.write_end,
+            env=env,
         )
     except OSError as error:
         hint = f"; {plugin.hint}" if plugin.hint else ""
         raise NoCredentials(f"credential plugin {name}: {error.strerror}{hint}") from None
+    finally:
+        os.close(relay.write_end)
+    warning = asyncio.get_running_loop().call_later(
+        PLUGIN_SECONDS, logger.warning, "still waiting for credential plugin %s", name
+    )
     try:
-        out, err = await asyncio.wait_for(process.communicate(), PLUGIN_SECONDS)
-    except TimeoutError:
-        process.kill()
-        await process.wait()
-        text = f"timed out after {PLUGIN_SECONDS:g} s"
-        raise NoCredentials(f"credential plugin {name}: {text}") from None
+        out, _ = await process.communicate()
+    finally:
+        warning.cancel()
+        if process.returncode is None:
+            process.kill()
     if process.returncode:
-        said = err.decode(errors="replace").strip() or "no error output"
-        text = f"exited with status {process.returncode}: {said}"
+        said = await asyncio.to_thread(relay.last_output)
+        text = f"exited with status {process.returncode}{said and ': '}{said}"
         raise NoCredentials(f"credential plugin {name}: {text}")
     try:
         return _identity(json.loads(out), plugin.api_version)
@@ -147,17 +168,44 @@ async def ask(plugin: ExecPlugin) -> Identity:
         raise NoCredentials(f"credential plugin {name}: invalid ExecCredential: {error}") from None
 
 
+class _StderrRelay:
+    """Shows a plugin's standard error as it is written, and keeps its end for an error message.
+
+    This uses a thread, because a browser that the plugin opens may hold the pipe for hours.
+    """
+
+    def __init__(self) -> None:
+        self._read_end, self.write_end = os.pipe()
+        self._tail = b""
+        self._thread = threading.Thread(target=self._copy, name="plugin stderr", daemon=True)
+        self._thread.start()
+
+    def _copy(self) -> None:
+        with open(self._read_end, "rb", buffering=0) as pipe:
+            while chunk := pipe.read(4096):
+                self._tail = (self._tail + chunk)[-2000:]
+                sys.stderr.write(chunk.decode(errors="replace"))
+                sys.stderr.flush()
+
+    def last_output(self) -> str:
+        """Return the last output of a plugin that has exited."""
+        self._thread.join(1.0)
+        return self._tail.decode(errors="replace").strip()
+
+
 def _identity(raw: Any, api_version: str) -> Identity:
     if (raw["kind"], raw["apiVersion"]) != ("ExecCredential", api_version):
         raise ValueError(f"got {raw['kind']} of {raw['apiVersion']}, want {api_version}")
     status, until = raw["status"], inf
-    token, certificate = status.get("token"), status.get("clientCertificateData", "")
+    token, certificate = status.get("token"), status.get("clientCertificateData") or ""
     if not token and not certificate:
         raise ValueError("it has neither a token nor a certificate")
     if expires := status.get("expirationTimestamp"):
         left = datetime.fromisoformat(expires).timestamp() - time.time()
         until = time.monotonic() + left
-    key = status.get("clientKeyData", "").encode()
+    key = (status.get("clientKeyData") or "").encode()
+    if bool(certificate) != bool(key):
+        raise ValueError("it has only one of clientCertificateData and clientKeyData")
     return Identity(f"Bearer {token}" if token else "", certificate.encode(), key, until)
 
 
@@ -167,10 +215,13 @@ def ssl_context(access: Access, identity: Identity) -> ssl.SSLContext | bool:
     Raises:
         ssl.SSLError: A certificate or a key cannot be used.
     """
-    if not access.server.startswith("https://"):
+    if not access.server.lower().startswith("https://"):
         return True
-    authority = access.authority.decode() or None
-    context = ssl.create_default_context(cadata=authority)
+    # ssl rejects PEM text with a comment that is not ASCII.
+    authority = b"".join(der_blocks(access.authority, b"CERTIFICATE"))
+    if access.authority and not authority:
+        raise ssl.SSLError(None, "the certificate authority data contains no PEM certificate")
+    context = ssl.create_default_context(cadata=authority or None)
     # Verify as kubectl does, whatever the Python version: accept a CA without key identifiers,
     # which older clusters have, and trust an intermediate CA that the kubeconfig names.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
