@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial
+from hashlib import md5
 
 from kcm_lite.api.core import ObjectReference, Pod
 from kcm_lite.api.errors import NotFound, StatusError
@@ -208,6 +209,28 @@ class _AddressTracker:
         return (EndpointSubset(addresses=ready, not_ready_addresses=waiting, ports=ports),)
 
 
+@dataclass(frozen=True, slots=True)
+class _EndpointsGates:
+    """Version differences in the Endpoints controller. The defaults match v1.36.
+
+    Attributes:
+        any_port_order: Before v1.35, upstream rewrites Endpoints whose ports are not in the order
+            of their MD5 hashes.
+    """
+
+    any_port_order: bool = True
+
+
+def _port_hash(port: SubsetPort) -> bytes:
+    """Hash a port as upstream does, by way of Go's debug representation of the struct."""
+    app_protocol = port.app_protocol or "<nil>"
+    text = (
+        f"(v1.EndpointPort){{Name:(string){port.name} Port:(int32){port.port} "
+        f"Protocol:(v1.Protocol){port.protocol} AppProtocol:(*string){app_protocol}}}"
+    )
+    return md5(text.encode(), usedforsecurity=False).digest()
+
+
 # ---- the controller
 
 AGENT, QUEUE = "endpoint-controller", "endpoint"
@@ -241,6 +264,7 @@ class EndpointsController:
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
     entries: PerPod[Entries] = field(default_factory=PerPod)
     _trackers: dict[str, _AddressTracker] = field(default_factory=dict, init=False, repr=False)
+    _gates: _EndpointsGates = field(default=_EndpointsGates(), repr=False)
 
 
 async def sync_service(ec: EndpointsController, key: str) -> None:
@@ -260,6 +284,8 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
     if old is not None and ec.stale.get(key) == old.metadata.resource_version:
         raise RuntimeError(f"endpoints informer cache is out of date, {key}")
     whole = _desired_subsets(ec, service)
+    if not ec._gates.any_port_order and len(service.spec.ports) > 1:
+        whole = tuple(replace(s, ports=tuple(sorted(s.ports, key=_port_hash))) for s in whole)
     if old is not None and is_up_to_date(old, service, whole):
         return
     meta = old.metadata if old is not None else _meta(service)
@@ -378,6 +404,7 @@ def build(context: ControllerContext) -> Run:
         clock=loop.clock,
         period=context.setting(PERIOD, 0.0),
         trace=loop.trace,
+        _gates=context.gates.of(_EndpointsGates),
     )
 
     def on_pod(old: Pod | None, new: Pod | None) -> None:
