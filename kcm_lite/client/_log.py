@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator
 
-from kcm_lite.api.errors import Conflict, Expired
+from kcm_lite.api.errors import AlreadyExists, Conflict, Expired
 from kcm_lite.api.request import WatchClosed
 
 logger = logging.getLogger("kcm_lite.controllers")
@@ -47,7 +47,8 @@ def was_logged(error: BaseException) -> bool:
 def log_sync(controller: str, key: object, error: Exception | None, retries: int = 0) -> None:
     """Log the outcome of a sync. A conflict counts as an error only if it persists."""
     if error is not None:
-        routine = retries < ROUTINE_RETRIES and any(isinstance(e, Conflict) for e in causes(error))
+        conflict = any(isinstance(cause, Conflict | AlreadyExists) for cause in causes(error))
+        routine = conflict and retries < ROUTINE_RETRIES
         log_failure(controller, "sync", error, key=key, level=WRITES if routine else logging.ERROR)
     elif logger.isEnabledFor(SYNCS):
         fields = {"controller": controller, "key": str(key)}

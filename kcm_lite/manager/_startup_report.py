@@ -58,6 +58,9 @@ def log_omissions(context: ManagerContext, effective: frozenset[str]) -> None:
     """Log what the manager will not do, given a context that `effective_flags` has built."""
     descriptors = new_controller_descriptors()
     missing = [name for name, reason in context.skipped.items() if reason == NOT_BUILT]
+    if not context.config.feature_gates.enabled("StorageVersionMigrator"):
+        # Upstream checks this gate while building the controller, so the descriptor lacks it.
+        missing = [name for name in missing if name != "storage-version-migrator-controller"]
     for name, reason in context.skipped.items():
         if descriptors[name].cloud_provider and reason != "disabled":
             logger.info('"Skipping a cloud provider controller" controller="%s"', name)
