@@ -37,6 +37,8 @@ MIGRATED_TO = "pv.kubernetes.io/migrated-to"
 """On a PVC or a volume: the CSI driver that replaces its in-tree plugin."""
 BETA_STORAGE_CLASS = "volume.beta.kubernetes.io/storage-class"
 """On a PVC or a volume: the legacy way to name a class. It overrides ``storageClassName``."""
+PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
+"""On an expanded volume: its size until the kubelet has also expanded the file system."""
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 BETA_DEFAULT_CLASS = "storageclass.beta.kubernetes.io/is-default-class"
 CONTROLLER_MANAGED_ATTACH = "volumes.kubernetes.io/controller-managed-attach-detach"
@@ -65,7 +67,7 @@ def spec_of(obj: OpenObject) -> Mapping[str, Any]:
 
 def phase_of(volume: OpenObject) -> str:
     """Return a volume's phase: Pending, Available, Bound, Released or Failed."""
-    return (volume.status or {}).get("phase") or ""
+    return (volume.status or {}).get("phase") or "Pending"
 
 
 def capacity_of(volume: OpenObject) -> Quantity:
@@ -159,6 +161,20 @@ def pod_claims(pod: Pod) -> Iterator[tuple[str, Mapping[str, Any]]]:
             yield source.get("claimName") or "", volume
         elif volume.get("ephemeral"):
             yield f"{pod.metadata.name}-{volume.get('name')}", volume
+
+
+def has_ephemeral_volume(pod: Pod) -> bool:
+    """Return whether a pod has a volume whose PVC is created with the pod."""
+    return bool(pod.spec.volumes) and any(volume.get("ephemeral") for volume in pod.spec.volumes)
+
+
+def uses_claim(pod: Pod, claim: PersistentVolumeClaim, *, ephemeral: bool = True) -> bool:
+    """Return whether a pod refers to a PVC, or optionally owns it as an ``ephemeral`` volume."""
+    return pod.metadata.namespace == claim.metadata.namespace and any(
+        not volume.get("ephemeral") or (ephemeral and not foreign_claim(pod, claim))
+        for name, volume in pod_claims(pod)
+        if name == claim.metadata.name
+    )
 
 
 POD_CLAIM_INDEX = "podClaim"
@@ -274,3 +290,8 @@ def in_tree_plugin(source: Mapping[str, Any]) -> str:
     """
     names = (name for field, name in _PLUGINS.items() if source.get(field) is not None)
     return next((f"kubernetes.io/{name}" for name in names), "")
+
+
+def unsupported(plugin: str) -> str:
+    """Return the message for work that upstream would do with an in-tree plugin."""
+    return f"kcm-lite does not implement the in-tree volume plugin {plugin}; use a CSI driver"

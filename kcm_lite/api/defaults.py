@@ -579,6 +579,22 @@ def _default_secret(secret: JSON) -> None:
 def _default_persistent_volume(volume: JSON) -> None:
     spec = volume.setdefault("spec", {})
     _set_defaults(spec, persistentVolumeReclaimPolicy="Retain", volumeMode="Filesystem")
+    if isinstance(spec.get("hostPath"), dict):
+        _set_defaults(spec["hostPath"], type="")
+
+
+def _with_pending_phase(volume: OpenObject) -> OpenObject:
+    """Reset the status of a new PersistentVolume."""
+    created = f"{volume.metadata.creation_timestamp:%Y-%m-%dT%H:%M:%SZ}"
+    return replace(volume, status={"phase": "Pending", "lastPhaseTransitionTime": created})
+
+
+def _default_csi_driver(driver: JSON) -> None:
+    spec = driver.setdefault("spec", {})
+    _set_defaults(spec, attachRequired=True, podInfoOnMount=False, storageCapacity=False)
+    _set_defaults(spec, requiresRepublish=False, seLinuxMount=False)
+    _set_defaults(spec, fsGroupPolicy="ReadWriteOnceWithFSType")
+    spec["volumeLifecycleModes"] = spec.get("volumeLifecycleModes") or ["Persistent"]
 
 
 def _default_role_binding(binding: JSON) -> None:
@@ -614,6 +630,7 @@ def _default_mutating_webhooks(config: JSON) -> None:
 
 
 DEFAULTS: Mapping[str, Fill] = {
+    "CSIDriver": _default_csi_driver,
     "ClusterRoleBinding": _default_role_binding,
     "MutatingWebhookConfiguration": _default_mutating_webhooks,
     "NetworkPolicy": _default_network_policy,

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, cast
 
+from kcm_lite.api import _storage as storage
 from kcm_lite.api._kinds import plain
 from kcm_lite.api._quota import (
     calculate_status,
@@ -195,11 +196,35 @@ def _single_default(reg: Registry, request: Request, obj: Object, old: Object | 
 def add_protection_finalizer(
     reg: Registry, request: Request, obj: Object, old: Object | None
 ) -> Object:
-    """Add the protection finalizer to a new PersistentVolumeClaim."""
+    """Add the protection finalizer to a new PersistentVolumeClaim or PersistentVolume."""
     meta = obj.metadata
-    if PROTECTION in meta.finalizers:
+    name = PROTECTION if isinstance(obj, PersistentVolumeClaim) else storage.VOLUME_PROTECTION
+    if name in meta.finalizers:
         return obj
-    return replace(obj, metadata=replace(meta, finalizers=(*meta.finalizers, PROTECTION)))
+    return replace(obj, metadata=replace(meta, finalizers=(*meta.finalizers, name)))
+
+
+def _storage_classes(reg: Registry) -> Mapping[str, OpenObject]:
+    """Return the stored StorageClasses, by name."""
+    classes: Mapping[str, Any] = reg.store.tables[storage.STORAGE_CLASS].objects
+    return classes
+
+
+def _set_default_class(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+    """Give the default StorageClass to a new claim that names no class."""
+    assert isinstance(obj, PersistentVolumeClaim)
+    classes = _storage_classes(reg)
+    return storage.with_default_class(obj, classes.values()) if classes else obj
+
+
+def _may_expand(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+    """Reject a larger request for storage, unless the claim's class allows expansion."""
+    assert isinstance(obj, PersistentVolumeClaim) and isinstance(old, PersistentVolumeClaim)
+    found = _storage_classes(reg).get(storage.claim_class(old))
+    allowed = found is not None and found.extra.get("allowVolumeExpansion")
+    if not allowed and storage.request_of(obj) > storage.request_of(old):
+        why = "only dynamically provisioned pvc can be resized and the storageclass that "
+        raise forbidden(obj, f"{why}provisions the pvc must support resize")
 
 
 # %% book/04b_admission_and_the_wire.ipynb#7be0d913
@@ -323,6 +348,7 @@ CREATE, WRITE = frozenset({"create"}), frozenset({"create", "update"})
 ANY = frozenset({"", "binding", "eviction"})
 PODS: frozenset[type[Object]] = frozenset({Pod})
 CLAIMS: frozenset[type[Object]] = frozenset({PersistentVolumeClaim})
+_STORAGE = CLAIMS | {storage.PERSISTENT_VOLUME}
 SERVICES: frozenset[type[Object]] = frozenset({Service})
 # The admission plugins, in the order that they run. Add new plugins here.
 ADMISSION: tuple[Plugin, ...] = (
@@ -331,7 +357,9 @@ ADMISSION: tuple[Plugin, ...] = (
     Plugin("Priority", WRITE, PODS, admit=priority),
     Plugin("Priority", WRITE, frozenset({_PRIORITY_CLASS}), check=_single_default),
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),
-    Plugin("StorageObjectInUseProtection", CREATE, CLAIMS, admit=add_protection_finalizer),
+    Plugin("DefaultStorageClass", CREATE, CLAIMS, admit=_set_default_class),
+    Plugin("StorageObjectInUseProtection", CREATE, _STORAGE, admit=add_protection_finalizer),
+    Plugin("PersistentVolumeClaimResize", frozenset({"update"}), CLAIMS, check=_may_expand),
     Plugin("ServiceAddresses", WRITE, SERVICES, admit=allocate_addresses),
     Plugin("ResourceQuota", WRITE, check=quotas),
 )

@@ -8,8 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
+from kcm_lite.api._storage import POD_CLAIM_INDEX, claims_of, needs_volumes, uses_claim
 from kcm_lite.api.core import PROTECTION, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
@@ -20,7 +21,6 @@ from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 
 AGENT = "pvc-protection-controller"
-POD_CLAIM_INDEX = "podClaim"
 
 
 @dataclass(slots=True, eq=False)
@@ -33,15 +33,6 @@ class ClaimProtection:
     queue: RateLimitingQueue[str]
     clock: Clock
     trace: Trace | None = None
-
-
-def claims_of(pod: Object) -> tuple[str, ...]:
-    """Return the keys of the PVCs that a pod references."""
-    assert isinstance(pod, Pod)
-    if not pod.spec.volumes:
-        return ()
-    names = (volume.get("persistentVolumeClaim") for volume in pod.spec.volumes)
-    return tuple(f"{pod.metadata.namespace}/{n.get('claimName')}" for n in names if n)
 
 
 async def process_claim(cp: ClaimProtection, key: str) -> None:
@@ -62,14 +53,24 @@ async def process_claim(cp: ClaimProtection, key: str) -> None:
 
 async def is_used(cp: ClaimProtection, key: str) -> bool:
     """Whether a scheduled pod uses a PVC. If the cache shows none, check the API server."""
-    known = cp.pods.indexer.by_index(POD_CLAIM_INDEX, key)
-    users = [pod for pod in known if pod.spec.node_name]
+    claim = cp.claims.indexer.get(key)
+    if claim is None:
+        return False
+    users = [pod for pod in cp.pods.indexer.by_index(POD_CLAIM_INDEX, key) if _blocks(pod, claim)]
     if not users:
-        live = (await cp.client.list(Pod, key.partition("/")[0])).items
-        users = [pod for pod in live if pod.spec.node_name and key in claims_of(pod)]
+        live = (await cp.client.list(Pod, claim.metadata.namespace)).items
+        users = [pod for pod in live if _blocks(pod, claim)]
     if users:
         decide(cp, key, "keep", f"Pod/{object_key(users[0])} uses it")
     return bool(users)
+
+
+def _blocks(pod: Pod, claim: PersistentVolumeClaim) -> bool:
+    """Whether a pod blocks the deletion of a PVC."""
+    # A pod that has shut down must release the PVCs that it owns. Otherwise, in a foreground
+    # deletion, each would wait for the other.
+    shut_down = pod.metadata.deletion_grace_period_seconds == 0
+    return bool(pod.spec.node_name) and uses_claim(pod, claim, ephemeral=not shut_down)
 
 
 def decide(cp: ClaimProtection, key: str, what: str, reason: str) -> None:
@@ -87,7 +88,8 @@ def _update_pod(cp: ClaimProtection, old: Pod, cur: Pod) -> None:
     """Enqueue an updated pod's PVCs if the pod has finished or is unscheduled."""
     if old.metadata.uid != cur.metadata.uid:
         _enqueue_claims(cp, old)
-    if cur.status.phase in ("Failed", "Succeeded") or not cur.spec.node_name:
+    shut_down = cur.metadata.deletion_grace_period_seconds == 0
+    if shut_down or not (cur.spec.node_name and needs_volumes(cur)):
         _enqueue_claims(cp, cur)
 
 

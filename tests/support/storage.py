@@ -33,12 +33,12 @@ def storage_class(name="fast", provisioner=DRIVER, *, default=False, **fields):
     } | fields
 
 
-def consumer(name="app", claim="data", **spec):
+def consumer(name="app", claim="data", *, meta=None, **spec):
     volumes = [{"name": "v", "persistentVolumeClaim": {"claimName": claim}}]
     return {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {"name": name, "namespace": "default"},
+        "metadata": {"name": name, "namespace": "default"} | (meta or {}),
         "spec": {"containers": [{"name": "c", "image": "app:1"}], "volumes": volumes} | spec,
     }
 
@@ -47,3 +47,9 @@ def in_zone(zone):
     """A volume's ``nodeAffinity``."""
     expression = {"key": "zone", "operator": "In", "values": [zone]}
     return {"required": {"nodeSelectorTerms": [{"matchExpressions": [expression]}]}}
+
+
+def with_ephemeral_volume(name="app", **spec):
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": claim(storageClassName="")["spec"]}
+    volumes = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": template}}]
+    return consumer(name, volumes=volumes, **spec)

@@ -5,24 +5,22 @@ See: upstream ``pkg/controller/volume/pvprotection``.
 
 from __future__ import annotations
 
-from kcm_lite.api._kinds import untyped
+from kcm_lite.api._storage import PERSISTENT_VOLUME, VOLUME_PROTECTION, phase_of
 from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
-
-FINALIZER = "kubernetes.io/pv-protection"
 
 
 def _needs_sync(volume: OpenObject) -> bool:
     """Whether a live PV lacks the finalizer, or a deleted PV still has it."""
     meta = volume.metadata
-    return (FINALIZER in meta.finalizers) is (meta.deletion_timestamp is not None)
+    return (VOLUME_PROTECTION in meta.finalizers) is (meta.deletion_timestamp is not None)
 
 
 def build(context: ControllerContext) -> Run:
     """Build the PV protection controller."""
-    loop = ControlLoop(context, "pv-protection-controller", queue="pvprotection")
-    kind = untyped("v1", "PersistentVolume")
-    volumes = loop.reconciles(kind, on=("add", "update"), when=_needs_sync)
+    loop = ControlLoop(context, names.PROTECTION, queue="pvprotection")
+    volumes = loop.reconciles(PERSISTENT_VOLUME, on=("add", "update"), when=_needs_sync)
 
     async def sync(name: str) -> None:
         volume = volumes.indexer.get(name)
@@ -30,12 +28,12 @@ def build(context: ControllerContext) -> Run:
             return
         meta = volume.metadata
         if meta.deletion_timestamp is None:
-            finalizers = (*meta.finalizers, FINALIZER)
-        elif (volume.status or {}).get("phase") == "Bound":
+            finalizers = (*meta.finalizers, VOLUME_PROTECTION)
+        elif phase_of(volume) == "Bound":
             loop.decide(name, "keep", "it is still bound to a claim")
             return
         else:
-            finalizers = tuple(f for f in meta.finalizers if f != FINALIZER)
+            finalizers = tuple(f for f in meta.finalizers if f != VOLUME_PROTECTION)
         await loop.client.update(replace(volume, metadata=replace(meta, finalizers=finalizers)))
 
     loop.add_workers(sync)
