@@ -11,7 +11,7 @@ from functools import cache
 from typing import Any, cast
 
 from kcm_lite.api._catalog import BUILT_IN, APIResource
-from kcm_lite.api.defaults import DEFAULTS, defaulting
+from kcm_lite.api.defaults import DEFAULTS, _with_pending_phase, defaulting
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.meta import OpenObject
@@ -28,6 +28,7 @@ from kcm_lite.api.scheme import (
     tell_of_new_kinds,
 )
 from kcm_lite.api.serial import encode
+from kcm_lite.api.validation._storage import validate_storage_class_update, validate_volume_update
 from kcm_lite.api.validation.field import forbidden, invalid
 from kcm_lite.api.validation.meta import new, updated
 from kcm_lite.api.validation.stored import name_rule, validate_rest
@@ -194,6 +195,7 @@ def _rules(entry: APIResource) -> Rules[Any] | str:
     rule = name_rule(entry.api_version, kind)
     return Rules(
         default=defaulting(DEFAULTS[kind]) if kind in DEFAULTS else None,
+        prepare_for_create=_with_pending_phase if kind == "PersistentVolume" else None,
         validate=new(check, namespaced=entry.namespaced, rule=rule),
         validate_update=updated(check, *_UPDATE_RULES.get(kind, ())),
     )
@@ -219,6 +221,8 @@ def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
 
 
 _UPDATE_RULES = {
+    "PersistentVolume": (validate_volume_update,),
     "PriorityClass": (validate_priority_class_update,),
     "Secret": (_validate_secret_update,),
+    "StorageClass": (validate_storage_class_update,),
 }

@@ -15,6 +15,8 @@ from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
 from kcm_lite.api.serial import DecodeError, convert
 from kcm_lite.api.validation._crd import validate_crd_spec
+from kcm_lite.api.validation._storage import NO_SOURCE as NO_SOURCE
+from kcm_lite.api.validation._storage import validate_volume_spec
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,
@@ -25,7 +27,6 @@ from kcm_lite.api.validation.core import MAX_DATA
 from kcm_lite.api.validation.field import (
     Causes,
     each,
-    forbidden,
     invalid,
     not_supported,
     required,
@@ -150,39 +151,6 @@ def _validate_network_policy(spec: Raw, path: str) -> Causes:
     return causes
 
 
-# --- storage ------------------------------------------------------------------------------------
-
-NO_SOURCE = (
-    "accessModes",
-    "capacity",
-    "claimRef",
-    "mountOptions",
-    "nodeAffinity",
-    "persistentVolumeReclaimPolicy",
-    "storageClassName",
-    "volumeAttributesClassName",
-    "volumeMode",
-)
-"""The PersistentVolume spec fields that are not volume sources."""
-
-
-def _validate_volume(spec: Raw, path: str) -> Causes:
-    causes: Causes = []
-    if not spec.get("accessModes"):
-        causes.append(required(f"{path}.accessModes"))
-    if not spec.get("capacity"):
-        causes.append(required(f"{path}.capacity"))
-    if spec.get("local") is not None and not spec.get("nodeAffinity"):
-        causes.append(required(f"{path}.nodeAffinity", "Local volume requires node affinity"))
-    sources = [key for key, value in spec.items() if value is not None and key not in NO_SOURCE]
-    if not sources:
-        causes.append(required(path, "must specify a volume type"))
-    for source in sources[1:]:
-        detail = "may not specify more than 1 volume type"
-        causes.append(forbidden(f"{path}.{source}", detail))
-    return causes
-
-
 # --- Secrets, RBAC, priorities ------------------------------------------------------------------
 
 SECRET_KEYS: dict[str, tuple[str, ...]] = {
@@ -237,7 +205,7 @@ RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress,
     ("networking.k8s.io/v1", "NetworkPolicy"): _validate_network_policy,
-    ("v1", "PersistentVolume"): _validate_volume,
+    ("v1", "PersistentVolume"): validate_volume_spec,
     ("v1", "Service"): validate_service_spec,
 }
 """Spec validators, by API version and kind."""
