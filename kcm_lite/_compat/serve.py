@@ -9,11 +9,14 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import astuple
 
-from kcm_lite.api._catalog import ALL_VERBS
+from kcm_lite.api._catalog import ALL_VERBS, BUILT_IN
+from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
+from kcm_lite.api.serial import format_time
 from kcm_lite.api.validation._options import check_options
-from kcm_lite.apiserver._external import with_review_status
+from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
+from kcm_lite.apiserver._auth.users import ADMINISTRATOR
 from kcm_lite.apiserver._fieldmanager import FieldManager, Manager
 from kcm_lite.apiserver._paging import check_resource_version
 from kcm_lite.apiserver.admission import WRITE
@@ -30,6 +33,14 @@ from kcm_lite.serve._rest import (
 )
 
 LONGEST_NAME = 128
+SIGNING = "CertificateSigningRequest"
+USER = ADMINISTRATOR.info()
+QUESTIONS = frozenset(kind for _, kind in BUILT_IN if kind.endswith("Review"))
+EVERYTHING = {
+    "resourceRules": [_ALL_RULES[0]],
+    "nonResourceRules": [_ALL_RULES[1]],
+    "incomplete": False,
+}
 
 
 class Page(NamedTuple):
@@ -70,8 +81,30 @@ def dry_run(server: APIServer, request: Request) -> Any:
 
 
 def answered(live: Live, kind: str, raw: Mapping[str, Any], token: str) -> dict[str, Any]:
-    """Return a review or token request with its status filled in."""
-    return with_review_status(kind, raw, token, live.clock.timestamp())
+    """Answer a review or a token request as if the administrator were the only user."""
+    spec = raw.get("spec") or {}
+    status: dict[str, Any]
+    match kind:
+        case "TokenReview":
+            known = spec.get("token") == token
+            status = {"authenticated": True, "user": USER} if known else {"user": {}}
+        case "TokenRequest":
+            end = add_seconds(live.clock.timestamp(), int(spec.get("expirationSeconds") or 3600))
+            status = {"token": token, "expirationTimestamp": format_time(end)}
+        case "SelfSubjectReview":
+            status = {"userInfo": USER}
+        case "SelfSubjectRulesReview":
+            status = EVERYTHING
+        case _:
+            status = {"allowed": True}
+    return {**raw, "metadata": {**(raw.get("metadata") or {})}, "status": status}
+
+
+def signed(raw: Mapping[str, Any]) -> dict[str, Any]:
+    """Make the administrator the requester of a CertificateSigningRequest, and drop its status."""
+    given = raw.get("spec")
+    spec = {**(given if isinstance(given, Mapping) else {}), **USER}
+    return {**{key: value for key, value in raw.items() if key != "status"}, "spec": spec}
 
 
 def find_or_none(server: APIServer, place: RequestInfo) -> Object | None:

@@ -1,27 +1,20 @@
-"""What the API server does only for external clients: warnings, reviews, logs and safeguards.
+"""What the API server does only for external clients: warnings, logs and safeguards.
 
-The built-in controllers need none of this, so they call ``APIServer.handle`` directly. There is one
-user, who has the server's token and full access.
+The built-in controllers need none of this, so they call ``APIServer.handle`` directly.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api._fields import type_of
-from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api._warnings import warnings_for
-from kcm_lite.api._wire import check_body
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
-from kcm_lite.api.serial import decode, encode, format_time
 from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.apiserver._fieldvalidation import patch_error, validate_fields
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
@@ -32,15 +25,6 @@ ORPHANED_PODS = (
     "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background"
     " to remove them or set propagationPolicy=Orphan to suppress this warning"
 )
-
-CSR = "CertificateSigningRequest"
-USER = {"username": "kcm-lite", "groups": ["system:masters", "system:authenticated"]}
-REVIEWS = frozenset(kind for _, kind in BUILT_IN if kind.endswith("Review"))
-ALLOW_ALL = {
-    "resourceRules": [{"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}],
-    "nonResourceRules": [{"verbs": ["*"], "nonResourceURLs": ["*"]}],
-    "incomplete": False,
-}
 
 
 class Response(NamedTuple):
@@ -70,8 +54,6 @@ def respond(server: APIServer, request: Request) -> Response:
 def _write(server: APIServer, request: Request) -> Response:
     table = server.store.tables[request.type]
     old = table.objects.get(key_of(request.namespace, request.name))
-    if request.verb == "create" and request.type.KIND == CSR:
-        request = replace(request, body=decode(with_requester(encode(request.body)), request.type))
     try:
         result = server.handle(request)
     except Invalid as error:
@@ -98,49 +80,6 @@ def _pod_log(server: APIServer, request: Request) -> str:
 def current_bookmark(server: APIServer, kind: type[Object]) -> WatchEvent:
     """Return a BOOKMARK event for the current ``resourceVersion``."""
     return new_bookmark(server.store, server.store.tables[kind], {})
-
-
-# ---- authentication and authorization
-
-
-def review(server: APIServer, request: Request, token: str) -> dict[str, Any]:
-    """Answer a review or a TokenRequest, whose body is in wire format. Nothing is stored."""
-    version, kind = request.type.API_VERSION, request.type.KIND
-    if request.subresource == "token":
-        server.get(request.type, request.namespace, request.name)
-        version, kind = "authentication.k8s.io/v1", "TokenRequest"
-    check_body(request.body, type_of(version, kind))
-    return with_review_status(kind, request.body, token, server.registry.clock.timestamp())
-
-
-def with_review_status(
-    kind: str, raw: Mapping[str, Any], token: str, now: datetime
-) -> dict[str, Any]:
-    """Fill in the status of a review or a TokenRequest. ``token`` is the server's bearer token."""
-    spec = raw.get("spec") or {}
-    status: dict[str, Any]
-    match kind:
-        case "TokenReview":
-            known = spec.get("token") == token
-            status = {"authenticated": True, "user": USER} if known else {"user": {}}
-        case "TokenRequest":
-            seconds = int(spec.get("expirationSeconds") or 3600)
-            end = add_seconds(now, seconds)
-            status = {"token": token, "expirationTimestamp": format_time(end)}
-        case "SelfSubjectReview":
-            status = {"userInfo": USER}
-        case "SelfSubjectRulesReview":
-            status = ALLOW_ALL
-        case _:
-            status = {"allowed": True}
-    return {**raw, "metadata": {**(raw.get("metadata") or {})}, "status": status}
-
-
-def with_requester(raw: Mapping[str, Any]) -> dict[str, Any]:
-    """Add the requester's identity to a CertificateSigningRequest, and drop its status."""
-    given = raw.get("spec")
-    spec = {**(given if isinstance(given, Mapping) else {}), **USER}
-    return {**{key: value for key, value in raw.items() if key != "status"}, "spec": spec}
 
 
 # ---- safeguards

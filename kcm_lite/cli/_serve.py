@@ -17,7 +17,12 @@ from kcm_lite.cli._terminal import (
     print_line,
 )
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.manager.registry import is_controller_enabled, known_names
+from kcm_lite.manager.registry import (
+    disabled_by_default,
+    is_controller_enabled,
+    known_names,
+    new_controller_descriptors,
+)
 from kcm_lite.serve._kubeconfigfile import check_path
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import JOBS_SUCCEED
@@ -71,7 +76,8 @@ def controllers_of(text: str) -> list[str]:
         problem = 'unknown controller "{}"{}'
         texts = [problem.format(name, nearest(name, every)) for name in unknown]
         raise BadInput([Problem("--controllers", text) for text in texts])
-    return [name for name in CONTROLLERS if is_controller_enabled(name, (), entries)]
+    off = disabled_by_default(new_controller_descriptors())
+    return [name for name in CONTROLLERS if is_controller_enabled(name, off, entries)]
 
 
 def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:

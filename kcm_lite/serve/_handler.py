@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hmac
 import json
 import logging
 from collections.abc import Iterable, Mapping, Sequence
@@ -20,12 +19,13 @@ from kcm_lite.api.errors import (
     MethodNotSupported,
     NotFound,
     StatusError,
-    Unauthorized,
 )
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.api.yaml import dump
+from kcm_lite.apiserver._auth.rbac import Denied
 from kcm_lite.serve import discovery, openapi
+from kcm_lite.serve._access import authorized_user
 from kcm_lite.serve._codecs import (
     JSON,
     ResponseFormat,
@@ -37,6 +37,7 @@ from kcm_lite.serve._codecs import (
     warning_header,
 )
 from kcm_lite.serve._live import Live
+from kcm_lite.serve._notices import Notices
 from kcm_lite.serve._rest import (
     NOT_ALLOWED,
     NOT_FOUND,
@@ -67,13 +68,14 @@ class ApiHandler:
 
     Args:
         live: The cluster.
-        token: The bearer token that clients must send.
+        token: The administrator's bearer token.
         address: The server's host and port.
     """
 
     def __init__(self, live: Live, token: str, address: str = "") -> None:
         self.live, self.token, self.address = live, token, address
         self.kinds = live.server.kinds
+        self._denied = Notices("denied")
         self._lines: dict[tuple[Any, ...], tuple[Object, bytes]] = {}  # shared by all watches
 
     def application(self) -> web.Application:
@@ -91,6 +93,9 @@ class ApiHandler:
         except web.HTTPRequestEntityTooLarge:
             text = f"Request entity too large: limit is {MAX_BODY_BYTES}"
             return self._error_response(TooLarge(text))
+        except Denied as error:
+            self._denied.add(error.message)
+            return _json_response(status_of(error) | {"details": error.details}, error.code)
         except StatusError as error:
             return self._error_response(error)
         except Broken:
@@ -111,9 +116,9 @@ class ApiHandler:
         path = request.path
         if path in HEALTH:
             return web.Response(text="ok")
-        given = request.headers.get("Authorization", "")
-        if not hmac.compare_digest(given.encode(errors="replace"), f"Bearer {self.token}".encode()):
-            raise Unauthorized("Unauthorized")
+        user = authorized_user(self.live.server.registry, self.token, request)
+        if path == "/kcm-lite/denied":  # for the pytest plugin
+            return _json_response(self._denied.messages())
         accept = request.headers.get("Accept", "")
         if path == "/openapi/v2" and "proto-openapi.spec.v2" in accept.partition(",")[0]:
             document = openapi.protobuf_two()
@@ -134,7 +139,7 @@ class ApiHandler:
         agent = sanitize(request.headers.get("User-Agent", "")).partition("/")[0] or "user"
         query = {key: request.query[key] for key in request.query}
         media = request.headers.get("Content-Type", "")
-        call = Call(place, verb, query, b"", media, agent, self.token)
+        call = Call(place, verb, query, b"", media, agent, self.token, user)
         if legacy_watch:
             return await self._watch(request, _legacy_watch(call), form)
         if verb == "list" and boolean(query, "watch"):

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Any
 
 from kcm_lite.api._catalog import BUILT_IN
@@ -26,7 +25,10 @@ from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.serial import convert
 from kcm_lite.api.validation._options import check_options, reject_options, validate_initial_events
 from kcm_lite.api.validation.field import not_supported
-from kcm_lite.apiserver._external import REVIEWS, Response, respond, review
+from kcm_lite.apiserver._auth.reviews import is_review, review
+from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User
+from kcm_lite.apiserver._auth.writes import admit_write
+from kcm_lite.apiserver._external import Response, respond
 from kcm_lite.serve._codecs import PATCH_TYPES, media_of, read_body, read_patch, success
 from kcm_lite.serve._live import Live
 
@@ -67,7 +69,8 @@ class Call:
     Attributes:
         query: The query parameters. If a parameter is repeated, its first value is used.
         agent: The client's name, from the User-Agent header.
-        token: The server's bearer token.
+        token: The administrator's bearer token.
+        user: The user that the request runs as.
     """
 
     place: RequestInfo
@@ -77,6 +80,7 @@ class Call:
     content_type: str = ""
     agent: str = "user"
     token: str = ""
+    user: User = ADMINISTRATOR
 
 
 @dataclass
@@ -105,9 +109,13 @@ async def dispatch(live: Live, call: Call) -> Reply:
     if call.place.subresource not in ("", *entry.subresources):
         raise NotFound(NOT_FOUND)
     request, warnings = _parse(call)
-    if _is_review(request):
-        return Reply(review(live.server, request, call.token), 201)
-    response: Response = await live.call(request, partial(respond, live.server))
+    if is_review(request):
+        return Reply(review(live.server.registry, call.token, call.user, request), 201)
+
+    def answer(request: Request) -> Response:
+        return respond(live.server, admit_write(live.server, call.user, request))
+
+    response: Response = await live.call(request, answer)
     result = response.result
     if request.verb == "create" and request.subresource:
         result = success(201)
@@ -116,10 +124,6 @@ async def dispatch(live: Live, call: Call) -> Reply:
         if not (meta.deletion_timestamp and meta.finalizers):
             result = success(name=meta.name, group=entry.group, kind=entry.plural, uid=meta.uid)
     return Reply(result, 201 if response.created else 200, [*warnings, *response.warnings])
-
-
-def _is_review(request: Request) -> bool:
-    return request.type.KIND in REVIEWS or request.subresource == "token"
 
 
 def _parse(call: Call) -> tuple[Request, list[str]]:
@@ -156,7 +160,7 @@ def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
     info, kind = call.place, _BODY_TYPES.get(request.subresource, request.type)
     raw = read_body(call.body, call.content_type, kind)
     raw = to_storage_version(info.resource, info.api_version, raw)
-    if _is_review(request):
+    if is_review(request):
         return replace(request, body=raw), []
     if request.subresource == "eviction":
         check_body(raw, "policy.v1.Eviction")
@@ -208,15 +212,20 @@ def split_path(served: Kinds, path: str) -> tuple[str, list[str]]:
     return f"{group}/{version}", rest
 
 
+def split_namespace(parts: list[str]) -> tuple[str, list[str]]:
+    """Split the path segments that follow the API version into the namespace and the rest."""
+    if parts[0] == "namespaces" and len(parts) > 2 and parts[2] not in ("status", "finalize"):
+        return parts[1], parts[2:]
+    return "", parts
+
+
 def request_info(served: Kinds, api_version: str, parts: list[str]) -> RequestInfo:
     """Resolve the path segments that follow the API version.
 
     Raises:
         NotFound: The path does not match any resource.
     """
-    namespace = ""
-    if parts[0] == "namespaces" and len(parts) > 2 and parts[2] not in ("status", "finalize"):
-        namespace, parts = parts[1], parts[2:]
+    namespace, parts = split_namespace(parts)
     resource = served.at(api_version, parts[0])
     if resource is None or len(parts) > 3 or (namespace and not resource.namespaced):
         raise NotFound(NOT_FOUND)

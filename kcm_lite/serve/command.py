@@ -16,6 +16,7 @@ from aiohttp import web
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
+from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
@@ -67,6 +68,7 @@ def begin(
         scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
     )
     cluster.kubelets.config.strict = True
+    create_default_roles(cluster.server)
     populate(cluster, scenario)
     cluster._priority_classes.require()
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:

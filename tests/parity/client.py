@@ -1,5 +1,6 @@
 """A minimal API client, and a pair of clients whose responses are compared."""
 
+import copy
 import json
 import ssl
 import time
@@ -36,6 +37,7 @@ class Client:
         self._context = ssl.create_default_context(cadata=authority)
         self._address = urlsplit(cluster["server"]).netloc
         self._token = config["users"][0]["user"]["token"]
+        self._headers = {}
 
     def request(self, method, path, body=None, headers=None):
         """Send a request. A body that is not bytes is sent as JSON."""
@@ -43,9 +45,16 @@ class Client:
             body = json.dumps(body).encode()
         defaults = {"Authorization": f"Bearer {self._token}", "Content-Type": "application/json"}
         with closing(HTTPSConnection(self._address, context=self._context, timeout=60)) as http:
-            http.request(method, path, body, defaults | (headers or {}))
+            http.request(method, path, body, defaults | self._headers | (headers or {}))
             response = http.getresponse()
             return Response(response.status, response.headers, response.read().decode())
+
+    def using(self, token=None, **headers):
+        """Return a client with another token, or with more headers such as ``Impersonate_User``."""
+        other = copy.copy(self)
+        other._token = token or self._token
+        other._headers = {name.replace("_", "-"): value for name, value in headers.items()}
+        return other
 
     def create(self, manifest, namespace="default"):
         """Create an object and return its path. For a CRD, wait until its kind is served."""
