@@ -196,6 +196,8 @@ def cluster_arguments() -> Iterator[str]:
     block = (inspect.getdoc(Cluster) or "").partition("Args:\n")[2].partition("\n\n")[0]
     texts = dict(re.findall(r"^    (\w+): (.*(?:\n {8}.*)*)", block, re.M))
     for name, parameter in inspect.signature(Cluster).parameters.items():
+        if name.startswith("_"):
+            continue
         simple = isinstance(parameter.default, int | float | str)
         default = f" Default: `{parameter.default!r}`." if simple else ""
         yield _entry(f"`{name}`", _prose(texts[name]) + default)

@@ -38,7 +38,7 @@ from kcm_lite.clock import Clock, VirtualClock
 from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
-from kcm_lite.reconcile.loop import Idle
+from kcm_lite.reconcile.loop import Idle, Sign
 from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
@@ -146,6 +146,7 @@ class Cluster:
         heartbeat: float = INTERVAL,
         settings: Mapping[str, Any] = NO_SETTINGS,
         root_ca: bytes = b"",
+        _token_signer: Sign | None = None,
     ) -> None:
         if not isinstance(profile, Profile):
             profile = parse_profile(profile)
@@ -191,6 +192,7 @@ class Cluster:
         loads = parse_load(load)
         self.load = SimulatedMetrics(self.server, self.clock, loads) if loads else None
         self._qps, self._burst, self._settings, self._root_ca = qps, burst, settings, root_ca
+        self._token_signer = _token_signer
         self.manager = ManagerProcess(self.transport, self.trace, self._build)
         self.manager.start()
         self.clock.settle(until=0.0)  # the caches sync without advancing the clock
@@ -234,6 +236,7 @@ class Cluster:
             random.Random(f"{life}/controllers"),
             self._settings,
             root_ca=lambda: self._root_ca,
+            token_signer=lambda: self._token_signer,
         )
         runs = {name: CONTROLLERS[name](context) for name in self._controllers}
         self._controllers = [name for name, run in runs.items() if not isinstance(run, Idle)]

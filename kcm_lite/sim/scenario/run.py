@@ -15,6 +15,7 @@ from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
+from kcm_lite.reconcile.loop import Sign
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
@@ -69,6 +70,7 @@ def cluster_of(
     start: datetime | None = None,
     controllers: Iterable[str] | None = None,
     root_ca: bytes = b"",
+    _token_signer: Sign | None = None,
 ) -> Cluster:
     """Create a scenario's cluster without its objects. See `run_scenario`.
 
@@ -79,7 +81,11 @@ def cluster_of(
     """
     scenario = replace(scenario, start=start or scenario.start, faults=(*scenario.faults, *faults))
     return Cluster(
-        **cluster_arguments(scenario), controllers=controllers, detail=detail, root_ca=root_ca
+        **cluster_arguments(scenario),
+        controllers=controllers,
+        detail=detail,
+        root_ca=root_ca,
+        _token_signer=_token_signer,
     )
 
 
