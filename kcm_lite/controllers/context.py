@@ -77,6 +77,7 @@ class Gates:
     stateful_set: statefulset_types.StatefulSetGates = statefulset_types.TODAY
     autoscaler: autoscaler_types.AutoscalerGates = autoscaler_types.TODAY
     daemon_set: daemonset_types.DaemonSetGates = daemonset_types.TODAY
+    _endpoints: endpoints._EndpointsGates = endpoints._EndpointsGates()  # noqa: RUF009
 
     def of(self, switches: type[T], /) -> T:
         """Return the feature gates of the given type, or their defaults if none are set."""
@@ -96,6 +97,7 @@ RELEASE_1_22 = Gates(
     stateful_set=statefulset_types.RELEASE_1_22,
     autoscaler=autoscaler_types.RELEASE_1_22,
     daemon_set=daemonset_types.RELEASE_1_22,
+    _endpoints=endpoints._EndpointsGates(any_port_order=False),
 )
 
 

@@ -297,6 +297,7 @@ BEHAVIOURS = {
     "stateful_set.semantic_revisions": "StatefulSetSemanticRevisionComparison",
     "daemon_set.stale_controller_consistency": "StaleControllerConsistencyDaemonSet",
     "metrics.limiter": "1.26",
+    "_endpoints.any_port_order": "1.35",
     "namespace.ordered_deletion": "OrderedNamespaceDeletion",
     "autoscaler.configurable_tolerance": "HPAConfigurableTolerance",
 }

@@ -6,6 +6,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kcm_lite.api.apps import ControllerRevision
+from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
@@ -70,6 +72,9 @@ def call_of(request: Request) -> Call:
     if request.subresource == "eviction":
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
         body = msgspec.json.encode(eviction | {"deleteOptions": options})
+    elif verb in ("create", "update") and isinstance(request.body, ControllerRevision):
+        # The server and upstream's controllers compare a revision's data byte by byte.
+        body = to_json(encode(request.body)).encode()
     elif verb in ("create", "update"):
         body = msgspec.json.encode(encode(request.body))
     elif verb == "patch":
