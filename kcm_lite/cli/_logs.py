@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import logging
 from collections import OrderedDict
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kcm_lite.cli._terminal import escape
@@ -39,7 +39,7 @@ class RepeatFilter(logging.Filter):
 
     def __init__(self) -> None:
         super().__init__()
-        self._passed: OrderedDict[Hashable, float] = OrderedDict()
+        self._passed: OrderedDict[object, float] = OrderedDict()
 
     def filter(self, record: logging.LogRecord) -> bool:
         fields, passed = vars(record), self._passed
@@ -48,7 +48,7 @@ class RepeatFilter(logging.Filter):
         while passed and record.created - next(iter(passed.values())) >= REPEAT_SECONDS:
             passed.popitem(last=False)
         # The message is not part of the identity, because it may contain a generated name.
-        identity: Hashable = next(
+        identity = next(
             (type(cause) for cause in causes(fields["error"]) if isinstance(cause, OSError)),
             (fields["controller"], fields["action"], fields["key"], type(fields["error"])),
         )

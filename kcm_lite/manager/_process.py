@@ -25,6 +25,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.manager.validation import InvalidOptions, Problem
 
 if TYPE_CHECKING:  # imported on first use, because they would slow down the startup of serve
+    from kcm_lite.manager._users import Authority
     from kcm_lite.manager.config import Config, SecureServingInfo
     from kcm_lite.manager.endpoints import Endpoints, Server
     from kcm_lite.manager.leading import Manager
@@ -102,19 +103,28 @@ class ManagerRunner(ProcessRunner):
         config: The manager's config.
         token: The bearer token for the HTTPS endpoints. If empty, one is generated.
         lock: Keeps the manager's state from changing while the HTTPS thread reads it.
+        authority: Decides about clients that do not have the token.
 
     Raises:
         InvalidOptions: The listener cannot be created.
     """
 
-    def __init__(self, config: Config, token: str, lock: AbstractContextManager[Any]) -> None:
+    def __init__(
+        self,
+        config: Config,
+        token: str,
+        lock: AbstractContextManager[Any],
+        authority: Authority | None = None,
+    ) -> None:
         from kcm_lite.manager.endpoints import Endpoints
 
         super().__init__()
         self.metrics = Registry()
         self._exit_status: tuple[int, str] | None = None
         token = token or secrets.token_urlsafe()
-        self._endpoints = Endpoints(config.component, self.metrics.expose, token, reading=lock)
+        self._endpoints = Endpoints(
+            config.component, self.metrics.expose, token, reading=lock, _authority=authority
+        )
         if config.authorization is not None:
             self._endpoints.open_paths = tuple(config.authorization.always_allow_paths)
         self._server = listen(self._endpoints, config.secure_serving)

@@ -19,6 +19,7 @@ MANAGER_FLAGS = frozenset(
     leader-elect-resource-lock leader-elect-resource-name leader-elect-resource-namespace
     enable-leader-migration leader-migration-config emulated-version feature-gates
     secure-port bind-address cert-dir tls-cert-file tls-private-key-file profiling
+    authentication-kubeconfig authorization-kubeconfig client-ca-file
     authorization-always-allow-paths v logging-format help version
     """.split()  # noqa: SIM905
 )
@@ -67,6 +68,8 @@ def log_omissions(context: ManagerContext, effective: frozenset[str]) -> None:
         elif reason != NOT_BUILT:
             logger.log(WRITES, "%s: skipped: %s", name, reason)
     ignored = [f"--{flag}" for flag in context.config._given_flags if flag not in effective]
+    if context.config._given_flags.get("bind-address") in ("0.0.0.0", "::"):
+        ignored.append("--bind-address (only a specific address is used; the default is 127.0.0.1)")
     parts = {
         "controllers that kcm-lite does not implement": missing,
         "flags without effect": ignored,

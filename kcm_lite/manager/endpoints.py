@@ -1,8 +1,7 @@
 """The controller manager's HTTPS endpoints: ``/healthz``, ``/metrics`` and ``/configz``.
 
-Authentication and authorization are simplified. A single bearer token, checked in process, grants
-access to every path; anonymous requests can access only the always-allowed paths. Upstream
-delegates both checks to the API server with TokenReview and SubjectAccessReview.
+The manager's own bearer token grants access to every path. On a real API server, other clients are
+authenticated and authorized as upstream does it; see ``remote/_delegation.py``.
 See: k8s.io/apiserver ``pkg/server/healthz``, ``pkg/endpoints/filters``; k8s.io/component-base
 ``configz``.
 """
@@ -12,16 +11,19 @@ from __future__ import annotations
 import asyncio
 import hmac
 import json
+import ssl
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from fnmatch import fnmatch
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
+from kcm_lite.api.errors import StatusError
 from kcm_lite.manager._pki import server_tls_context
+from kcm_lite.manager._users import ANONYMOUS, Authority, User, user_of
 from kcm_lite.manager.config import SecureServingInfo
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration
 from kcm_lite.manager.settings import Group, to_versioned, to_wire
@@ -57,6 +59,7 @@ class Endpoints:
     debug_handlers: Callable[[], Mapping[str, DebugHandler]] = dict
     tasks: Callable[[], Iterable[asyncio.Task[Any]]] = tuple
     reading: AbstractContextManager[Any] = field(default_factory=nullcontext)
+    _authority: Authority | None = None
 
 
 @dataclass(frozen=True)
@@ -75,20 +78,39 @@ def handle_get(endpoints: Endpoints, target: str, authorization: str = "") -> Re
         target: The request path and query string.
         authorization: The value of the ``Authorization`` header.
     """
+    return _handle(endpoints, target, authorization, None)
+
+
+def _handle(endpoints: Endpoints, target: str, authorization: str, user: User | None) -> Response:
+    """Handle a GET request. ``user`` comes from the client certificate, if there is one."""
     url = urlsplit(target)
-    scheme, _, token = authorization.partition(" ")
-    known = False
-    if scheme.lower() == "bearer":
-        known = bool(endpoints.token) and hmac.compare_digest(
-            token.strip().encode(), endpoints.token.encode()
-        )
-        if not known:
-            return _status(401, "Unauthorized", "Unauthorized")
-    if not known and not any(fnmatch(url.path, path) for path in endpoints.open_paths):
-        text = f'forbidden: User "system:anonymous" cannot get path "{url.path}"'
-        return _status(403, "Forbidden", text)
+    try:
+        if denial := _deny(endpoints, url.path, authorization, user):
+            return denial
+    except (StatusError, OSError):  # the client may be anonymous, so only the log has the details
+        return _status(500, "InternalError", "the API server could not review this request")
     with endpoints.reading:
         return _content(endpoints, url.path, parse_qs(url.query, keep_blank_values=True))
+
+
+def _deny(endpoints: Endpoints, path: str, header: str, user: User | None) -> Response | None:
+    """Return the error response for a client that may not read a path."""
+    authority = endpoints._authority
+    scheme, _, token = header.partition(" ")
+    if scheme.lower() == "bearer":
+        token = token.strip()
+        if endpoints.token and hmac.compare_digest(token.encode(), endpoints.token.encode()):
+            return None
+        if user is None and token and authority is not None:
+            user = authority.authenticate(token)
+        if user is None:
+            return _status(401, "Unauthorized", "Unauthorized")
+    user = user or ANONYMOUS
+    if any(fnmatch(path, pattern) for pattern in endpoints.open_paths):
+        return None
+    if authority is not None and authority.allows(user, path):
+        return None
+    return _status(403, "Forbidden", f'forbidden: User "{user.username}" cannot get path "{path}"')
 
 
 def _content(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) -> Response:
@@ -242,6 +264,10 @@ class Server:
 
     def __init__(self, endpoints: Endpoints, secure: SecureServingInfo) -> None:
         context = server_tls_context(secure.certificate, secure.key)
+        if endpoints._authority is not None and endpoints._authority.client_ca:
+            context.load_verify_locations(cadata=endpoints._authority.client_ca)
+            context.verify_mode = ssl.CERT_OPTIONAL
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # the CA may be an intermediate
         where = (secure.settings.bind_address, secure.settings.bind_port)
         self._server = ThreadingHTTPServer(where, _handler(endpoints))
         self._server.daemon_threads = True
@@ -270,8 +296,13 @@ def _handler(endpoints: Endpoints) -> type[BaseHTTPRequestHandler]:
         protocol_version = "HTTP/1.1"
         timeout = 10.0
 
+        def handle(self) -> None:
+            with suppress(OSError):  # a failed handshake or a disconnect needs no traceback
+                super().handle()
+
         def do_GET(self) -> None:
-            found = handle_get(endpoints, self.path, self.headers.get("Authorization", ""))
+            user = user_of(self.connection.getpeercert())
+            found = _handle(endpoints, self.path, self.headers.get("Authorization", ""), user)
             body = found.body.encode()
             self.send_response(found.code)
             self.send_header("Content-Type", found.content_type)
@@ -284,6 +315,6 @@ def _handler(endpoints: Endpoints) -> type[BaseHTTPRequestHandler]:
         do_HEAD = do_GET
 
         def log_message(self, format: str, *args: Any) -> None:
-            """Suppress the access log, because the manager logs through the trace."""
+            """Suppress the access log."""
 
     return Handler

@@ -82,10 +82,7 @@ def _server_of(path: str, flag: str, prefix: str = "", master: str = "") -> str:
 def check_delegation(
     authentication: DelegatingAuthenticationOptions, authorization: DelegatingAuthorizationOptions
 ) -> None:
-    """Check that the authentication and authorization files are readable.
-
-    Their contents are not otherwise used.
-    """
+    """Check that the authentication and authorization files are readable."""
     for what, group in (("authentication", authentication), ("authorization", authorization)):
         if path := group.remote_kubeconfig_file:
             prefix = f"failed to get delegated {what} kubeconfig: "

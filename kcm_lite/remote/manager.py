@@ -11,6 +11,7 @@ import asyncio
 import random
 import threading
 from collections.abc import Callable
+from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from math import inf
 from pathlib import Path
@@ -31,6 +32,7 @@ from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
+from kcm_lite.remote._delegation import delegate
 from kcm_lite.remote._requestlog import LoggingTransport
 from kcm_lite.remote._standby import find_conflict, own_identity, read_lease
 from kcm_lite.remote._version import follow_server
@@ -141,14 +143,17 @@ async def _run(
         built.append(name)
         runner.on_built(name)
 
-    async with LoggingTransport(access, accounts_of(completed)) as transport:
+    async with (
+        LoggingTransport(access, accounts_of(completed)) as transport,
+        AsyncExitStack() as stack,
+    ):
         client = Client(transport, clock, agent="leader-election", qps=0)
         version, lease = await _preflight(transport, client, completed)
         completed, behavior = follow_server(completed, version)
         # Detect setup errors, such as an unreadable file, before acquiring the Lease.
         trial = new_context(completed, transport, clock, rng=rng)
         effective = effective_flags(trial)
-        with ManagerRunner(config, token, Pause(loop)) as runner:
+        with ManagerRunner(config, token, Pause(loop), await delegate(config, stack)) as runner:
             manager = Manager(
                 completed,
                 transport,
