@@ -53,6 +53,8 @@ def volume_references(spec: PodSpec) -> Iterator[Reference]:
     containers = (*spec.init_containers, *spec.containers)
     mounted = {m.get("name") for c in containers for m in c.extra.get("volumeMounts") or ()}
     for volume in spec.volumes:
+        if volume["name"].startswith("kube-api-access-"):
+            continue  # pods must also start while the root CA publisher is disabled
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in FIELDS.items():
                 if ref := source.get(field):
