@@ -11,6 +11,7 @@ import operator
 import re
 from base64 import b64encode
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, TypeVar
 
 import msgspec
@@ -62,6 +63,7 @@ from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scalars import DecodeError, decode_quantity
 from kcm_lite.api.scheduling._priority import DEFAULT_POLICY
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -579,6 +581,9 @@ def _default_secret(secret: JSON) -> None:
 def _default_persistent_volume(volume: JSON) -> None:
     spec = volume.setdefault("spec", {})
     _set_defaults(spec, persistentVolumeReclaimPolicy="Retain", volumeMode="Filesystem")
+    for name, size in (spec.get("capacity") or {}).items():
+        with suppress(DecodeError):  # validation reports it
+            spec["capacity"][name] = decode_quantity(size)
     if isinstance(spec.get("hostPath"), dict):
         _set_defaults(spec["hostPath"], type="")
 
