@@ -22,6 +22,10 @@ from kcm_lite.api.core import (
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.services import Endpoints, Service, ServiceAccount
 from kcm_lite.controllers import (
+    _bootstrap,
+    _certificates,
+    _nodeipam,
+    _nodettl,
     _volume,
     claimprotection,
     disruption,
@@ -225,6 +229,18 @@ register_controller(
     ),
     queue="ClusterRoleAggregator",
 )
+register_controller(
+    "ttl-controller",
+    # Simulated nodes register with their TTL, so that a simulation needs no writes for it.
+    on_demand(
+        "kcm_lite.controllers._nodettl:build",
+        Trigger("v1", "Node", _nodettl.lacks_ttl, on_update=True),
+    ),
+    queue=_nodettl.QUEUE,
+)
+_bootstrap.register()
+_certificates.register()
+_nodeipam.register()
 _volume.register()
 # These come last because they watch every kind, and share the informers that the others create.
 register_controller(

@@ -14,11 +14,14 @@ from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
-from kcm_lite.api.meta import Condition, ObjectMeta, replace
-from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.meta import Condition, Object, ObjectMeta, replace
+from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheduling.resources import amounts, read
+from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._nodettl import ANNOTATION as TTL
+from kcm_lite.controllers._nodettl import initial_ttl, lacks_ttl
 from kcm_lite.sim.nodes.shape import CAPACITY, PLAIN, NodeShape
 
 PRESSURES = (
@@ -102,11 +105,11 @@ def node_object(
 
 def first_nodes(count: int, scenario: str, now: datetime, shape: NodeShape) -> Iterator[Node]:
     """Yield a cluster's initial nodes, which share one status object."""
-    status = None
+    status, annotations = None, {TTL: initial_ttl(count)}
     for number in range(1, count + 1):
         node = node_object(number, scenario=scenario, now=now, shape=shape)
         status = status or frozen(node.status)
-        yield replace(node, status=status)
+        yield replace(node, metadata=replace(node.metadata, annotations=annotations), status=status)
 
 
 def own_labels(name: str) -> dict[str, str]:
@@ -245,6 +248,23 @@ def register_new_nodes(server: APIServer, clock: Clock) -> None:
             clock.call_at(clock.time(), complete, node)
 
     server.subscribe(Node, on_node)
+    verbs = frozenset({"create", "update"})
+    server.registry.plugins += (Plugin("NodeTTL", verbs, frozenset({Node}), admit=_with_ttl),)
+    server.registry.chains.clear()
+
+
+def _with_ttl(reg: Registry, request: Request, node: Object, old: Object | None) -> Object:
+    """Give a simulated node its TTL annotation, so that the TTL controller has nothing to write.
+
+    Such writes would shift the faults that are scheduled after a number of writes. HTTP clients,
+    which have a field manager, get the real behavior.
+    """
+    assert isinstance(node, Node)
+    if request.field_manager or request.patch_type == "apply" or not lacks_ttl(node):
+        return node
+    ttl = initial_ttl(len(reg.store.tables[Node].objects) + (old is None))
+    meta = replace(node.metadata, annotations={**node.metadata.annotations, TTL: ttl})
+    return replace(node, metadata=meta)
 
 
 def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> None:

@@ -1,0 +1,27 @@
+"""The controllers for the bootstrap tokens that ``kubeadm join`` uses. Both are off by default.
+
+See: upstream ``pkg/controller/bootstrap``.
+"""
+
+from __future__ import annotations
+
+from kcm_lite.controllers.registry import register_controller
+from kcm_lite.reconcile._ondemand import Trigger, on_demand
+
+_CLUSTER_INFO = Trigger("v1", "ConfigMap", lambda found: found.metadata.name == "cluster-info")
+
+
+def register() -> None:
+    """Register the controllers, without importing them."""
+    register_controller(
+        "bootstrap-signer-controller",
+        on_demand(f"{__name__}.signer:build", _CLUSTER_INFO),
+        agent="bootstrap-signer",
+        queue="bootstrap_signer_queue",
+    )
+    register_controller(
+        "token-cleaner-controller",
+        on_demand(f"{__name__}.cleaner:build", Trigger("v1", "Secret")),
+        agent="token-cleaner",
+        queue="token_cleaner",
+    )

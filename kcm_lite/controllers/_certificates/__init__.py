@@ -1,0 +1,75 @@
+"""The controllers that approve, sign and delete CertificateSigningRequests (CSRs).
+
+See: upstream ``pkg/controller/certificates``.
+"""
+
+from __future__ import annotations
+
+from kcm_lite.controllers.registry import register_controller
+from kcm_lite.reconcile._ondemand import Trigger, on_demand
+from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
+
+AGENT, QUEUE = "certificate-controller", "certificate"
+DURATION, DEFAULT_FILES = "cluster-signing-duration", "cluster-signing"
+SIGNER_FILES = {
+    "kubernetes.io/kubelet-serving": "cluster-signing-kubelet-serving",
+    "kubernetes.io/kube-apiserver-client-kubelet": "cluster-signing-kubelet-client",
+    "kubernetes.io/kube-apiserver-client": "cluster-signing-kube-apiserver-client",
+    "kubernetes.io/legacy-unknown": "cluster-signing-legacy-unknown",
+}
+"""How each signer's two file flags begin."""
+
+_REQUESTS = Trigger("certificates.k8s.io/v1", "CertificateSigningRequest")
+
+
+def file_flags(prefix: str) -> tuple[str, str]:
+    """Return the flags for a CA's certificate file and key file."""
+    return f"{prefix}-cert-file", f"{prefix}-key-file"
+
+
+def configured_signers(context: ControllerContext) -> dict[str, str]:
+    """Return the flag prefix of each signer that has a certificate and a key."""
+
+    def given(prefix: str) -> bool:
+        return all(context.setting(flag, "") for flag in file_flags(prefix))
+
+    if given(DEFAULT_FILES):
+        return dict.fromkeys(SIGNER_FILES, DEFAULT_FILES)
+    return {signer: prefix for signer, prefix in SIGNER_FILES.items() if given(prefix)}
+
+
+def build_signer(context: ControllerContext) -> Run:
+    """Build the signer from the files in the flags.
+
+    A simulated cluster without a command line has no such files, so it generates a CA.
+    """
+    if configured_signers(context):
+        from kcm_lite.controllers._certificates import signer
+
+        return signer.build(context)
+    if context.kinds.in_process and file_flags(DEFAULT_FILES)[0] not in context.settings:
+        return on_demand(f"{__name__}.signer:build_simulated", _REQUESTS)(context)
+    return Idle("disabled because no CSR signing certificate and key were specified")
+
+
+def register() -> None:
+    """Register the controllers, without importing them."""
+    prefixes = (DEFAULT_FILES, *SIGNER_FILES.values())
+    register_controller(
+        "certificatesigningrequest-signing-controller",
+        build_signer,
+        agent=AGENT,
+        queue=QUEUE,
+        flags=(DURATION, *(flag for prefix in prefixes for flag in file_flags(prefix))),
+    )
+    register_controller(
+        "certificatesigningrequest-approving-controller",
+        on_demand(f"{__name__}.approver:build", _REQUESTS),
+        agent=AGENT,
+        queue=QUEUE,
+    )
+    register_controller(
+        "certificatesigningrequest-cleaner-controller",
+        on_demand(f"{__name__}.cleaner:build", _REQUESTS),
+        agent=AGENT,
+    )
