@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import math
 import random
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar, cast
@@ -92,7 +92,8 @@ class Cluster:
         profile: Pod behavior (see `kcm_lite.sim.nodes.profile`). By default, pods become ready.
         qps: The maximum requests per second for each controller, or 0 for no limit.
         burst: The maximum burst of requests for each controller.
-        controllers: The names of the controllers to run. Defaults to all of them.
+        controllers: The names of the controllers to run. Defaults to those that upstream enables by
+            default.
         gates: Selects the Kubernetes version that the controllers emulate.
         api: The API server's version and feature gates. Fields of disabled features are dropped.
         start: The date and time at t=0, in UTC.
@@ -205,6 +206,22 @@ class Cluster:
         for fault in faults:
             self.inject(fault)
 
+    def _serve(self, disabled: Collection[str]) -> None:
+        """Prepare an empty cluster for outside clients, which expect a complete cluster.
+
+        Args:
+            disabled: The components that a client provides: scheduler, provisioner or attacher.
+        """
+        kubelets = self.kubelets
+        kubelets.config.strict = kubelets._storage.strict = True
+        kubelets.binder.enabled = kubelets.events.schedules = "scheduler" not in disabled
+        kubelets._driver.provisions = "provisioner" not in disabled
+        kubelets._driver.attaches = "attacher" not in disabled
+        # Later, because the initial objects may include a default class.
+        self.clock.call_soon(kubelets._driver.add_default_class)
+        if "node-lifecycle-controller" not in self._controllers:
+            self.clock.spawn(kubelets.hearts._renew_forever(), name="node-leases")
+
     def client_for(self, agent: str) -> Client:
         """Return a client with the given user agent and its own rate limiter."""
         return self._client(self.transport, self.clock, agent)
@@ -240,6 +257,7 @@ class Cluster:
         )
         runs = {name: CONTROLLERS[name](context) for name in self._controllers}
         self._controllers = [name for name, run in runs.items() if not isinstance(run, Idle)]
+        self.kubelets._storage.controllers.update(self._controllers)
         self.informers.start()
         for name in self._controllers:
             clock.spawn(runs[name](), name=name)

@@ -8,13 +8,16 @@ import random
 
 import pytest
 
+from kcm_lite.api._storage import BIND_COMPLETED, SELECTED_NODE
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.serial import to_wire
+from kcm_lite.sim.nodes._volumes.state import BINDER, EPHEMERAL
 from tests.support.controlplane import control_plane, kube_scheduler
 from tests.support.manifests import manifest
 from tests.support.placement import (
     APPS,
     REQUIRED,
+    ZONE,
     best_nodes,
     budget,
     cluster_with,
@@ -26,6 +29,8 @@ from tests.support.placement import (
     service,
     term,
 )
+from tests.support.storage import claim, storage_class, volume
+from tests.support.volumes import DELAYED, NO_PROVISIONER, only, topologies, user
 
 CLASSES = [
     priority_class("low", -5),
@@ -52,10 +57,13 @@ def decide(scheduled_plane, namespace):
     real, pods = scheduled_plane, f"/api/v1/namespaces/{namespace}/pods"
     real.create(manifest("v1", "Namespace", namespace))
 
-    def run(*objects):
+    def run(*objects, wait=True):
         *existing, new = objects
         for each in sorted(existing, key=lambda each: each["kind"] == "Node"):
-            real.create(each, namespace)
+            path = real.create(each, namespace)
+            if each["kind"] == "PersistentVolume":  # there is no binder
+                available = {**real.request("GET", path).json(), "status": {"phase": "Available"}}
+                real.request("PUT", f"{path}/status", available)
         # A watch is ordered, so the scheduler knows all the nodes once it has used the last one.
         real.create(node(namespace, probe=namespace))
         probe = real.create(pod("probe", app="probe", nodeSelector={"probe": namespace}), namespace)
@@ -68,7 +76,8 @@ def decide(scheduled_plane, namespace):
             real.request("DELETE", probe)
             real.create(pod("gone", app="probe", nodeSelector={"probe": "none"}), namespace)
         real.request("DELETE", probe)
-        return real.wait_for(real.create(new, namespace), decided).json()
+        path = real.create(new, namespace)
+        return real.wait_for(path, decided).json() if wait else None
 
     yield run
     real.request("DELETE", f"{pods}?gracePeriodSeconds=0")
@@ -168,3 +177,85 @@ def test_preemption(scheduled_plane, decide, namespace, case):
 
     real_pods = scheduled_plane.request("GET", f"{base}/pods").json()["items"]
     assert targets(map(to_wire, cluster.objects(Pod))) == targets(real_pods)
+
+
+def storage_cases(name):
+    """Return the objects of each case. Volumes and classes outlive a test, so they use its name."""
+    here, done = {"namespace": name}, {"annotations": {BIND_COMPLETED: "yes"}}
+    manual = storage_class(name, NO_PROVISIONER, **DELAYED)
+
+    def delayed(own="data", size="1Gi"):
+        return claim(own, size, meta=here, storageClassName=name)
+
+    def bound(mode="ReadWriteOnce"):
+        return claim(modes=[mode], meta=here | done, volumeName=name)
+
+    def free(suffix, size, zone):
+        return volume(name + suffix, size, storageClassName=name, nodeAffinity=only(ZONE, zone))
+
+    template = {"volumeClaimTemplate": {"spec": claim()["spec"]}}
+    ephemeral = user(volumes=[{"name": "data", "ephemeral": template}])
+    in_b, far = (
+        volume(name, nodeAffinity=only(ZONE, "b")),
+        volume(name, nodeAffinity=only(ZONE, "x")),
+    )
+    return {
+        "missing": [user()],
+        "immediate": [storage_class(name), delayed(), user()],
+        "unknown class": [delayed(), user()],
+        "missing volume": [bound(), user()],
+        "affinity": [in_b, bound(), user()],
+        "affinity conflict": [in_b, bound(), user(nodeSelector={ZONE: "a"})],
+        "zone label": [volume(name, meta={"labels": {ZONE: "b__x"}}), bound(), user()],
+        "zone conflict": [volume(name, meta={"labels": {ZONE: "x"}}), bound(), user()],
+        "too small": [manual, free("-1", "1Mi", "a"), delayed(), user()],
+        "two reasons": [manual, far, bound(), delayed("more"), user("new", "data", "more")],
+        "apart": [
+            *(manual, free("-1", "1Gi", "a"), free("-2", "1Gi", "b")),
+            *(delayed(), delayed("more"), user("new", "data", "more")),
+        ],
+        "no allowed zone": [
+            storage_class(name, allowedTopologies=topologies("x"), **DELAYED),
+            *(delayed(), user()),
+        ],
+        "in use": [volume(name), bound("ReadWriteOncePod"), user("old", nodeName="a"), user()],
+        "preempts the user": [
+            *(volume(name), bound("ReadWriteOncePod"), user("old", nodeName="b")),
+            user(priorityClassName="high"),
+        ],
+        "ephemeral": [ephemeral],
+        "foreign": [delayed("new-data"), ephemeral],
+        "reserves a volume": [
+            *(manual, free("-1", "1Mi", "a"), free("-2", "5Gi", "b"), free("-3", "2Gi", "b")),
+            *(delayed(), user()),
+        ],
+        "reserves a node": [
+            storage_class(name, allowedTopologies=topologies("b"), **DELAYED),
+            *(delayed(), user()),
+        ],
+    }
+
+
+@pytest.mark.parametrize("case", storage_cases(""))
+def test_volumes(scheduled_plane, decide, namespace, case):
+    objects = [node("a", "a"), node("b", "b"), *storage_cases(namespace)[case]]
+    cluster = cluster_with(*CLASSES)
+    cluster.namespace, storage = namespace, cluster.kubelets._storage
+    storage.strict, storage.controllers = True, {BINDER, EPHEMERAL}
+    cluster.apply(objects)
+    cluster.run_for(0.1)
+    real = decide(*objects, wait=not case.startswith("reserves"))
+    if case == "reserves a volume":
+        assert "claimRef" in cluster.object(f"pv/{namespace}-3").extra["spec"]
+        path = f"/api/v1/persistentvolumes/{namespace}-3"
+        scheduled_plane.wait_for(path, lambda response: "claimRef" in response.json()["spec"])
+    elif case == "reserves a node":
+        notes = {SELECTED_NODE: "b"}
+        assert cluster.object("pvc/data").metadata.annotations[SELECTED_NODE] == "b"
+        path = f"/api/v1/namespaces/{namespace}/persistentvolumeclaims/data"
+        scheduled_plane.wait_for(path, lambda r: r.json()["metadata"].get("annotations") == notes)
+    else:
+        ours = to_wire(cluster.object("pod/new"))
+        assert conditions(ours, "PodScheduled") == conditions(real, "PodScheduled")
+        assert ours["spec"].get("nodeName") == real["spec"].get("nodeName")
+        assert ours["status"].get("nominatedNodeName") == real["status"].get("nominatedNodeName")

@@ -48,7 +48,10 @@ from tests.support.manifests import pod_with
                     {"name": "x", "secret": {"secretName": "b"}},
                 ],
             ),
-            ["assumed: volume claims are bound, ConfigMap/a, Secret/b exist"],
+            [
+                "assumed: volume claims are bound, PersistentVolumeClaim/data, ConfigMap/a, "
+                "Secret/b exist"
+            ],
         ),
     ],
 )

@@ -9,23 +9,28 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._storage import allows_multi_attach, attachable_name, pod_claims, spec_of
+from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import controller_of, replace
 from kcm_lite.api.scheduling._priority import SYSTEM_CLASSES
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes
 from kcm_lite.api.serial import to_wire
-from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
+from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.nodes._config import references
+from kcm_lite.sim.nodes._volumes.state import BOUND, DEFAULT
 from kcm_lite.trace import ApiWrite
 
 ASSUMED = {
     "containers[].readinessProbe": "probes succeed",
     "containers[].livenessProbe": "probes succeed",
     "containers[].startupProbe": "probes succeed",
-    "volumes[].persistentVolumeClaim": "volume claims are bound",
-    "volumes[].ephemeral": "volume claims are bound",
     "resourceClaims[]": "resource claims are allocated",
     "runtimeClassName": "runtime classes exist",
 }
@@ -62,9 +67,15 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         for obj in cluster.objects(resource.type, namespace="")
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
+    storage = cluster.kubelets._storage
     for pod in _one_pod_per_owner(cluster):
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
+        for name, source in pod_claims(pod):
+            assumed = storage.assumption(f"{namespace}/{name}", ephemeral="ephemeral" in source)
+            if assumed:
+                granted[BOUND] = None
+                (granted if assumed in (BOUND, DEFAULT) else missing)[assumed] = None
         scheduler = spec.get("schedulerName", "default-scheduler")
         if scheduler != "default-scheduler":
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
@@ -73,9 +84,11 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
             if name and name not in usual and (kind, home, name) not in there:
                 missing[f"{kind}/{name}"] = None
         for ref in references(pod.spec):
-            assumed = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
-            if assumed and ref.name != "kube-root-ca.crt":  # every real namespace has that one
+            absent = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
+            if absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
                 missing[f"{ref.kind}/{ref.name}"] = None
+    if cluster.kubelets._driver.zonal:
+        granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
 
 
@@ -105,48 +118,112 @@ def assumption_lines(cluster: Cluster) -> list[str]:
 # ---- volume attachment
 
 
+HOSTNAME = "kubernetes.io/hostname"
 SINGLE_NODE_MODES = {"ReadWriteOnce", "ReadWriteOncePod"}
 
 
 def multi_attach_warnings(cluster: Cluster) -> list[str]:
-    """Return a warning for each ReadWriteOnce PVC that several nodes used concurrently.
+    """Return a warning for each ReadWriteOnce PVC that is shared by pods, or would be in a rollout.
 
-    Volume attachment is not simulated, so these pods start normally. In a real cluster, the second
-    pod would wait for the first to release the volume.
+    Pods that happen to get the same node are reported too, because that is a matter of chance.
     """
-    alone = {
-        (claim.metadata.namespace, claim.metadata.name)
-        for claim in cluster.objects(PersistentVolumeClaim, namespace="")
-        if {*claim.spec.access_modes} <= SINGLE_NODE_MODES
+    claims = {
+        key: claim
+        for key, claim in cluster.kubelets._storage.claims.items()
+        if {*claim.spec.access_modes} <= SINGLE_NODE_MODES and _is_attached(cluster, key)
     }
-    users: dict[tuple[str, str], dict[str, Pod]] = {key: {} for key in alone}
-    found: dict[tuple[str, str], str] = {}
-    for write in cluster.trace.of(ApiWrite, resource="pods") if alone else ():
+    if not claims:
+        return []
+    apart, together = _shared_claims(cluster, claims)
+    if len(cluster.machines.by_name) > 1:
+        apart = together | _rollout_risks(cluster, claims) | apart
+    return [apart[key] for key in sorted(apart)]
+
+
+def _is_attached(cluster: Cluster, key: str) -> bool:
+    """Return whether a PVC's volume moves between nodes by attachment, or is unknown."""
+    volume = cluster.kubelets._mounts.volume_of(key)
+    if volume is None:
+        return True
+    if allows_multi_attach(volume) or HOSTNAME in str(spec_of(volume).get("nodeAffinity")):
+        return False
+    if "csi" in spec_of(volume):
+        return bool(attachable_name(volume, cluster.kubelets._storage.drivers))
+    return spec_of(volume).keys().isdisjoint(("hostPath", "local", "nfs"))
+
+
+def _shared_claims(
+    cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the warnings by PVC for concurrent pods on different nodes, and on the same node."""
+    users: dict[str, dict[str, Pod]] = {}
+    apart, together = dict[str, str](), dict[str, str]()
+    placed = set()  # the pods that were created with a nodeName
+    for write in cluster.trace.of(ApiWrite, resource="pods"):
         pod = write.new if write.new is not None else write.old
-        if not isinstance(pod, Pod) or not pod.spec.node_name:
+        if not isinstance(pod, Pod) or not pod.spec.node_name or write.code >= 300:
             continue
-        for key in _claims_of(pod) & alone - found.keys():
-            if write.new is None or is_pod_terminal(pod):
-                users[key].pop(pod.metadata.uid, None)
+        for name, _ in pod_claims(pod):
+            key, uid = f"{pod.metadata.namespace}/{name}", pod.metadata.uid
+            if key not in claims or key in apart:
                 continue
-            users[key][pod.metadata.uid] = pod
-            if len({user.spec.node_name for user in users[key].values()}) > 1:
-                found[key] = _multi_attach_warning(key[1], [*users[key].values()], write.t)
-    return [found[key] for key in sorted(found)]
+            pods = users.setdefault(key, {})
+            if write.new is None or not is_pod_active(pod):
+                pods.pop(uid, None)
+                continue
+            pods[uid] = pod
+            if write.old is None:
+                placed.add(uid)
+            if (first := next(iter(pods.values()))) is pod:
+                continue
+            remedy, node = remedy_for_sharing([first, pod]), pod.spec.node_name
+            if first.spec.node_name != node:
+                known = cluster.kubelets._mounts.volume_of(key)
+                blocked = "with most volume types, the new pod would be blocked"
+                if known is not None and "csi" in spec_of(known):
+                    blocked = "the new pod is blocked"
+                apart[key] = (
+                    f"PVC {name} is ReadWriteOnce, but {pod.metadata.name} on {node} needs it at "
+                    f"{stamp(write.t)} while {first.metadata.name} on {first.spec.node_name} is "
+                    f"using it; {blocked} (Multi-Attach error); {remedy}"
+                )
+            elif key not in together and uid not in placed and not _is_tied_to_a_node(pod):
+                together[key] = (
+                    f"PVC {name} is ReadWriteOnce, but {first.metadata.name} and "
+                    f"{pod.metadata.name} both use it; they happened to share {node}, and on "
+                    f"different nodes one would be blocked (Multi-Attach error); {remedy}"
+                )
+    return apart, together
 
 
-def _claims_of(pod: Pod) -> set[tuple[str, str]]:
-    sources = (volume.get("persistentVolumeClaim") for volume in pod.spec.volumes)
-    return {(pod.metadata.namespace, source["claimName"]) for source in sources if source}
+def _rollout_risks(cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]) -> dict[str, str]:
+    """Return warnings by PVC for single-replica Deployments that keep the old pod in a rollout."""
+    found = {}
+    for d in cluster.objects(Deployment, namespace=""):
+        meta = replace(d.spec.template.metadata, namespace=d.metadata.namespace)
+        pod = Pod(metadata=meta, spec=d.spec.template.spec)
+        for name, _ in pod_claims(pod):
+            claim = claims.get(key := f"{meta.namespace}/{name}")
+            if claim is None or wanted(d) != 1 or not is_rolling_update(d) or max_unavailable(d):
+                continue
+            mode, effect = "ReadWriteOncePod", "the new pod cannot be scheduled"
+            if mode not in claim.spec.access_modes:
+                if pod.spec.node_name or _is_tied_to_a_node(pod):
+                    continue
+                mode = "ReadWriteOnce"
+                effect = "on another node, the new pod would be blocked (Multi-Attach error)"
+            found[key] = (
+                f"PVC {name} is {mode}, but a rolling update of Deployment/{d.metadata.name} "
+                f"starts the new pod while the old one is using it; {effect}; {RECREATE}"
+            )
+    return found
 
 
-def _multi_attach_warning(claim: str, pods: list[Pod], when: float) -> str:
-    first, second = (f"{pod.metadata.name} on {pod.spec.node_name}" for pod in pods[-2:])
-    line = (
-        f"PVC {claim} is ReadWriteOnce, but {second} needs it at {stamp(when)} while {first} "
-        "is using it; with most volume types, the new pod would be blocked (Multi-Attach error)"
+def _is_tied_to_a_node(pod: Pod) -> bool:
+    """Return whether a pod must run on one particular node, or next to other pods."""
+    one = any(
+        (key, operator, len(values)) == (HOSTNAME, "In", 1)
+        for key, operator, values in label_demands(pod.spec)
     )
-    owners = [ref for pod in pods if (ref := controller_of(pod)) is not None]
-    if len({ref.uid for ref in owners if ref.kind == "ReplicaSet"}) > 1:
-        line += "; use strategy: {type: Recreate} to terminate the old pod first"
-    return line
+    near = any(term.topology_key == HOSTNAME for term in pod_terms(pod).near)
+    return one or near or named_nodes(pod.spec) is not None

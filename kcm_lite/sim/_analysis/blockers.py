@@ -25,10 +25,11 @@ from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_updat
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
+from kcm_lite.sim._analysis.volumes import binding_problem, mount_problem, volume_hints
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.nodes._binder import other_scheduler
-from kcm_lite.sim.nodes._filters import NO_CLAIMS
+from kcm_lite.sim.nodes._filters import NO_CLAIMS, NO_STATE
 from kcm_lite.sim.nodes._probes import fatal_probe
 from kcm_lite.sim.scenario._nodeupgrade import node_upgrades
 from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
@@ -222,10 +223,10 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
     if where:
         return where
     if not pod.spec.node_name:
-        why = _scheduler_message(pod)
+        why = _scheduler_message(scene.cluster, pod)
         return f"not scheduled: {why}" if why else "not scheduled"
     if pod.status.phase == "Pending":
-        return _pending_state(pod)
+        return _pending_state(scene.cluster, pod)
     if pod.status.phase != "Running":
         return pod.status.phase.lower()
     seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
@@ -246,17 +247,21 @@ def _held_by_finalizer(pod: Pod) -> bool:
     return is_pod_terminal(pod) and bool(pod.metadata.finalizers)
 
 
-def _scheduler_message(pod: Pod) -> str:
+def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
     """Return the scheduler's message without the preemption details."""
+    if problem := binding_problem(cluster, pod):
+        return problem
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition is None or condition.status != "False":
         return other_scheduler(pod)
+    if condition.message.endswith(f". {NO_STATE}"):
+        return condition.message.removesuffix(f" {NO_STATE}")
     return condition.message.partition(" preemption:")[0].removesuffix(f" {NO_CLAIMS},")
 
 
-def _pending_state(pod: Pod) -> str:
+def _pending_state(cluster: Cluster, pod: Pod) -> str:
     """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
-    if problem := container_problem(pod):
+    if problem := mount_problem(cluster, pod) or container_problem(pod):
         return f"not started: {problem}"
     images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
     return f"not started on {pod.spec.node_name}, image {images}"
@@ -393,18 +398,19 @@ def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
         if name and name not in there and pod.status.phase == "Pending":
             why = f"spec.nodeName refers to node {name}, which does not exist"
             groups.setdefault((why, ()), []).append(pod.metadata.name)
-        elif not name and (why := _unschedulable_reason(pod)):
-            hints = tuple(dict.fromkeys(_scheduling_hints(pod, why, nodes)))[:MAX_HINTS]
+        elif not name and (why := _unschedulable_reason(cluster, pod)):
+            found = (*volume_hints(cluster, pod, why), *_scheduling_hints(pod, why, nodes))
+            hints = tuple(dict.fromkeys(found))[:MAX_HINTS]
             groups.setdefault((why, hints), []).append(pod.metadata.name)
     return [UnschedulablePods(tuple(names), why, hints) for (why, hints), names in groups.items()]
 
 
-def _unschedulable_reason(pod: Pod) -> str:
+def _unschedulable_reason(cluster: Cluster, pod: Pod) -> str:
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition and (condition.status, condition.reason) == ("False", "SchedulingGated"):
         gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
         return f"blocked by scheduling gates: {gates}"
-    return _scheduler_message(pod)
+    return _scheduler_message(cluster, pod)
 
 
 def _scheduling_hints(pod: Pod, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:

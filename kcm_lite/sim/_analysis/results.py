@@ -29,6 +29,7 @@ from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
+from kcm_lite.sim._analysis.volumes import attachment_lines
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
@@ -57,6 +58,9 @@ FINAL_STATE_KINDS = (
 )
 """The kinds shown in the final state. Nodes appear only if one is unready, cordoned or tainted."""
 
+STORAGE_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver")
+"""The kinds that are simulated although they have no class."""
+
 MAX_LINES = 40
 """Maximum number of table rows or timeline lines to print before truncating."""
 
@@ -72,6 +76,7 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     lines += [upgrade["text"] for upgrade in upgrade_reports(cluster)]
     lines += [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
     lines += stuck_pods(FinalState(cluster), lambda pod: pod[1] not in unplaced)
+    lines += attachment_lines(cluster)
     lines += terminating_namespaces(cluster)
     lines += service_warnings(cluster)
     return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
@@ -110,7 +115,8 @@ def notes(run: Run) -> list[Sequence[str]]:
 
 def not_simulated(cluster: Cluster) -> list[str]:
     """List the applied objects that no controller acts on, and those that could not be stored."""
-    stored = dict.fromkeys(str(i) for i in cluster.inert if cluster._serves(i))
+    idle = (i for i in cluster.inert if i.kind not in STORAGE_KINDS)
+    stored = dict.fromkeys(str(i) for i in idle if cluster._serves(i))
     skipped = dict.fromkeys(str(i) for i in cluster.inert if not cluster._serves(i))
     groups = {"stored, not simulated": stored, "skipped, because the CRD is missing": skipped}
     return [f"{heading}: {', '.join(names)}" for heading, names in groups.items() if names]

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any, TypeVar
 
-from kcm_lite.api.core import Namespace, Pod
+from kcm_lite.api._storage import BIND_COMPLETED, with_annotations
+from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.reconcile.podutil import is_pod_terminal
@@ -28,6 +29,7 @@ FRESH: dict[str, Any] = {
     "managed_fields": (),
     "self_link": "",
 }
+_NO_TOPOLOGY = "the zones of exported volumes are ignored; to simulate them, export the nodes too"
 
 
 def adapted(
@@ -47,6 +49,7 @@ def adapted(
     lines: list[str] = []
     fresh: list[Object | Inert] = []
     ended = 0
+    has_nodes = any(isinstance(o, Node) and o.metadata.uid for o in every)
     for obj in every:
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
@@ -56,10 +59,30 @@ def adapted(
         if not isinstance(obj, Inert):
             obj = replace(obj, metadata=replace(obj.metadata, **FRESH))
             obj = _on_a_known_node(obj, nodes, lines)
-        fresh.append(obj)
+        fresh.append(_unbound(obj, lines, has_nodes=has_nodes))
     if ended:
         lines.append(f"skipped {ended} finished {'pod' if ended == 1 else 'pods'}")
-    return sorted(fresh, key=lambda o: (not isinstance(o, Namespace), _depth(o, known))), lines
+    fresh.sort(key=lambda o: (not isinstance(o, Namespace), _depth(o, known)))
+    if _NO_TOPOLOGY in lines:
+        lines = [*(line for line in lines if line != _NO_TOPOLOGY), _NO_TOPOLOGY]
+    return fresh, lines
+
+
+def _unbound(obj: Object | Inert, lines: list[str], *, has_nodes: bool) -> Object | Inert:
+    """Make a volume and its PVC refer to each other only by name, so that they are bound again."""
+    if isinstance(obj, PersistentVolumeClaim) and BIND_COMPLETED in obj.metadata.annotations:
+        return with_annotations(obj, {BIND_COMPLETED: None})
+    if not isinstance(obj, Inert) or obj[:2] != ("v1", "PersistentVolume"):
+        return obj
+    spec, meta = dict(obj.raw.get("spec") or {}), dict(obj.raw["metadata"])
+    if ref := spec.get("claimRef"):
+        spec["claimRef"] = {k: v for k, v in ref.items() if k not in ("uid", "resourceVersion")}
+    if meta.get("uid") and not has_nodes and spec.get("nodeAffinity") and "local" not in spec:
+        del spec["nodeAffinity"]
+        labels = (meta.get("labels") or {}).items()
+        meta["labels"] = {k: v for k, v in labels if not k.endswith(("io/zone", "io/region"))}
+        lines.append(_NO_TOPOLOGY)
+    return obj._replace(raw={**obj.raw, "metadata": meta, "spec": spec})
 
 
 def _key(obj: Object | Inert) -> Key:

@@ -18,6 +18,7 @@ from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import decode
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.manager.registry import disabled_by_default, new_controller_descriptors
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
 from kcm_lite.sim.input.manifests import read_manifest
 
@@ -86,7 +87,8 @@ def check_kind(name: str, path: str, problems: list[Problem]) -> Resource | None
 def controllers_named(names: Iterable[str] | None) -> list[str]:
     """Return full names of controllers; ``replicaset`` is short for ``replicaset-controller``."""
     if names is None:
-        return list(CONTROLLERS)
+        off = disabled_by_default(new_controller_descriptors())
+        return [name for name in CONTROLLERS if name not in off]
     out: list[str] = []
     problems: list[Problem] = []
     for i, name in enumerate(names):

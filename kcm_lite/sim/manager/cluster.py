@@ -90,10 +90,14 @@ class ManagedCluster(Cluster):
             rng,
             trace,
             on_exit=lambda code, why: self._exited(process, code, why),
-            on_built=self._on_built,
+            on_built=self._built,
             metrics=self._metrics,
         )
         start(self.candidate)
+
+    def _built(self, name: str) -> None:
+        self.kubelets._storage.controllers.add(name)
+        self._on_built(name)
 
     def debug_handlers(self) -> dict[str, DebugHandler]:
         """Return the debug handlers of the running controllers, by name."""

@@ -5,10 +5,12 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 
 from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._storage import pod_claims
 from kcm_lite.api.core import Binding, Namespace, ObjectReference, Pod
-from kcm_lite.api.errors import Conflict, Forbidden, NotFound
+from kcm_lite.api.errors import Conflict, Forbidden, NotFound, StatusError
 from kcm_lite.api.meta import (
     Condition,
     DeleteOptions,
@@ -29,7 +31,10 @@ from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.nodes._preemption import PREEMPTED, Preemption
 from kcm_lite.sim.nodes._scheduler import Scheduler
 from kcm_lite.sim.nodes._siblings import Siblings
-from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim.nodes._volumes.scheduling import Claims, VolumeRules, claims_of
+from kcm_lite.sim.nodes._volumes.state import BINDER, Storage
+from kcm_lite.sim.nodes._volumes.waiting import Waiting
+from kcm_lite.sim.nodes.demands import Demands, demands_of
 from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.trace import Decision
 
@@ -37,6 +42,7 @@ RETRY = 1.0  # minimum seconds between scheduling attempts for a pod
 PATIENCE = 10.0  # seconds until a pod that another scheduler has not touched gets an Event
 ROUNDING = 1e-6  # planned times come back rounded
 AGENT, COMPONENT = "scheduler", "default-scheduler"
+VOLUMES, CLASSES = "volumes", "classes"  # what a pod can wait for, besides the key of a PVC
 
 
 class Binder:
@@ -48,6 +54,11 @@ class Binder:
         machines: The nodes.
         plan: Schedules a binding attempt for a given time.
         watch: The watch latency, in seconds.
+
+    Attributes:
+        enabled: Whether to schedule pods. If not, another process has to bind them.
+        storage: The PVCs, volumes and StorageClasses.
+        assumed: By UID, a copy of each pod that holds its place on a node until its PVCs are bound.
     """
 
     def __init__(
@@ -67,6 +78,14 @@ class Binder:
         self._waiting: dict[str, tuple[PodState, float]] = {}  # by UID, with the last attempt
         # The pods with a planned attempt: its time, and whether it is a retry. By priority.
         self._queued: dict[int, dict[PodState, tuple[float, bool]]] = {}
+        self.enabled = True
+        self.storage = Storage(server)
+        self.volumes = VolumeRules(self.storage, machines)
+        self._for_storage = Waiting()
+        self.assumed: dict[str, PodState] = {}
+        self.storage.on_claim.append(self._for_storage.notify)
+        self.storage.on_volumes = partial(self._for_storage.notify, VOLUMES)
+        self.storage.on_classes = partial(self._for_storage.notify, CLASSES)
         machines.on_change = self.look_again
         server.subscribe(Namespace, self.occupancy.on_namespace)
 
@@ -76,6 +95,8 @@ class Binder:
     def begin(self, seen: PodState, now: float) -> None:
         """Queue a pod for scheduling, unless it is gated or is not this scheduler's to place."""
         spec = seen.pod.spec
+        if not self.enabled:
+            return
         if seen.behaviour.never_schedule:
             self._unscheduled.record(seen.pod, "the profile says neverSchedule")
         elif spec.scheduling_gates:
@@ -107,11 +128,15 @@ class Binder:
                     self.begin(seen, now)
                 elif pod.metadata.uid in self._waiting:
                     self._retry(seen)
-            if pod is not before:
+            if pod is not before and pod.metadata.uid in self.assumed:
+                self._assume(seen, self.assumed[pod.metadata.uid].pod.spec.node_name)
+            elif pod is not before:
                 leaving = pod.metadata.deletion_timestamp or pod.status.phase in TERMINAL
                 if self.occupancy.nominate(seen, "" if leaving else pod.status.nominated_node_name):
                     self.look_again()
         elif seen.place is None:
+            if seen.demands.claims:
+                self._release(seen)
             if self.occupancy.nominated and self.occupancy.nominate(seen, ""):
                 self.look_again()
             if pod.status.phase not in TERMINAL:
@@ -130,6 +155,8 @@ class Binder:
         self._waiting.pop(seen.pod.metadata.uid, None)
         self._unscheduled.forget(seen.pod)
         self._dequeue(seen)
+        if seen.demands.claims and self._release(seen):
+            self.look_again()
         if seen.place is not None:
             self.occupancy.remove(seen, seen.pod)
             self.look_again()
@@ -149,8 +176,12 @@ class Binder:
                     self._retry(seen)
 
     def _retry(self, seen: PodState) -> None:
+        self._retry_after(seen, self._waiting[seen.pod.metadata.uid][1])
+
+    def _retry_after(self, seen: PodState, tried: float) -> None:
         """Schedule the next attempt at a multiple of `RETRY` after the previous one."""
-        _, tried = self._waiting.pop(seen.pod.metadata.uid)
+        self._waiting.pop(seen.pod.metadata.uid, None)
+        self._for_storage.discard(seen.pod.metadata.uid)
         passed = self.clock.time() + self._watch - tried
         self._enqueue(seen, tried + RETRY * (1 + max(0, math.floor(passed / RETRY))), retry=True)
 
@@ -178,13 +209,11 @@ class Binder:
         pod, meta = seen.pod, seen.pod.metadata
         if pod.spec.node_name or meta.deletion_timestamp is not None:
             return
-        node = self.scheduler.pick(pod, seen.behaviour.node, seen.demands)
+        if seen.demands.claims:
+            node = self._pick_with_claims(seen, due)
+        elif (node := self.scheduler.pick(pod, seen.behaviour.node, seen.demands)) is None:
+            self._fail(seen, due, seen.demands)
         if node is None:
-            self._waiting[meta.uid] = seen, due
-            diagnosis = self.scheduler.diagnose(pod, seen.behaviour.node)
-            self._unscheduled.report(pod, diagnosis.message, diagnosis.nominated)
-            if diagnosis.preemption is not None:
-                self._preempt(seen, diagnosis.preemption)
             return
         binding = Binding(
             metadata=ObjectMeta(name=meta.name, namespace=meta.namespace, uid=meta.uid),
@@ -201,6 +230,82 @@ class Binder:
                 agent=AGENT,
             )
         )
+
+    def _fail(self, seen: PodState, due: float, demands: Demands) -> None:
+        """Report why a pod fits nowhere, and preempt others if that helps."""
+        if not (demands.volumes and demands.volumes.problem):  # no node or pod can solve that
+            self._waiting[seen.pod.metadata.uid] = seen, due
+        diagnosis = self.scheduler.diagnose(seen.pod, seen.behaviour.node, demands)
+        self._unscheduled.report(seen.pod, diagnosis.message, diagnosis.nominated)
+        if diagnosis.preemption is not None:
+            self._preempt(seen, diagnosis.preemption)
+
+    # ---- pods with PVCs
+
+    def _pick_with_claims(self, seen: PodState, due: float) -> str | None:
+        """Choose a node and reserve volumes there. Return it once all the PVCs are bound."""
+        pod = seen.pod
+        claims = claims_of(self.storage, pod)
+        demands = replace(seen.demands, volumes=self.volumes.demands(claims))
+        node = self._assumed_node(seen, claims, demands) if self.assumed else None
+        if node is None:
+            node = self.scheduler.pick(pod, seen.behaviour.node, demands)
+        if node is None:
+            self._wait_for_storage(seen, due, (VOLUMES,) if claims.competes else ())
+            self._fail(seen, due, demands)
+            return None
+        if not claims.delayed:
+            return node
+        for update in self.volumes.reservations(claims.delayed, node):
+            with suppress(StatusError):  # an admission policy can reject it; the pod then waits
+                self.server.update(update, agent=AGENT)
+        if BINDER not in self.storage.controllers:
+            return node
+        self._assume(seen, node)
+        self._wait_for_storage(seen, due, () if self._is_reserved(pod) else (VOLUMES,))
+        names = ", ".join(claim.metadata.name for claim in claims.delayed)
+        self._unscheduled.record(pod, f"chose {node}, and waits for the binding of {names}")
+        return None
+
+    def _is_reserved(self, pod: Pod) -> bool:
+        return all(map(self.volumes.is_reserved, claims_of(self.storage, pod).delayed))
+
+    def _assumed_node(self, seen: PodState, claims: Claims, demands: Demands) -> str | None:
+        """Return the node that an earlier attempt chose, unless the choice no longer holds."""
+        if (assumed := self.assumed.get(seen.pod.metadata.uid)) is None:
+            return None
+        node = assumed.pod.spec.node_name
+        allowed = demands.volumes.nodes if demands.volumes else None
+        usable = node in (self.occupancy.machines.by_name if allowed is None else allowed)
+        if usable and not claims.problem and self._is_reserved(seen.pod):
+            return node
+        self._release(seen)
+        self.look_again()
+        return None
+
+    def _wait_for_storage(self, seen: PodState, due: float, more: tuple[str, ...]) -> None:
+        meta = seen.pod.metadata
+        keys = (f"{meta.namespace}/{name}" for name, _ in pod_claims(seen.pod))
+        retry = partial(self._retry_after, seen, due)
+        self._for_storage.add(meta.uid, (*keys, CLASSES, *more), retry)
+
+    def _assume(self, seen: PodState, node: str) -> None:
+        """Count an unbound pod on a node."""
+        pod, uid = seen.pod, seen.pod.metadata.uid
+        if (before := self.assumed.get(uid)) is not None:
+            self.occupancy.remove(before, before.pod)
+        self.occupancy.nominate(seen, "")
+        self.assumed[uid] = replace(seen, pod=replace(pod, spec=replace(pod.spec, node_name=node)))
+        self.occupancy.add(self.assumed[uid])
+
+    def _release(self, seen: PodState) -> bool:
+        """Stop waiting for a pod's PVCs, and return whether that frees a place on a node."""
+        self._for_storage.discard(seen.pod.metadata.uid)
+        if (assumed := self.assumed.pop(seen.pod.metadata.uid, None)) is not None:
+            self.occupancy.remove(assumed, assumed.pod)
+        return assumed is not None
+
+    # ---- preemption
 
     def _preempt(self, seen: PodState, preemption: Preemption) -> None:
         """Delete the victims, and cancel the nominations of lower-priority pods on their node."""

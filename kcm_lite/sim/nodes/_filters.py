@@ -17,7 +17,7 @@ from kcm_lite.api.scheduling.resources import insufficient
 from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
 from kcm_lite.api.scheduling.topologyspread import Spread, spreads
 from kcm_lite.sim.nodes._occupancy import Occupancy, Tally
-from kcm_lite.sim.nodes.demands import Demands
+from kcm_lite.sim.nodes.demands import Demands, _VolumeDemands
 from kcm_lite.sim.nodes.machines import Machine
 
 CORDONED = "node(s) were unschedulable"
@@ -25,6 +25,13 @@ TAINTED = "node(s) had untolerated taint(s)"
 NODE_AFFINITY_MISMATCH = "node(s) didn't match Pod's node affinity/selector"
 NOT_NAMED = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 PORTS_TAKEN = "node(s) didn't have free ports for the requested pod ports"
+CLAIM_IN_USE = (
+    "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already "
+    "in-use by another pod"
+)
+VOLUME_AFFINITY_MISMATCH = "node(s) didn't match PersistentVolume's node affinity"
+NO_VOLUMES = "node(s) didn't find available persistent volumes to bind"
+VOLUME_ZONE_MISMATCH = "node(s) had no available volume zone"
 NO_NODES = "no nodes available to schedule pods"
 
 
@@ -91,11 +98,26 @@ def filter_by_room(
     return None
 
 
+def _filter_by_volumes(
+    occupancy: Occupancy, node: str, volumes: _VolumeDemands
+) -> FilterFailure | None:
+    if any(key in occupancy.claims for key in volumes.exclusive):
+        return FilterFailure((CLAIM_IN_USE,), False)
+    if volumes.nodes is None or node in volumes.nodes:
+        return None
+    binding = {VOLUME_AFFINITY_MISMATCH: volumes.affinity, NO_VOLUMES: volumes.bindable}
+    reasons = [why for why, nodes in binding.items() if nodes is not None and node not in nodes]
+    return FilterFailure(tuple(reasons) or (VOLUME_ZONE_MISMATCH,), True)
+
+
 def _filter_by_pods(
     occupancy: Occupancy, machine: Machine, pod: Pod, demands: Demands
 ) -> FilterFailure | None:
-    """Run the filters that depend on other pods: ports, resources, affinity and spread."""
+    """Run the filters that depend on other pods: ports, resources, volumes, affinity, spread."""
     if failure := filter_by_room(occupancy, machine, demands):
+        return failure
+    volumes = demands.volumes
+    if volumes and (failure := _filter_by_volumes(occupancy, machine.name, volumes)):
         return failure
     neighbours = topology_counts(occupancy, pod, demands)
     found = filter_by_topology(neighbours, machine.name, machine.labels) if neighbours else None
@@ -108,6 +130,7 @@ NOT_HELPFUL = "Preemption is not helpful for scheduling"
 NO_VICTIMS = "No preemption victims found for incoming pod"
 NEVER_PREEMPTS = "not eligible due to preemptionPolicy=Never."
 NO_CLAIMS = "no new claims to deallocate"  # from the plugin that runs before preemption
+NO_STATE = "not found"  # from the same plugin, if a PVC stopped the attempt before its first step
 TERMS_CONFLICT = "pod affinity terms conflict"
 
 

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TypeVar
 
+from kcm_lite.api._storage import pod_claims
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheduling.interpodaffinity import PodTerm, _preferred_terms, pod_terms
@@ -113,6 +114,7 @@ class Occupancy:
         repelled: For each anti-affinity term, the counts of the pods that declare it.
         nominated: The pods that are waiting for room on each node, by node name and UID.
         priorities: The number of bound pods with each priority.
+        claims: The number of bound pods that use each PVC, by key.
     """
 
     def __init__(self, machines: Machines) -> None:
@@ -123,6 +125,7 @@ class Occupancy:
         self.repelled: dict[PodTerm, Tally] = {}
         self.nominated: dict[str, dict[str, PodState]] = {}
         self.priorities: dict[int, int] = {}
+        self.claims: dict[str, int] = {}
         self._nominations: dict[str, str] = {}  # the node, by uid
         self._weighted: dict[tuple[PodTerm, int], Tally] = {}  # like `repelled`, for preferences
         self._declaring: dict[PodState, None] = {}  # the pods that can have affinity terms
@@ -234,6 +237,11 @@ class Occupancy:
         if demands.neighbours:
             self._declare(node, pod, by)
         meta = pod.metadata
+        if demands.claims:
+            for name, _ in pod_claims(pod):
+                key = f"{meta.namespace}/{name}"
+                if count := self.claims.pop(key, 0) + by:
+                    self.claims[key] = count
         likeness = meta.labels, meta.namespace, meta.deletion_timestamp
         if self._last_match is None or self._last_match[0] != likeness:
             self._last_match = likeness, self._tallies_of(pod)

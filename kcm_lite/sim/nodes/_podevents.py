@@ -79,6 +79,9 @@ class PodEvents:
         server: The API server.
         clock: The cluster's clock.
         machines: The simulated nodes. An unresponsive kubelet does not stop containers.
+
+    Attributes:
+        schedules: Whether the simulated scheduler is the default scheduler.
     """
 
     def __init__(self, server: APIServer, clock: Clock, machines: Machines) -> None:
@@ -86,6 +89,7 @@ class PodEvents:
         self._pods: dict[str, PodState] = {}  # by uid
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
         self._waiting: deque[PendingEvent] = deque()
+        self.schedules = True
         self._writing = False
         self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
@@ -115,7 +119,7 @@ class PodEvents:
 
     def _scheduled(self, pod: Pod) -> None:
         """Record a Scheduled event. Non-default schedulers record their own."""
-        if pod.spec.scheduler_name == SCHEDULER:
+        if self.schedules and pod.spec.scheduler_name == SCHEDULER:
             meta, node = pod.metadata, pod.spec.node_name
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
             self._enqueue(pod, "Scheduled", text, source=SCHEDULER)

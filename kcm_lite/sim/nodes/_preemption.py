@@ -23,7 +23,7 @@ from kcm_lite.sim.nodes._filters import (
 )
 from kcm_lite.sim.nodes._occupancy import Occupancy
 from kcm_lite.sim.nodes._podstatus import PodState
-from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim.nodes.demands import Demands
 from kcm_lite.sim.nodes.machines import Machine
 
 PREEMPTED = "PreemptionByScheduler"
@@ -65,16 +65,17 @@ def ineligible(occupancy: Occupancy, pod: Pod, failures: Mapping[str, FilterFail
 def find_preemption(
     occupancy: Occupancy,
     pod: Pod,
+    demands: Demands,
     nodes: Sequence[Machine],
     budgets: Sequence[PodDisruptionBudget],
 ) -> Preemption | list[FilterFailure]:
     """Return the least disruptive preemption on one of the nodes, or why each node has none."""
-    topology_counts(occupancy, pod, demands_of(pod.spec))  # creates the tallies
+    topology_counts(occupancy, pod, demands)  # creates the tallies
     enough = max(ENOUGH_NODES, len(nodes) * ENOUGH_SHARE // 100)
     found: list[Preemption] = []
     failures: list[FilterFailure] = []
     for machine in nodes:
-        result = _select_victims(occupancy, pod, machine, budgets)
+        result = _select_victims(occupancy, pod, demands, machine, budgets)
         if isinstance(result, FilterFailure):
             failures.append(result)
             continue
@@ -85,10 +86,14 @@ def find_preemption(
 
 
 def _select_victims(
-    occupancy: Occupancy, pod: Pod, machine: Machine, budgets: Sequence[PodDisruptionBudget]
+    occupancy: Occupancy,
+    pod: Pod,
+    demands: Demands,
+    machine: Machine,
+    budgets: Sequence[PodDisruptionBudget],
 ) -> Preemption | FilterFailure:
     """Remove all lower-priority pods from a node, and put back as many as still leave room."""
-    node, demands = machine.name, demands_of(pod.spec)
+    node = machine.name
     lower = sorted(_lower(occupancy, node, pod), key=_importance)
     if not lower:
         return NOTHING_TO_PREEMPT

@@ -55,12 +55,14 @@ class Environment(NamedTuple):
     Attributes:
         record: Records an event from its pod, reason, message, container and type.
         version: The version of the scenario format.
+        mount: Returns whether a pod's PVCs are ready. If not, the pod is synced when they may be.
     """
 
     clock: Clock
     config: ConfigSources
     record: Callable[[Pod, str, str, Container | None, str], None]
     version: int
+    mount: Callable[[Pod], bool]
 
 
 def waiting(reason: str, message: str = "") -> ContainerState:
@@ -147,6 +149,8 @@ class PodRuntime:
             if problem := self.env.config.problem(namespace, volume_references(self.pod.spec)):
                 self._record(None, "FailedMount", problem)
                 return
+            if not self.env.mount(self.pod):
+                return
             self.mounted = True
         while True:
             self._launch()
@@ -175,7 +179,7 @@ class PodRuntime:
 
     @property
     def blocked(self) -> bool:
-        """Whether the pod is waiting for a ConfigMap or Secret."""
+        """Whether the pod is waiting for a volume, a ConfigMap or a Secret."""
         return not self.mounted or any(map(_lacks_config, self.runs))
 
     @property

@@ -15,6 +15,7 @@ from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.sim.nodes._filters import (
     NO_CLAIMS,
     NO_NODES,
+    NO_STATE,
     NOT_HELPFUL,
     NOT_NAMED,
     TERMS_CONFLICT,
@@ -106,9 +107,10 @@ class Scheduler:
         if forced is not None:
             name = self.machines.named(forced)
             return name if name in nodes else None
-        if self._hopeless and self._known(pod):
-            return None
         demands, occupancy = demands or demands_of(pod.spec), self.occupancy
+        volumes = demands.volumes
+        if volumes.problem if volumes else self._hopeless and self._known(pod):
+            return None
         occupancy.refresh()
         nominated = nodes.get(pod.status.nominated_node_name)
         if nominated and not first_failure(occupancy, nominated, pod, demands):
@@ -117,7 +119,7 @@ class Scheduler:
             return self._pick_named(pod, demands)
         preferences, ranking = self._prepare(pod, demands)
         candidates = ranking.candidates()
-        if demands.neighbours or occupancy.repelled or occupancy.nominated:
+        if demands.neighbours or occupancy.repelled or occupancy.nominated or volumes:
             candidates = [
                 c for c in candidates if not first_failure(occupancy, nodes[c.node], pod, demands)
             ]
@@ -158,8 +160,12 @@ class Scheduler:
             preferences = preferences_of(occupancy, self._siblings, pod)
             neighbours = topology_counts(occupancy, pod, demands)
             tallies = preferences.tallies() + (neighbours.tallies() if neighbours else ())
-            key = demands.group, *demands.asked.items(), demands.scored, demands.ports, tallies
-            ranking = self._rankings.pop(key, None) or Ranking(occupancy, suited, pod.spec, tallies)
+            only = None if demands.volumes is None else demands.volumes.nodes
+            asked = demands.asked.items()
+            key = demands.group, only, *asked, demands.scored, demands.ports, tallies
+            if (ranking := self._rankings.pop(key, None)) is None:
+                suited = suited if only is None else [m for m in suited if m.name in only]
+                ranking = Ranking(occupancy, suited, pod.spec, tallies)
             self._rankings[key] = ranking
             if len(self._rankings) > MOST_RANKINGS:
                 del self._rankings[next(iter(self._rankings))]
@@ -190,7 +196,7 @@ class Scheduler:
         """Return the scheduler's message for a pod that `pick` could not place."""
         return self.diagnose(pod, forced).message
 
-    def diagnose(self, pod: Pod, forced: int | None) -> Diagnosis:
+    def diagnose(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> Diagnosis:
         """Explain why `pick` could not place a pod, and look for pods to preempt."""
         count = len(self.machines.by_name)
         if forced is not None:
@@ -199,15 +205,20 @@ class Scheduler:
             return Diagnosis(f"the profile demands node {forced}{detail}")
         if not count:
             return Diagnosis(NO_NODES)
-        found = self._known(pod) or self._diagnose(pod)
+        if demands is not None and demands.volumes:  # a cached diagnosis could be out of date
+            return self._diagnose(pod, demands)
+        found = self._known(pod) or self._diagnose(pod, demands_of(pod.spec))
         if not found.nominated and not pod.status.nominated_node_name:
             self._hopeless[_equivalence_key(pod)] = found
         return found
 
-    def _diagnose(self, pod: Pod) -> Diagnosis:
-        demands, occupancy, nodes = demands_of(pod.spec), self.occupancy, self.machines.by_name
+    def _diagnose(self, pod: Pod, demands: Demands) -> Diagnosis:
+        occupancy, nodes = self.occupancy, self.machines.by_name
         occupancy.refresh()
-        if demands.names is None:
+        if demands.volumes and demands.volumes.problem and demands.names != ():
+            why = demands.volumes.problem
+            return Diagnosis(f"0/{len(nodes)} nodes are available: {why}. {NO_STATE}")
+        if demands.names is None and not demands.volumes:
             results = self.obstacles(pod)
         else:  # looking at the other nodes would make a DaemonSet quadratic
             named = self._eligible(demands)
@@ -222,7 +233,7 @@ class Scheduler:
         helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
         found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
         if any(priority < demands.priority for priority in occupancy.priorities):
-            found = find_preemption(occupancy, pod, helpful, self._budgets())
+            found = find_preemption(occupancy, pod, demands, helpful, self._budgets())
         if isinstance(found, Preemption):
             return Diagnosis(message, found.node, found)
         return Diagnosis(f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}")

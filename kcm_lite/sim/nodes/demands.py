@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 import msgspec
 
@@ -11,6 +12,26 @@ from kcm_lite.api.memo import by_identity
 from kcm_lite.api.scheduling.hostports import HostPort, host_ports
 from kcm_lite.api.scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
 from kcm_lite.api.scheduling.resources import _scored_amounts, requested_amounts
+
+
+class _VolumeDemands(NamedTuple):
+    """What the current state of a pod's PVCs requires. In place of a set, None allows all nodes.
+
+    Attributes:
+        problem: Why the pod cannot run on any node, if that is the case.
+        exclusive: The keys of the PVCs that no other pod may be using.
+        affinity: The nodes that satisfy the node affinity of the bound volumes.
+        bindable: The nodes on which the unbound PVCs can get volumes.
+        zones: The nodes that match the zone labels of the bound volumes.
+        nodes: The nodes that are in all three sets.
+    """
+
+    problem: str
+    exclusive: tuple[str, ...]
+    affinity: frozenset[str] | None
+    bindable: frozenset[str] | None
+    zones: frozenset[str] | None
+    nodes: frozenset[str] | None
 
 
 class Demands(msgspec.Struct, frozen=True, eq=False):
@@ -27,6 +48,8 @@ class Demands(msgspec.Struct, frozen=True, eq=False):
         neighbours: Whether the pod has inter-pod affinity, anti-affinity or spread constraints.
         scored: The CPU and memory that the pod counts for when nodes are scored.
         priority: The pod's priority.
+        claims: Whether the pod uses PVCs.
+        volumes: What those PVCs require. The scheduler sets it in a copy, for one attempt.
     """
 
     group: bytes
@@ -38,6 +61,8 @@ class Demands(msgspec.Struct, frozen=True, eq=False):
     neighbours: bool
     scored: tuple[int, int] = (0, 0)
     priority: int = 0
+    claims: bool = False
+    volumes: _VolumeDemands | None = None
 
 
 @by_identity
@@ -55,7 +80,12 @@ def demands_of(spec: PodSpec) -> Demands:
         bool(spreads or affinity.get("podAffinity") or affinity.get("podAntiAffinity")),
         _scored_amounts(spec),
         spec.priority or 0,
+        bool(spec.volumes) and any(map(_is_claim, spec.volumes)),
     )
+
+
+def _is_claim(volume: Mapping[str, object]) -> bool:
+    return "persistentVolumeClaim" in volume or "ephemeral" in volume
 
 
 NOTHING = demands_of(PodSpec())

@@ -9,10 +9,12 @@ time of its last renewal, as it would appear in a real cluster.
 from __future__ import annotations
 
 import math
+from contextlib import suppress
 from datetime import timedelta
 
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import Node
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import ObjectMeta, OwnerReference, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
@@ -95,6 +97,17 @@ class Heartbeats:
         if name in self._since:
             self._since[name] = self.clock.time()
             self._set(name, f"{self.interval:g}", 0.0)
+
+    async def _renew_forever(self) -> None:
+        """Write every renewal, for a node lifecycle controller that ignores the annotation."""
+        leases = self.server.store.tables[Lease].objects
+        while True:
+            await self.clock.sleep(self.interval, background=True)
+            for name in self._since:
+                lease = leases.get(f"{NODE_LEASES}/{name}")
+                if lease is not None and RENEWED_EVERY in lease.metadata.annotations:
+                    with suppress(StatusError):  # an admission policy can reject it
+                        self._set(name, f"{self.interval:g}", 0.0)
 
     def _set(self, name: str, every: str | None, ago: float) -> None:
         lease = self.server.store.tables[Lease].objects.get(f"{NODE_LEASES}/{name}")

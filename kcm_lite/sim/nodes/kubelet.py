@@ -56,6 +56,8 @@ from kcm_lite.sim.nodes._podstatus import (
 from kcm_lite.sim.nodes._probes import probe_of
 from kcm_lite.sim.nodes._runtime import SYNC_DELAY, Environment, PodRuntime
 from kcm_lite.sim.nodes._startplan import StartPlan, pod_ready_time
+from kcm_lite.sim.nodes._volumes.driver import Driver
+from kcm_lite.sim.nodes._volumes.mounts import Mounts
 from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
@@ -184,7 +186,12 @@ class Kubelets:
         self.config = ConfigSources(server, self._on_config)
         self.events = PodEvents(server, clock, machines)
         self.hints: dict[str, None] = {}
-        self._environment = Environment(clock, self.config, self.events._record, profile.version)
+        self._storage = storage = self.binder.storage
+        self._mounts = Mounts(server, clock, machines, storage, self._on_volumes)
+        self._driver = Driver(server, clock, machines, storage, watch + call)
+        self._environment = Environment(
+            clock, self.config, self.events._record, profile.version, self._mount
+        )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
         self._syncs: dict[str, tuple[float, bool]] = {}  # by uid, the last `next_step` planned
@@ -358,6 +365,7 @@ class Kubelets:
         self.machines.set_frozen(node, False)
         self.hearts.resume(node)
         report_node(self.server, node, ready, self.clock.timestamp())
+        self._mounts.report(node)
         missed = self._missed.pop(node, [])
         for seen in list(self.pods.values()):
             if seen.pod.spec.node_name == node and seen.started is not None and not seen.done:
@@ -386,8 +394,13 @@ class Kubelets:
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):
             plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
-        if plan.needs_runtime or (
-            plan.references and self.config.problem(seen.pod.metadata.namespace, plan.references)
+        if (
+            plan.needs_runtime
+            or (
+                plan.references
+                and self.config.problem(seen.pod.metadata.namespace, plan.references)
+            )
+            or (seen.demands.claims and self._mounts.obstacle(seen.pod))
         ):
             seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
             self._sync(seen, due)
@@ -533,6 +546,19 @@ class Kubelets:
     def _forget_runtime(self, seen: PodState) -> None:
         self._blocked.pop(seen.pod.metadata.uid, None)
         self._syncs.pop(seen.pod.metadata.uid, None)
+        self._mounts.forget(seen.pod.metadata.uid)
+
+    def _mount(self, pod: Pod) -> bool:
+        """Return whether a pod's PVCs can be mounted, and otherwise wait until they can."""
+        if (obstacle := self._mounts.obstacle(pod)) is None:
+            return True
+        self._mounts.wait(pod, obstacle)
+        if obstacle.message:
+            self.events._record(pod, "FailedMount", obstacle.message, None, "Warning")
+        return False
+
+    def _on_volumes(self, uid: str) -> None:
+        self._plan(self.clock.time() + SYNC_DELAY, "sync", self.pods[uid])
 
     def _on_config(self, namespace: str) -> None:
         """Retry the blocked pods of a namespace in which a ConfigMap or Secret has changed."""

@@ -14,8 +14,17 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._storage import (
+    BIND_COMPLETED,
+    BOUND_BY_CONTROLLER,
+    CONTROLLER_MANAGED_ATTACH,
+    SELECTED_NODE,
+    STORAGE_PROVISIONER,
+    VOLUME_ATTACHMENT,
+    spec_of,
+)
 from kcm_lite.api.coordination import Lease
-from kcm_lite.api.core import Event, Node, Pod
+from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.names import ALPHABET
 from kcm_lite.api.serial import encode
@@ -181,6 +190,8 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
         if isinstance(new, Event) and new.type != "Normal" and new.reason not in TOLD_ANYWAY:
             about = new.involved_object
             yield Happening(f"{about.kind}/{about.name}", f"{new.reason}: {new.message}")
+    elif w.agent != "user" and (steps := _storage_steps(old, new)) is not None:
+        yield from steps
     elif new is None:
         how = f"deleted by {w.agent}" if w.verb == "delete" else f"removed ({w.agent})"
         yield Happening(name_of(obj), how)
@@ -207,6 +218,28 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
             new = replace(new, spec=replace(new.spec, taints=old.spec.taints))
         if changes := _changes(old, new):
             yield Happening(name_of(obj), f"{w.agent} sets {changes}")
+
+
+def _storage_steps(old: Object | None, new: Object | None) -> list[Happening] | None:
+    """Describe a write that binds or attaches a volume. Return None for any other write."""
+    obj = new or old
+    if isinstance(obj, VOLUME_ATTACHMENT):
+        spec = spec_of(obj)
+        volume = f"PersistentVolume/{(spec.get('source') or {}).get('persistentVolumeName')}"
+        if new is None:
+            return [Happening(volume, f"detached from {spec.get('nodeName')}")]
+        attached = old is not None and (obj.status or {}).get("attached")
+        return [Happening(volume, f"attached to {spec.get('nodeName')}")] if attached else []
+    if old is None or new is None:
+        return None
+    added = new.metadata.annotations.keys() - old.metadata.annotations.keys()
+    if isinstance(new, PersistentVolumeClaim) and BIND_COMPLETED in added:
+        return [Happening(name_of(new), f"bound to {new.spec.volume_name}")]
+    if SELECTED_NODE in added:
+        node = new.metadata.annotations[SELECTED_NODE]
+        return [Happening(name_of(new), f"needs a volume for {node}")]
+    routine = {CONTROLLER_MANAGED_ATTACH, STORAGE_PROVISIONER, BOUND_BY_CONTROLLER}
+    return [] if added & routine else None
 
 
 def _taints(agent: str, old: Node, new: Node) -> Iterator[Happening]:

@@ -32,6 +32,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
 from kcm_lite.api.core import Node
@@ -44,6 +45,7 @@ from kcm_lite.manager.featuregates import TODAY, text_of
 from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
+from kcm_lite.reconcile._flags import InvalidFlag
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input._files import is_scenario as is_scenario
 from kcm_lite.sim.input.check import (
@@ -371,6 +373,7 @@ def _flags(
     if flags["kube-api-burst"].given:
         burst = client.burst
     followed = {name for controller in REGISTERED.values() for name in controller.flags}
+    followed = {name for name in followed if not name.endswith("-file")}  # scenarios read no keys
     given = {name: flag.value for name, flag in flags.items() if flag.given and name not in FLAGS}
     settings = {name: value for name, value in given.items() if name in followed}
     idle = ", ".join(f"--{name}" for name in given if name not in followed)
@@ -380,4 +383,11 @@ def _flags(
         if wrong.flag in settings:  # not an error, because format version 1 allows these values
             del settings[wrong.flag]
             notes.append(f"--{wrong.flag} is ignored because its value is invalid: {wrong.message}")
+    if settings.get("allocate-node-cidrs"):
+        try:
+            resolve_name("kcm_lite.controllers._nodeipam.flags:parse_ranges")(settings)
+        except InvalidFlag as error:
+            del settings["allocate-node-cidrs"]
+            why = f"--{error.flag} is invalid: {error}"
+            notes.append(f"--allocate-node-cidrs is ignored because {why}")
     return qps, burst, settings, tuple(notes)

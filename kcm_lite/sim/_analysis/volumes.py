@@ -1,0 +1,241 @@
+"""Explain why volumes hold a pod back, and what to do about it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kcm_lite.api._storage import (
+    NO_PROVISIONER,
+    allows_multi_attach,
+    claim_class,
+    pod_claims,
+    request_of,
+    spec_of,
+)
+from kcm_lite.api._volumematching import mismatch
+from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
+from kcm_lite.api.meta import OpenObject, controller_of
+from kcm_lite.controllers.podgc import OUT_OF_SERVICE
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.nodes._filters import (
+    CLAIM_IN_USE,
+    NO_VOLUMES,
+    VOLUME_AFFINITY_MISMATCH,
+    VOLUME_ZONE_MISMATCH,
+)
+from kcm_lite.sim.nodes._volumes.scheduling import (
+    UNBOUND_IMMEDIATE,
+    allows,
+    claims_of,
+    class_of,
+    zones_of,
+)
+from kcm_lite.sim.nodes._volumes.state import is_bound
+from kcm_lite.trace import ApiWrite
+
+RECREATE = "use strategy: {type: Recreate} to terminate the old pod first"
+OWN_CLAIMS = "give each pod its own PVC with a StatefulSet, or use ReadWriteMany"
+NOTICEABLE = 30.0  # seconds of waiting for a volume that are worth reporting
+
+
+def remedy_for_sharing(pods: Sequence[Pod]) -> str:
+    """Return what to do about pods that compete for a PVC."""
+    owners = (controller_of(pod) for pod in pods)
+    sets = {ref.name for ref in owners if ref is not None and ref.kind == "ReplicaSet"}
+    rollout = len(sets) == len(pods) == 2 and len({s.rpartition("-")[0] for s in sets}) == 1
+    return RECREATE if rollout else OWN_CLAIMS
+
+
+def _out_of_service(node: str) -> str:
+    taint = f"{OUT_OF_SERVICE}=nodeshutdown:NoExecute"
+    return f"once {node} is known to be shut down, taint it with {taint}"
+
+
+# ---- pods that are not scheduled
+
+
+def binding_problem(cluster: Cluster, pod: Pod) -> str:
+    """Return the PVCs that the scheduler waits for after it has chosen a pod's node, if any."""
+    if pod.metadata.uid not in cluster.kubelets.binder.assumed:
+        return ""
+    names = [claim.metadata.name for claim in claims_of(cluster.kubelets._storage, pod).delayed]
+    return f"waiting for PVC {', '.join(names)} to be bound" if names else ""
+
+
+def volume_hints(cluster: Cluster, pod: Pod, why: str) -> Iterator[str]:
+    """Yield the cause and remedy for each PVC that keeps a pod from being scheduled."""
+    storage = cluster.kubelets._storage
+    for name, source in pod_claims(pod):
+        key, subject = f"{pod.metadata.namespace}/{name}", f'persistentvolumeclaim "{name}"'
+        claim = storage.claims.get(key)
+        if f"{subject} not found" in why:
+            yield f"create the PVC {name}, or correct claimName in the volume {source['name']}"
+        elif f"{subject} is being deleted" in why:
+            yield f"create the PVC {name} again after the pods that use it have been deleted"
+        elif claim is None:
+            continue
+        elif CLAIM_IN_USE in why and "ReadWriteOncePod" in claim.spec.access_modes:
+            yield _exclusive_hint(cluster, pod, name)
+        elif storage.assumption(key):
+            continue
+        elif error := cluster.kubelets._driver.error_of(key):
+            yield error
+        elif not is_bound(claim):
+            if UNBOUND_IMMEDIATE in why or NO_VOLUMES in why:
+                yield from _unbound_hints(cluster, claim)
+        elif (volume := storage.volumes.get(claim.spec.volume_name)) is None:
+            yield f"restore the volume {claim.spec.volume_name}, or replace the PVC {name}"
+        elif VOLUME_AFFINITY_MISMATCH in why or VOLUME_ZONE_MISMATCH in why:
+            yield from _location_hints(cluster, name, volume)
+
+
+def _exclusive_hint(cluster: Cluster, pod: Pod, name: str) -> str:
+    users = (
+        seen.pod
+        for seen in cluster.kubelets.pods.values()
+        if seen.place is not None and seen.pod.metadata.namespace == pod.metadata.namespace
+        if any(used == name for used, _ in pod_claims(seen.pod))
+    )
+    if (user := next(users, None)) is None:
+        return f"PVC {name} is ReadWriteOncePod"
+    remedy = _remedy(cluster, user.spec.node_name, [user, pod])
+    return f"PVC {name} is ReadWriteOncePod, and {user.metadata.name} is using it; {remedy}"
+
+
+def _remedy(cluster: Cluster, node: str, pods: Sequence[Pod]) -> str:
+    machine = cluster.machines.by_name.get(node)
+    return _out_of_service(node) if machine and machine.frozen else remedy_for_sharing(pods)
+
+
+def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[str]:
+    storage, name = cluster.kubelets._storage, claim_class(claim)
+    nodes, storage_class = cluster.machines.by_name.values(), class_of(storage, claim)
+    if named := claim.spec.volume_name:
+        volume = storage.volumes.get(named)
+        why = "it does not exist" if volume is None else mismatch(volume, claim)
+        subject = f"PVC {claim.metadata.name} cannot be bound to the volume {named}"
+        yield f"{subject}: {why or 'it belongs to another PVC'}"
+    elif storage_class is not None and storage_class.extra.get("provisioner") != NO_PROVISIONER:
+        if not any(allows(storage_class, machine.labels) for machine in nodes):
+            yield (
+                f"no node matches allowedTopologies of the StorageClass {name}; "
+                "add the labels with --node-label"
+            )
+    elif volume := next(storage.candidates(claim), None):
+        yield from _location_hints(cluster, claim.metadata.name, volume)
+    else:
+        wanted = f"{request_of(claim)}, {' and '.join(claim.spec.access_modes)}"
+        kind = f"of the StorageClass {name}" if name else "without a StorageClass"
+        other = next(storage.unclaimed(name), None)
+        detail = ""
+        if other is not None:
+            why = mismatch(other, claim) or "its labels do not match the selector"
+            detail = f" ({other.metadata.name}: {why})"
+        yield (
+            f"no available volume {kind} offers {wanted}{detail}; "
+            "add a PersistentVolume, or use a StorageClass with a provisioner"
+        )
+
+
+def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterator[str]:
+    nodes = cluster.kubelets.binder.volumes.nodes_for(volume)
+    if nodes is None or len(nodes) == len(cluster.machines.by_name):
+        return
+    required = (spec_of(volume).get("nodeAffinity") or {}).get("required") or {}
+    rules = [
+        f"{each['key']}={','.join(each['values'])}"
+        for term in required.get("nodeSelectorTerms") or ()
+        for each in term.get("matchExpressions") or ()
+        if each.get("operator") == "In"
+    ]
+    rules += [f"{key}={','.join(values)}" for key, values in zones_of(volume).items()]
+    text = f"the volume {volume.metadata.name} for PVC {claim} is restricted to "
+    text += f"nodes with {', '.join(dict.fromkeys(rules))}" if rules else "some nodes"
+    if not nodes:
+        yield f"{text}, and there are none; add one with --node-label or a Node manifest"
+    else:
+        names = [name for name in cluster.machines.by_name if name in nodes]
+        listed = ", ".join(names[:3]) + (", ..." if len(names) > 3 else "")
+        yield f"{text} ({listed}); make room for the pod there, or add such a node"
+
+
+# ---- pods that do not start
+
+
+def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
+    """Return the PVC that a pod waits for, the other node that has it, and its pods there."""
+    kubelets, mounts = cluster.kubelets, cluster.kubelets._mounts
+    obstacle = mounts.obstacle(pod)
+    if obstacle is None or not obstacle.attachment:
+        return None
+    volume = mounts.volume_of(obstacle.claim)
+    if volume is None or allows_multi_attach(volume):
+        return None
+    for node, attached in mounts.attached.items():
+        if obstacle.attachment in attached:
+            users = mounts.users_of(obstacle.claim).items()
+            pods = [kubelets.pods[uid].pod for uid, where in users if where == node]
+            return obstacle.claim.partition("/")[2], node, pods
+    return None
+
+
+def mount_problem(cluster: Cluster, pod: Pod) -> str:
+    """Return why the PVCs of a scheduled pod are not mounted, or an empty string."""
+    if (obstacle := cluster.kubelets._mounts.obstacle(pod)) is None:
+        return ""
+    if (holder := _holder(cluster, pod)) is None:
+        waiting = f"waiting for the volume of PVC {obstacle.claim.partition('/')[2]} to be attached"
+        return obstacle.message.rpartition("]: ")[2] or waiting
+    claim, node, users = holder
+    text = f"Multi-Attach error: the volume of PVC {claim} is still attached to {node}"
+    if cluster.machines.by_name[node].frozen:
+        return f"{text}, which is unreachable"
+    return f"{text}, where {users[0].metadata.name} is using it" if users else text
+
+
+def attachment_lines(cluster: Cluster) -> list[str]:
+    """Return remedies for the volumes on failed nodes, and report long waits for a volume."""
+    if not cluster.kubelets._storage.volumes:
+        return []
+    return [*dict.fromkeys(_stranded(cluster)), *_long_waits(cluster)]
+
+
+def _stranded(cluster: Cluster) -> Iterator[str]:
+    nodes, mounts = cluster.machines.by_name, cluster.kubelets._mounts
+    for seen in cluster.kubelets.pods.values() if any(m.frozen for m in nodes.values()) else ():
+        node = seen.pod.spec.node_name
+        if not seen.demands.claims or node not in nodes:
+            continue
+        if seen.deleting and nodes[node].frozen and mounts.attached.get(node):
+            yield (
+                f"the terminating pods on {node} keep their volumes attached while it is "
+                f"unreachable; {_out_of_service(node)}"
+            )
+        elif seen.started is None and (holder := _holder(cluster, seen.pod)):
+            _, other, users = holder
+            if nodes[other].frozen and not users:
+                yield (
+                    f"the volumes on {other} are detached by force six minutes after their pods "
+                    f"were deleted; to skip the wait {_out_of_service(other)}"
+                )
+
+
+def _long_waits(cluster: Cluster) -> Iterator[str]:
+    since: dict[str, float] = {}
+    waits = []
+    for write in cluster.trace.of(ApiWrite):
+        obj = write.new
+        if isinstance(obj, Event) and obj.message.startswith("Multi-Attach error"):
+            since.setdefault(obj.involved_object.uid, write.t)
+        elif since and isinstance(obj, Pod) and obj.status.phase == "Running":
+            began = since.pop(obj.metadata.uid, write.t)
+            if write.t - began >= NOTICEABLE:
+                waits.append((write.t - began, began, obj.metadata.name))
+    if waits:
+        seconds, began, name = max(waits)
+        more = f"; {len(waits)} pods waited in all" if len(waits) > 1 else ""
+        yield (
+            f"{name} waited {seconds:.1f} s from {stamp(began)} for its volume to be detached from "
+            f"another node (Multi-Attach error){more}"
+        )

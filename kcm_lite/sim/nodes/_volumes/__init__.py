@@ -1,0 +1,1 @@
+"""PersistentVolumes as the simulated scheduler, kubelets and CSI driver handle them."""
