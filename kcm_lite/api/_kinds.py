@@ -8,13 +8,13 @@ from __future__ import annotations
 import weakref
 from collections.abc import Iterator
 from functools import cache
-from typing import Any, cast
+from typing import Any, ClassVar, NamedTuple, cast
 
 from kcm_lite.api._catalog import BUILT_IN, APIResource
 from kcm_lite.api.defaults import DEFAULTS, _with_pending_phase, defaulting
-from kcm_lite.api.errors import Cause
+from kcm_lite.api.errors import Cause, StatusError
 from kcm_lite.api.fields import Reading, check_fields
-from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.scheduling._priority import validate_priority_class_update
 from kcm_lite.api.scheme import (
@@ -36,6 +36,31 @@ from kcm_lite.api.validation.stored import name_rule, validate_rest
 _BY_PLURAL = {(entry.api_version, entry.plural): entry for entry in BUILT_IN.values()}
 
 
+class PartialObject(Object, frozen=True, kw_only=True):
+    """An object of which only the metadata was read, without labels or annotations."""
+
+
+class NotServed(StatusError):
+    """A request for a `PartialObject` found no such API, so the object itself may still exist."""
+
+    code, reason = 404, "NotServed"
+
+
+class DiscoveryFailure(NamedTuple):
+    """Why the list of kinds is incomplete.
+
+    Attributes:
+        groups: The group versions that failed. Empty if discovery failed altogether.
+    """
+
+    message: str
+    groups: tuple[str, ...] = ()
+
+    def affects(self, resource: Resource) -> bool:
+        """Return whether a kind that was discovered earlier is missing from this discovery."""
+        return not self.groups or resource.api_version in self.groups
+
+
 class Kinds:
     """The kinds that one cluster serves.
 
@@ -45,11 +70,16 @@ class Kinds:
     Attributes:
         own: The cluster's custom resources, and the untyped built-in kinds that it has used.
         in_process: Whether the API server runs in this process and keeps `own` up to date.
+        polled: Whether the kinds are known only as of the last `refresh`.
+        failure: Why the last `refresh` failed, if it did.
     """
+
+    polled: ClassVar[bool] = False
 
     def __init__(self, *, in_process: bool = False) -> None:
         self.in_process = in_process
         self.own: list[Resource] = []
+        self.failure: DiscoveryFailure | None = None
         self._waiting: list[weakref.ref[Signal]] = []
 
     def __iter__(self) -> Iterator[Resource]:
@@ -68,6 +98,10 @@ class Kinds:
         if (entry := BUILT_IN.get(key)) is None:
             return None
         return self.find(entry.storage_version, kind) if entry.storage_version else _untyped(entry)
+
+    def in_group(self, group: str, kind: str) -> Resource | None:
+        """Look up a kind in any version of a group."""
+        return next((r for r in self if r.kind == kind and r.group == group), None)
 
     def at(self, api_version: str, plural: str) -> Resource | None:
         """Look up the resource in a URL path."""
@@ -126,6 +160,9 @@ class Kinds:
         if registered or any(other is resource for other in self.own):
             return
         self.own.append(resource)
+        self._notify()
+
+    def _notify(self) -> None:
         for ref in self._waiting:
             if (signal := ref()) is not None:
                 signal.set()
@@ -138,6 +175,23 @@ class Kinds:
         """Set ``signal`` whenever a kind is added. Only a weak reference to it is kept."""
         tell_of_new_kinds(signal)
         self._waiting.append(weakref.ref(signal))
+
+    # A client of a real API server overrides these methods.
+
+    async def refresh(self, max_age: float = 0.0) -> DiscoveryFailure | None:
+        """Repeat discovery unless it began less than ``max_age`` seconds ago; return its error."""
+        return self.failure
+
+    def supports(self, resource: Resource, *verbs: str) -> bool:
+        """Return whether the server allows all of the verbs for a kind that it stores."""
+        return True
+
+    def metadata_type(self, resource: Resource) -> type[Object]:
+        """Return the class for reading only a kind's metadata.
+
+        An in-process server shares its objects with its clients, so their own class is cheapest.
+        """
+        return resource.type
 
 
 def entry_of(resource: Resource) -> APIResource:

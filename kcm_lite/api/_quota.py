@@ -7,7 +7,8 @@ See: upstream ``pkg/quota/v1/evaluator/core``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -24,7 +25,7 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.defaults import qos_class
 from kcm_lite.api.memo import by_identity
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.scheduling.resources import (
     FIRST,
@@ -66,6 +67,11 @@ STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
 STORAGE_CLASS_ANNOTATION = "volume.beta.kubernetes.io/storage-class"
 """The legacy annotation for a PVC's storage class. It overrides ``storageClassName``."""
 
+DEVICE_CLAIMS = "resourceclaims.resource.k8s.io"
+DEVICES_SUFFIX = ".deviceclass.resource.k8s.io/devices"
+MAX_DEVICES = 32
+"""What a ResourceClaim is charged for requesting all devices of a class."""
+
 KIND_OF: dict[str, type[Object]] = {
     NODE_PORTS: Service,
     LOAD_BALANCERS: Service,
@@ -74,18 +80,29 @@ KIND_OF: dict[str, type[Object]] = {
 
 
 def count_names() -> set[str]:
-    """Return the resource names that an object count quota can limit."""
+    """Return the resource names that limit the object counts of Secrets and registered kinds."""
     counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
     return {"pods", "count/secrets", *LEGACY_COUNTS} | counts
 
 
 def resource_matcher(kind: type[Object]) -> Callable[[str], bool]:
     """Return a predicate that tests whether a quota resource name applies to a kind."""
-    resource = BY_TYPE[kind]
-    plain = {resource.plural, f"count/{resource.group_resource}"}
-    return lambda name: (
-        name in plain or consuming_kind(name) is kind or (kind is Pod and is_pod_resource(name))
-    )
+    resource = BY_TYPE[kind].group_resource
+    return lambda name: kind is not Event and limited_resource(name) == resource
+
+
+def limited_resource(name: str) -> str:
+    """Return the API resource whose objects consume a quota resource, such as ``jobs.batch``.
+
+    The result is empty if nothing consumes it.
+    """
+    if name.startswith("count/") or name == "pods" or name in LEGACY_COUNTS:
+        return name.removeprefix("count/")
+    if (kind := consuming_kind(name)) is not None:
+        return BY_TYPE[kind].group_resource
+    if name.endswith(DEVICES_SUFFIX):
+        return DEVICE_CLAIMS
+    return "pods" if is_pod_resource(name) else ""
 
 
 def is_pod_resource(name: str) -> bool:
@@ -108,16 +125,16 @@ def consuming_kind(name: str) -> type[Object] | None:
 
 
 def calculate_status(
-    quota: ResourceQuota, objects: Iterable[Object], now: datetime
+    quota: ResourceQuota, objects: Iterable[Object], now: datetime, unknown: Collection[str] = ()
 ) -> ResourceQuotaStatus:
     """Return a quota's hard limits and the total usage of the given objects.
 
-    Limits on kinds that the simulator does not model are omitted, so they are not enforced.
+    Args:
+        unknown: The API resources whose objects are not available. They keep their recorded usage.
+            If they have none, admission rejects new objects.
     """
-    spec, known = quota.spec, count_names()
-    used = {
-        n: Quantity(0) for n in spec.hard if n in known or is_pod_resource(n) or consuming_kind(n)
-    }
+    spec = quota.spec
+    used = {n: Quantity(0) for n in spec.hard if limited_resource(n) not in ("", *unknown)}
     alike: dict[object, list[Object]] = {}  # active pods that share a spec have equal usage
     for obj in objects:
         if not (spec.scopes or spec.scope_selector) or matches_scopes(quota, obj):
@@ -127,9 +144,9 @@ def calculate_status(
         for name, amount in usage(group[0], now).items():
             if name in used:
                 used[name] += Quantity(amount.nanos * len(group), amount.style)
+    amounts = {**quota.status.used, **{name: str(amount) for name, amount in used.items()}}
     return ResourceQuotaStatus(
-        hard={name: spec.hard[name] for name in used},
-        used={name: str(amount) for name, amount in used.items()},
+        hard=dict(spec.hard), used={name: amounts[name] for name in spec.hard if name in amounts}
     )
 
 
@@ -138,7 +155,21 @@ def usage(obj: Object, now: datetime) -> dict[str, Quantity]:
     used = {name: parse_quantity(count) for name, count in object_counts(obj, now).items()}
     if isinstance(obj, Pod) and "pods" in used:
         used.update(compute_usage(obj.spec))
+    elif isinstance(obj, OpenObject) and resource_of(obj).group_resource == DEVICE_CLAIMS:
+        used.update(_device_usage(obj))
     return used | service_or_claim_usage(obj)
+
+
+def _device_usage(claim: OpenObject) -> dict[str, Quantity]:
+    """Return the most devices of each class that a ResourceClaim can be allocated."""
+    total = Counter[str]()
+    for request in ((claim.extra.get("spec") or {}).get("devices") or {}).get("requests") or ():
+        most = Counter[str]()
+        for choice in request.get("firstAvailable") or [request.get("exactly") or request]:
+            count = MAX_DEVICES if choice.get("allocationMode") == "All" else choice.get("count")
+            most |= Counter({f"{choice.get('deviceClassName')}{DEVICES_SUFFIX}": count or 1})
+        total += most
+    return {name: parse_quantity(count) for name, count in total.items()}
 
 
 def object_counts(obj: Object, now: datetime) -> dict[str, int]:

@@ -37,6 +37,7 @@ from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
+from kcm_lite.reconcile._monitors import refresh_for_scale
 from kcm_lite.reconcile._owners import resolve_owner
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
@@ -389,6 +390,7 @@ async def find_scale(
     """
     if (cached := _cached_scale(dc, ref, namespace)) is not None:
         return cached
+    await refresh_for_scale(dc.kinds, ref.api_version, ref.kind)
     resource = dc.kinds.find(ref.api_version, ref.kind)
     if resource is None:
         kind, version = quote(ref.kind), quote(ref.api_version)

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds import DiscoveryFailure, Kinds, NotServed
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod
-from kcm_lite.api.errors import Conflict, NotFound, StatusError
-from kcm_lite.api.meta import Condition, DeleteOptions, replace
+from kcm_lite.api.errors import Conflict, MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.meta import Condition, DeleteOptions, Object, replace
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
@@ -72,7 +72,8 @@ async def sync_namespace(nc: NamespaceController, name: str) -> None:
     """Delete a namespace's contents, and finalize the namespace once it is empty.
 
     Raises:
-        RuntimeError: Some objects could not be deleted. The sync is retried with backoff.
+        RuntimeError: Discovery failed, or some objects could not be deleted. The sync is retried
+            with backoff.
     """
     if nc.namespaces.indexer.get(name) is None:
         return
@@ -123,7 +124,7 @@ class _RemainingContent:
         seconds: The estimated time until all objects are gone, or 0 if there is no estimate.
         objects: The number of objects per resource.
         finalizers: The number of objects per finalizer.
-        errors: The messages of failed deletions.
+        errors: The messages of failed deletions and of a failed discovery.
     """
 
     seconds: int = 0
@@ -139,8 +140,10 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> _
     gone. This keeps pods from outliving the objects that protect them, such as NetworkPolicies.
     """
     left, pods = _RemainingContent(), resource_of(Pod)
-    kinds = [r for r in nc.kinds if r.namespaced]
-    if nc.gates.ordered_deletion:
+    failure = await nc.kinds.refresh()
+    kinds = [r for r in nc.kinds if r.namespaced and nc.kinds.supports(r, "delete")]
+    kinds = [r for r in kinds if not (failure and failure.affects(r))]
+    if nc.gates.ordered_deletion and any(r is pods for r in kinds):
         await delete_all_of(nc, pods, namespace, left)
         kinds = [] if left.objects else [r for r in kinds if r is not pods]
     for kind in kinds:
@@ -148,6 +151,9 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> _
     wrong = failed(left.errors)
     if kinds:  # upstream does not count the pods that it waits for
         wrong |= remaining(left.objects, left.finalizers)
+    if failure:  # the namespace may contain objects of kinds that we do not know
+        wrong |= _undiscovered(failure)
+        left.errors.append(failure.message)
     status = with_conditions(namespace.status, wrong, nc.clock.timestamp())
     if status is not namespace.status:
         with suppress(StatusError):  # the next sync retries
@@ -162,11 +168,8 @@ async def delete_all_of(
     name = namespace.metadata.name
     try:
         seconds = await grace_period(nc, namespace) if kind.type is Pod else 0
-        options = DeleteOptions(propagation_policy="Background")
-        await nc.client.call("deletecollection", kind.type, namespace=name, options=options)
-        items = (await nc.client.list(kind.type, name)).items
-    except NotFound:
-        return  # the kind is no longer served
+        await _delete_collection(nc, kind, name)
+        items = await _list(nc, kind, name)
     except (StatusError, OSError) as error:
         left.errors.append(str(error))
         return
@@ -184,6 +187,30 @@ async def delete_all_of(
         group, _, version = f"/{kind.api_version}".rpartition("/")
         gvr = f"{group.removeprefix('/')}/{version}, Resource={kind.plural}"
         left.errors.append(f"unexpected items still remain in namespace: {name} for gvr: {gvr}")
+
+
+_UNSUPPORTED = (MethodNotSupported, NotFound, NotServed)
+
+
+async def _delete_collection(nc: NamespaceController, kind: Resource, namespace: str) -> None:
+    """Delete a kind's objects with one request, or one by one if the server cannot do that."""
+    options = DeleteOptions(propagation_policy="Background")
+    metadata = nc.kinds.metadata_type(kind)
+    if nc.kinds.supports(kind, "deletecollection"):
+        with suppress(*_UNSUPPORTED):
+            await nc.client.call("deletecollection", metadata, namespace=namespace, options=options)
+            return
+    for obj in await _list(nc, kind, namespace):
+        with suppress(*_UNSUPPORTED):
+            await nc.client.delete(metadata, namespace, obj.metadata.name, options)
+
+
+async def _list(nc: NamespaceController, kind: Resource, namespace: str) -> Sequence[Object]:
+    """List the metadata of a kind's objects. A kind that is no longer served has none."""
+    if nc.kinds.supports(kind, "list"):
+        with suppress(*_UNSUPPORTED):
+            return (await nc.client.list(nc.kinds.metadata_type(kind), namespace)).items
+    return ()
 
 
 async def grace_period(nc: NamespaceController, namespace: Namespace) -> int:
@@ -233,6 +260,14 @@ def failed(errors: Sequence[str]) -> _TrueConditions:
     text = f"Failed to delete all resource types, {len(errors)} remaining: "
     found = "ContentDeletionFailed", text + ", ".join(sorted(errors))
     return {"NamespaceDeletionContentFailure": found}
+
+
+def _undiscovered(failure: DiscoveryFailure) -> _TrueConditions:
+    """Return the condition that reports a failed discovery."""
+    text = failure.message
+    if failure.groups:
+        text = f"Discovery failed for some groups, {len(failure.groups)} failing: {text}"
+    return {"NamespaceDeletionDiscoveryFailure": ("DiscoveryFailed", text)}
 
 
 def remaining(objects: Mapping[str, int], finalizers: Mapping[str, int]) -> _TrueConditions:

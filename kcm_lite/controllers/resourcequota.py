@@ -11,11 +11,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._kinds import plain
-from kcm_lite.api._quota import calculate_status, is_charged, resource_matcher
+from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._quota import (
+    DEVICE_CLAIMS,
+    calculate_status,
+    is_charged,
+    limited_resource,
+    resource_matcher,
+)
 from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
-from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.api.scheme import RESOURCES, Resource, resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.client.clientset import Client
@@ -23,7 +29,14 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile._decisions import record_decision
-from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile._monitors import (
+    MonitoringLoop,
+    monitored_type,
+    stop_unserved,
+    unreliable,
+    wait_for_new,
+)
+from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace
 
@@ -31,13 +44,19 @@ AGENT, QUEUE = "resourcequota-controller", "resourcequota_primary"
 PAUSE = 0.001
 """Seconds to delay a sync, so that simultaneous changes can reach all caches."""
 
+_EVALUATED = (Pod, ResourceQuota, PersistentVolumeClaim, Service)
+"""The kinds of which the controller needs more than the metadata."""
+
+_RETRY_SECONDS = 10.0
+"""How often to recalculate a quota that limits a kind that cannot be listed."""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class QuotaController:
     """The controller's state, passed as the first argument to its functions.
 
     Attributes:
-        watched: The watched kinds. Kinds registered later are added when a quota next changes.
+        watched: The watched kinds. Most are added when a quota first limits them.
         stirred: Set when usage may have changed since the last periodic recalculation.
     """
 
@@ -48,17 +67,25 @@ class QuotaController:
     trace: Trace | None = None
     watched: set[type[Object]] = field(default_factory=set)
     stirred: asyncio.Event = field(default_factory=asyncio.Event)
+    kinds: Kinds = field(default_factory=Kinds)
 
 
 async def sync_quota(qc: QuotaController, key: str) -> None:
-    """Recalculate a quota's usage, and update its status if the usage changed."""
-    for kind, informer in [*qc.informers.informers.items()]:
-        if kind in qc.watched:  # an unsynced cache would report zero usage
-            await informer.processor.synced.wait()
-    quota = qc.informers.informer(ResourceQuota).indexer.get(key)
-    if quota is None:
+    """Recalculate a quota's usage, and update its status if the usage changed.
+
+    A kind that is unknown or cannot be listed keeps its recorded usage.
+    """
+    quotas = qc.informers.informer(ResourceQuota).indexer
+    if (quota := quotas.get(key)) is not None:
+        await wait_for_new(qc.informers, _counted_kinds(qc, quota))
+    if (quota := quotas.get(key)) is None:
         return
-    status = calculate_status(quota, objects_of(qc, quota.metadata.namespace), qc.clock.now())
+    limited, watched = set(map(limited_resource, quota.spec.hard)), _counted_kinds(qc, quota)
+    if late := unreliable(qc.informers, watched):  # such a cache would report too little usage
+        qc.queue.add_after(key, _RETRY_SECONDS)
+    unknown = (limited - {resource_of(kind).group_resource for kind in watched}) | set(late)
+    objects = objects_of(qc, quota.metadata.namespace)
+    status = calculate_status(quota, objects, qc.clock.now(), unknown)
     if status == quota.status:
         return
     await qc.client.update_status(replace(quota, status=status))
@@ -66,40 +93,50 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
     record_decision(qc, AGENT, key, "count", used or "nothing")
 
 
+def _counted_kinds(qc: QuotaController, quota: ResourceQuota) -> list[type[Object]]:
+    """Return the watched kinds that a quota limits."""
+    limited = set(map(limited_resource, quota.spec.hard))
+    watched = (kind for kind in qc.informers.informers if kind in qc.watched)
+    return [kind for kind in watched if resource_of(kind).group_resource in limited]
+
+
 def objects_of(qc: QuotaController, namespace: str) -> Iterator[Object]:
     """Yield all cached objects in a namespace that can count against a quota."""
-    secret = plain("v1", "Secret")
-    for resource in (*RESOURCES, secret) if secret else RESOURCES:
-        if resource.type in qc.watched:
-            yield from qc.informers.informer(resource.type).indexer.by_index(
-                NAMESPACE_INDEX, namespace
-            )
+    for kind, informer in qc.informers.informers.items():
+        if kind in qc.watched:
+            yield from informer.indexer.by_index(NAMESPACE_INDEX, namespace)
 
 
 # ---- event handlers
 
 
 def watch_kinds(qc: QuotaController) -> None:
-    """Start watching every kind that can count against a quota and is not watched yet."""
+    """Start watching the kinds whose usage depends on more than their number."""
     for resource in RESOURCES:
-        kind = resource.type
-        if resource.namespaced and kind is not Event and kind not in qc.watched:
-            qc.watched.add(kind)
-            informer = qc.informers.informer(kind)
-            _track_changes(qc, kind)
-            if kind is Pod:
-                quotas = qc.informers.informer(ResourceQuota).indexer
-                informer.add_event_handler(
-                    None, partial(on_pod, qc), partial(_on_delete, qc), needs=quotas
-                )
-            elif kind is ResourceQuota:
-                informer.add_event_handler(
-                    partial(on_quota, qc, None), partial(on_quota, qc), partial(_on_delete, qc)
-                )
-            elif kind in (Service, PersistentVolumeClaim):
-                informer.add_event_handler(None, partial(on_change, qc), partial(_on_delete, qc))
-            else:
-                informer.add_event_handler(on_delete=partial(_on_delete, qc))
+        # In a simulation, the order in which all informers are created is part of the trace.
+        eager = resource.namespaced and resource.type is not Event and not qc.kinds.polled
+        if eager or resource.type in _EVALUATED:
+            _watch(qc, resource.type)
+
+
+def _watch(qc: QuotaController, kind: type[Object]) -> None:
+    """Register the event handlers for a kind, unless it is already watched."""
+    if kind in qc.watched:
+        return
+    qc.watched.add(kind)
+    informer = qc.informers.informer(kind)
+    _track_changes(qc, kind)
+    if kind is Pod:
+        quotas = qc.informers.informer(ResourceQuota).indexer
+        informer.add_event_handler(None, partial(on_pod, qc), partial(_on_delete, qc), needs=quotas)
+    elif kind is ResourceQuota:
+        informer.add_event_handler(
+            partial(on_quota, qc, None), partial(on_quota, qc), partial(_on_delete, qc)
+        )
+    elif kind in (Service, PersistentVolumeClaim):
+        informer.add_event_handler(None, partial(on_change, qc), partial(_on_delete, qc))
+    else:
+        informer.add_event_handler(on_delete=partial(_on_delete, qc))
 
 
 def _track_changes(qc: QuotaController, kind: type[Object]) -> None:
@@ -117,15 +154,33 @@ def _track_changes(qc: QuotaController, kind: type[Object]) -> None:
     )
 
 
-def watch_secrets(qc: QuotaController, quota: ResourceQuota) -> None:
-    """Start watching Secrets once a quota limits them. Otherwise, kcm-lite only stores Secrets."""
-    secret = plain("v1", "Secret")
-    if secret is None or secret.type in qc.watched:
-        return
-    if any(map(resource_matcher(secret.type), quota.spec.hard)):
-        qc.watched.add(secret.type)
-        _track_changes(qc, secret.type)
-        qc.informers.informer(secret.type).add_event_handler(on_delete=partial(_on_delete, qc))
+def _watch_limited_kinds(qc: QuotaController, quota: ResourceQuota) -> bool:
+    """Start watching the kinds that a quota limits, and return whether any of them is new."""
+    before = len(qc.watched)
+    for name in dict.fromkeys(map(limited_resource, quota.spec.hard)):
+        if (resource := _find_quotable(qc.kinds, name)) is not None:
+            full = name == DEVICE_CLAIMS or resource.type in qc.watched
+            _watch(qc, resource.type if full else monitored_type(qc.informers, qc.kinds, resource))
+    return len(qc.watched) > before
+
+
+def _find_quotable(kinds: Kinds, name: str) -> Resource | None:
+    """Look up a resource such as ``jobs.batch``, if its objects can count against a quota."""
+    plural, _, group = name.partition(".")
+    entry = next((e for e in kinds.entries() if (e.plural, e.group) == (plural, group)), None)
+    resource = kinds.find(entry.api_version, entry.kind) if entry else None
+    if entry is None or resource is None or not resource.namespaced or resource.type is Event:
+        return None
+    return resource if {"create", "delete", "list", "watch"} <= set(entry.verbs) else None
+
+
+def _on_kinds(qc: QuotaController) -> None:
+    """Follow a change to the server's kinds, and enqueue the quotas that limit a new kind."""
+    stop_unserved(qc.informers, qc.kinds, qc.watched)
+    quotas = qc.informers.informer(ResourceQuota).indexer.list()
+    if sum(_watch_limited_kinds(qc, quota) for quota in quotas):
+        for quota in quotas:
+            qc.queue.add_after(object_key(quota), PAUSE)
 
 
 def on_quota(
@@ -133,8 +188,7 @@ def on_quota(
 ) -> None:
     """Enqueue a quota that is new or has new limits. Status-only changes are ignored."""
     if old is None or old.spec.hard != quota.spec.hard:
-        watch_kinds(qc)
-        watch_secrets(qc, quota)
+        _watch_limited_kinds(qc, quota)
         qc.informers.start()
         qc.queue.add_after(object_key(quota), PAUSE)
 
@@ -196,10 +250,12 @@ PERIOD = "resource-quota-sync-period"
 
 def build(context: ControllerContext) -> Run:
     """Build the quota controller."""
-    loop = ControlLoop(context, AGENT, queue=QUEUE)
-    qc = QuotaController(loop.client, context.informers, loop.queue, loop.clock, loop.trace)
+    loop = MonitoringLoop(context, AGENT, queue=QUEUE)
+    informers, kinds = context.informers, context.kinds
+    qc = QuotaController(loop.client, informers, loop.queue, loop.clock, loop.trace, kinds=kinds)
     watch_kinds(qc)
     loop.add_workers(partial(sync_quota, qc), context.setting(WORKERS, 5))
     if (period := context.setting(PERIOD, 300.0)) > 0:
         loop.on_start(partial(_resync_quotas, qc, period))
+    loop.monitors(partial(_on_kinds, qc))
     return loop.run

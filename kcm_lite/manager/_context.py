@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Protocol, runtime_checkable
 
 from kcm_lite.api._kinds import Kinds
 from kcm_lite.client.resourcemetrics import MetricsClient
@@ -10,8 +10,16 @@ from kcm_lite.client.transport import Transport
 from kcm_lite.reconcile.loop import ControllerContext
 
 
+@runtime_checkable
+class _Discovering(Protocol):
+    """A connection that also provides the cluster's kinds and its metrics APIs."""
+
+    kinds: Kinds
+    metrics: MetricsClient
+
+
 class DiscoveryTransport:
-    """A connection that also provides the cluster's kinds and its resource metrics API."""
+    """Adds the kinds and the metrics of a simulated cluster to a connection."""
 
     def __init__(self, transport: Transport, kinds: Kinds, metrics: MetricsClient) -> None:
         self.call, self.watch = transport.call, transport.watch
@@ -20,6 +28,6 @@ class DiscoveryTransport:
 
 def create_controller_context(transport: Transport, *args: Any, **fields: Any) -> ControllerContext:
     """Return a context with the given fields, and the kinds and metrics of the connection."""
-    if isinstance(transport, DiscoveryTransport):
+    if isinstance(transport, _Discovering):
         fields.update(kinds=transport.kinds, resource_metrics=transport.metrics)
     return ControllerContext(*args, **fields)

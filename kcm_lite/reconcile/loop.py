@@ -338,15 +338,13 @@ class ControlLoop:
     async def run(self) -> None:
         """Wait for the caches to sync, start the workers in the background, and return.
 
-        A loop that has declared no kinds waits for all shared informers. This suits a controller
-        that discovers its kinds while it runs, such as the garbage collector.
+        A loop that has declared no kinds waits for all shared informers.
         """
         self._check_not_started()
         if not (self._pools or self._start_hooks):
             raise RuntimeError(f"{self.name} has nothing to run; call add_workers() first")
         self._started = True
-        for cache in self._caches or [*self._context.informers.informers.values()]:
-            await cache.processor.synced.wait()
+        await self._wait_for_caches()
         for queue, sync, size, name, max_retries in self._pools:
             if max_retries is not None:
                 sync = partial(_sync_or_drop, self, name, queue, sync, max_retries)
@@ -365,6 +363,10 @@ class ControlLoop:
             subject: The affected object as ``Kind/namespace/name``, if it is a different one.
         """
         record_decision(self, self.name, key, what, reason, subject)
+
+    async def _wait_for_caches(self) -> None:
+        for cache in self._caches or [*self._context.informers.informers.values()]:
+            await cache.processor.synced.wait()
 
     def _subscribe(
         self,

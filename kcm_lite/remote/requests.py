@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kcm_lite.api._kinds import PartialObject
 from kcm_lite.api.apps import ControllerRevision
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
@@ -33,6 +34,7 @@ class Call(NamedTuple):
     query: dict[str, str]
     body: bytes | None = None
     content_type: str = JSON
+    accept: str = JSON
 
 
 def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource: str = "") -> str:
@@ -42,6 +44,13 @@ def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource
     if namespace and resource.namespaced:
         root += f"/namespaces/{namespace}"
     return "/".join(part for part in (root, resource.plural, name, subresource) if part)
+
+
+def _accept(kind: type[Object], *, many: bool = False) -> str:
+    """Return the Accept header for reading one object of a kind, or a list of them."""
+    if not issubclass(kind, PartialObject):
+        return JSON
+    return f"{JSON};as=PartialObjectMetadata{'List' if many else ''};g=meta.k8s.io;v=v1,{JSON}"
 
 
 NO_LABELS = "kcm-lite/none,!kcm-lite/none"
@@ -94,4 +103,5 @@ def call_of(request: Request) -> Call:
     query = {key: value for key, value in parameters.items() if value}
     query |= selection(request.label_selector, request.field_selector)
     content_type = PATCHES[request.patch_type] if verb == "patch" else JSON
-    return Call(METHODS.get(verb, "GET"), path, query, body, content_type)
+    accept = JSON if verb.startswith("delete") else _accept(request.type, many=verb == "list")
+    return Call(METHODS.get(verb, "GET"), path, query, body, content_type, accept)

@@ -16,24 +16,29 @@ import socket
 import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cached_property
 from typing import Any
 
 import aiohttp
 import msgspec
+from yarl import URL
 
 import kcm_lite
+from kcm_lite.api._kinds import NotServed, PartialObject
 from kcm_lite.api.autoscaling import Scale
-from kcm_lite.api.errors import Expired, Unauthorized
+from kcm_lite.api.errors import Expired, InternalError, NotFound, Unauthorized
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.api.serial import decode
 from kcm_lite.client._kubeconfig import Access
+from kcm_lite.remote._discovery import DiscoveredKinds
+from kcm_lite.remote._metrics import HttpMetrics
+from kcm_lite.remote._proxy import proxy_for
 from kcm_lite.remote.accounts import ServiceAccounts
 from kcm_lite.remote.credentials import Credentials, Identity, ssl_context
-from kcm_lite.remote.requests import Call, call_of, path_of, selection
+from kcm_lite.remote.requests import Call, _accept, call_of, path_of, selection
 from kcm_lite.remote.statuses import error_of
-from kcm_lite.remote.watch import HttpWatch
+from kcm_lite.remote.watch import HttpWatch, _decode_object, _unexpected_response
 
 CONNECTIONS = 32
 """The connection pool size; a larger pool does not pay off. Each watch has its own connection."""
@@ -51,6 +56,7 @@ KEEP_ALIVE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3}
 """The TCP keepalive idle time and probe interval in seconds, and the probe count."""
 
 _NO_CERTIFICATE = Identity()
+_MAX_REDIRECTS = 10
 
 
 def new_socket(address: tuple[Any, ...]) -> socket.socket:
@@ -76,7 +82,13 @@ def broken() -> Iterator[None]:
         number = error.errno or 0  # DNS failures have no system errno
         text = os.strerror(number) if number > 0 else error.strerror
         raise ConnectionRefusedError(text) from error
-    except (aiohttp.ClientConnectionError, aiohttp.ClientPayloadError) as error:
+    except aiohttp.ClientHttpProxyError as error:
+        raise ConnectionRefusedError(f"proxy: {error.status} {error.message}") from error
+    except (
+        aiohttp.ClientConnectionError,
+        aiohttp.ClientPayloadError,
+        aiohttp.ClientResponseError,
+    ) as error:
         if isinstance(error, TimeoutError):
             raise
         raise ConnectionResetError(str(error) or type(error).__name__) from error
@@ -88,13 +100,27 @@ class HttpTransport:
     Args:
         access: The server address and credentials.
         accounts: The service account to use for each user agent; see `ServiceAccounts`.
+
+    Attributes:
+        kinds: The kinds that the server serves, from API discovery.
+        metrics: The client for the server's metrics APIs.
     """
 
     def __init__(self, access: Access, accounts: dict[str, str] | None = None) -> None:
         self.access, self.credentials = access, Credentials(access)
         self.accounts = ServiceAccounts(self.ask, accounts or {})
+        self.kinds = DiscoveredKinds(self.ask)
+        self.metrics = HttpMetrics(self.ask, self.kinds)
         self._sessions: dict[int, aiohttp.ClientSession] = {}  # by connection limit
         self._tls: dict[Identity, ssl.SSLContext | bool] = {}  # by client certificate
+
+    @cached_property
+    def _server(self) -> URL:
+        return URL(self.access.server)
+
+    @cached_property
+    def _proxy(self) -> str | None:
+        return proxy_for(self._server)
 
     async def close(self) -> None:
         """Close all connections."""
@@ -113,12 +139,21 @@ class HttpTransport:
 
     async def call(self, request: Request) -> Any:
         """Send a request and return the response; see ``Transport``."""
-        if request.verb == "list":
-            return await self._list(request)
-        raw = await self.ask(call_of(request), request.agent)
+        try:
+            if request.verb == "list":
+                return await self._list(request)
+            raw = await self.ask(call_of(request), request.agent)
+        except NotFound as error:
+            if issubclass(request.type, PartialObject) and f'"{request.name}"' not in error.message:
+                resource = resource_of(request.type)
+                text = f"the server does not serve {resource.plural} in {resource.api_version}"
+                raise NotServed(f"{text}: {error}") from error
+            raise
+        if "kind" not in raw and "metadata" not in raw:
+            raise _unexpected_response(msgspec.json.encode(raw))
         if request.verb in ("delete", "deletecollection") or raw.get("kind") == "Status":
             return None
-        return decode(raw, Scale if request.subresource == "scale" else request.type, keep=True)
+        return _decode_object(raw, Scale if request.subresource == "scale" else request.type)
 
     def watch(
         self,
@@ -142,7 +177,7 @@ class HttpTransport:
         }
         if send_initial_events:
             query |= {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan"}
-        call = Call("GET", path_of(type, namespace), query)
+        call = Call("GET", path_of(type, namespace), query, accept=_accept(type))
         patience = aiohttp.ClientTimeout(total=seconds + 30.0, sock_connect=10.0)
         return HttpWatch(type, lambda: self.open(call, client, patience), broken)
 
@@ -158,7 +193,11 @@ class HttpTransport:
         response = await self.open(call, agent, ONE_CALL)
         with broken():
             async with response:
-                return msgspec.json.decode(await response.read())
+                body = await response.read()
+        try:
+            return msgspec.json.decode(body, type=dict)
+        except msgspec.DecodeError:
+            raise _unexpected_response(body) from None
 
     async def open(
         self, call: Call, agent: str, patience: aiohttp.ClientTimeout
@@ -173,7 +212,7 @@ class HttpTransport:
         again = True
         while True:
             identity = await owner.get()
-            response = await self._send(call, agent, identity, patience)
+            response = await self._follow(call, agent, identity, patience)
             if response.status < 400:
                 return response
             error = await _refusal(response)
@@ -181,29 +220,53 @@ class HttpTransport:
                 raise error
             again = False
 
-    async def _send(
+    async def _follow(
         self, call: Call, agent: str, identity: Identity, patience: aiohttp.ClientTimeout
     ) -> aiohttp.ClientResponse:
-        # A service account uses neither the kubeconfig's impersonation nor its certificate, which
-        # the server would prefer to the token.
-        own = self.accounts.credentials(agent) is None
-        headers = [*(self.access.headers if own else ()), ("Accept", "application/json")]
+        """Send a request, and follow the redirects that keep its method and its encryption."""
+        url = URL(self.access.server + call.path).with_query(call.query)
+        for _ in range(_MAX_REDIRECTS + 1):
+            response = await self._send(call, url, agent, identity, patience)
+            if not 300 <= response.status < 400:
+                return response
+            response.release()
+            location = response.headers.get("Location", "")
+            try:
+                target = url.join(URL(location)).with_user(None)
+            except ValueError:
+                target = URL()
+            same_method = call.method == "GET" or response.status in (307, 308)
+            if not (location and same_method and target.scheme in (url.scheme, "https")):
+                redirect = f"HTTP {response.status} from {call.method} {url.with_query(None)}"
+                remedy = "set the server's address in the kubeconfig to the final one"
+                raise InternalError(f'cannot follow {redirect} to "{location}"; {remedy}')
+            url = target
+        raise InternalError(f"{call.method} {call.path}: stopped after {_MAX_REDIRECTS} redirects")
+
+    async def _send(
+        self, call: Call, url: URL, agent: str, identity: Identity, patience: aiohttp.ClientTimeout
+    ) -> aiohttp.ClientResponse:
+        # Credentials go only to the configured server. A service account uses neither the
+        # kubeconfig's impersonation nor its certificate, which the server would prefer to a token.
+        server = self._server
+        home = (url.scheme, url.raw_host, url.port) == (server.scheme, server.raw_host, server.port)
+        own = home and self.accounts.credentials(agent) is None
+        headers = [*(self.access.headers if own else ()), ("Accept", call.accept)]
         headers.append(("User-Agent", f"{agent or 'kcm-lite'}/{kcm_lite.__version__}"))
-        if identity.authorization:
+        if identity.authorization and home:
             headers.append(("Authorization", identity.authorization))
         if call.body is not None:
             headers.append(("Content-Type", call.content_type))
         with broken():
             return await self._session(0 if "watch" in call.query else CONNECTIONS).request(
                 call.method,
-                self.access.server + call.path,
-                params=call.query,
+                url,
                 data=call.body,
                 headers=headers,
                 timeout=patience,
                 ssl=self._context(self._certificate(identity) if own else _NO_CERTIFICATE),
-                server_hostname=self.access.server_name or None,
-                proxy=self.access.proxy or None,
+                server_hostname=(home and self.access.server_name) or None,
+                proxy=self.access.proxy or (self._proxy if home else proxy_for(url)),
                 allow_redirects=False,
             )
 
@@ -251,7 +314,9 @@ class HttpTransport:
                     raise
                 items, more, size = [], "", 0
                 continue
-            items += [decode({**item, **head}, kind, keep=True) for item in raw.get("items") or ()]
+            if not isinstance(raw.get("metadata"), dict):  # do not mistake it for an empty list
+                raise _unexpected_response(msgspec.json.encode(raw))
+            items += [_decode_object({**item, **head}, kind) for item in raw.get("items") or ()]
             more = raw["metadata"].get("continue", "")
             if single or not more:
                 meta = raw["metadata"]

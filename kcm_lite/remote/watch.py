@@ -9,12 +9,40 @@ from typing import Any
 import aiohttp
 import msgspec
 
+from kcm_lite.api._kinds import PartialObject
+from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.request import WatchClosed, WatchEvent
+from kcm_lite.api.request import INITIAL_EVENTS_END, WatchClosed, WatchEvent
 from kcm_lite.api.serial import decode
 from kcm_lite.remote.statuses import error_of
 
-_READ = msgspec.json.Decoder()
+
+class _Event(msgspec.Struct):
+    type: str
+    object: dict[str, Any]
+
+
+_READ = msgspec.json.Decoder(_Event)
+
+
+def _decode_object(raw: dict[str, Any], kind: type[Object]) -> Object:
+    """Decode an object from the server, keeping any fields that its class does not define."""
+    if not issubclass(kind, PartialObject):
+        return decode(raw, kind, keep=True)
+    # Annotations can hold a copy of the whole object, including the data of a Secret.
+    meta = dict(raw.get("metadata") or {})
+    for bulky in ("managedFields", "labels"):
+        meta.pop(bulky, None)
+    if INITIAL_EVENTS_END not in (meta.get("annotations") or ()):
+        meta.pop("annotations", None)
+    return decode({"metadata": meta}, kind)
+
+
+def _unexpected_response(body: bytes) -> InternalError:
+    """Return the error for a successful response that did not come from an API server."""
+    start = body[:80].decode(errors="replace").strip()
+    remedy = "check the server address and any proxy or login page in front of it"
+    return InternalError(f"the response is not a Kubernetes API object: {start!r}; {remedy}")
 
 
 class HttpWatch:
@@ -48,12 +76,16 @@ class HttpWatch:
                 raise WatchClosed
             lines = await self._lines()
             for line in lines:
-                raw = _READ.decode(line)
-                if raw["type"] == "ERROR":
-                    status = raw["object"]
-                    self._error = error_of(status.get("code") or 500, status)
+                try:
+                    raw = _READ.decode(line)
+                except msgspec.DecodeError:
+                    self._error = _unexpected_response(line)
                     break
-                events.append(self._event(raw))
+                if raw.type == "ERROR":
+                    self._error = error_of(raw.object.get("code") or 500, raw.object)
+                    break
+                obj = _decode_object(raw.object, self.kind)
+                events.append(WatchEvent(raw.type, obj, obj.metadata.resource_version))
         return events
 
     def stop(self) -> None:
@@ -73,10 +105,8 @@ class HttpWatch:
         with self._broken():
             chunk = await self._response.content.readany()
         if not chunk:
+            if self._rest.strip()[:1] not in (b"", b"{"):
+                raise _unexpected_response(self._rest)
             raise WatchClosed
         *lines, self._rest = (self._rest + chunk).split(b"\n")
         return [line for line in lines if line]
-
-    def _event(self, raw: Any) -> WatchEvent:
-        obj = decode(raw["object"], self.kind, keep=True)
-        return WatchEvent(raw["type"], obj, obj.metadata.resource_version)

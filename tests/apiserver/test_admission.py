@@ -260,10 +260,11 @@ def test_a_pod_that_overstays_its_deletion_is_not_counted() -> None:
     assert counts == ["1", "1", "0"], "deleted at 0, due at 10, and 10 more of grace"
 
 
-def test_limits_that_are_not_counted_do_not_bind() -> None:
+def test_a_quota_lists_all_its_limits_and_the_usage_of_those_that_are_counted() -> None:
     box = Box()
-    made = quota(box, {"count/widgets.example.com": "1", "pods": "3"})
-    assert made.status.hard == {"pods": "3"}
+    made = quota(box, {"count/widgets.example.com": "1", "example.com/x": "1", "pods": "3"})
+    assert made.status.hard == made.spec.hard
+    assert made.status.used == {"count/widgets.example.com": "0", "pods": "0"}
     box.server.create(pod())
 
 

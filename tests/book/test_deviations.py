@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-import logging
-import random
 from typing import ClassVar
-from unittest.mock import Mock
 
 import pytest
 
 from kcm_lite.api.core import ConfigMap, Event, Node, Pod
-from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.meta import Object
 from kcm_lite.api.schemas import check
 from kcm_lite.api.scheme import register, unregister
-from kcm_lite.client.reflector import Reflector
-from kcm_lite.clock import VirtualClock
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import replica_set
 
@@ -98,33 +91,6 @@ def test_a_registered_class_overrides_the_crd_schema() -> None:
 )
 def test_unsupported_schema_keywords_are_ignored(value: object, schema: dict[str, object]) -> None:
     assert not list(check(value, schema))
-
-
-def test_the_garbage_collector_has_no_initial_sync_timeout() -> None:
-    cluster = Cluster()
-    cluster.apply(replica_set(1))
-    # After the restart, the cache of an unrelated kind cannot sync until t=300.
-    cluster.inject(DropWatch(at=5, until=300, resource="cronjobs"))
-    cluster.inject(CallError(at=5, until=300, resource="cronjobs", error="internal"))
-    cluster.inject(CrashManager(at=10, restart_after=1))
-    cluster.run_for(20)
-    cluster.delete("rs/web")
-    cluster.run_for(250)
-    assert len(cluster.objects(Pod)) == 1
-    cluster.run_for(200)
-    assert not cluster.objects(Pod)
-
-
-def test_forbidden_lists_and_watches_are_retried_silently(
-    caplog: pytest.LogCaptureFixture, capsys: pytest.CaptureFixture[str]
-) -> None:
-    caplog.set_level(logging.DEBUG, logger="kcm_lite")
-    clock, source = VirtualClock(), Mock()
-    source.list.side_effect = source.watch.side_effect = Forbidden("pods is forbidden")
-    clock.spawn(Reflector(source, Mock(), clock, random.Random(0)).run(), name="reflector")
-    clock.run_for(60)
-    assert source.list.call_count > 1 and source.watch.call_count > 1
-    assert not caplog.records and not any(capsys.readouterr())
 
 
 def test_apply_accepts_generate_name() -> None:

@@ -10,7 +10,7 @@ from kcm_lite.api.core import PersistentVolumeClaim, ResourceQuota
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import SyncStart
-from tests.support.manifests import pod, replica_set, service
+from tests.support.manifests import manifest, pod, replica_set, service
 from tests.support.sim import run
 
 
@@ -112,6 +112,8 @@ def test_a_service_that_changes_its_type_is_charged_and_refunded() -> None:
 
 def test_a_claim_is_charged_for_its_growth_and_for_what_it_was_given() -> None:
     cluster = Cluster()
+    fields = {"provisioner": "example.com/disk", "allowVolumeExpansion": True}
+    cluster.apply(manifest("storage.k8s.io/v1", "StorageClass", "fast", **fields))
     cluster.apply([quota({"requests.storage": "3Gi"}), claim("a", "1Gi")])
 
     def report(**status: Any) -> None:

@@ -5,12 +5,10 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
 from aiohttp import web
-from aiohttp.test_utils import TestServer
 
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import ConfigMap, Pod
@@ -31,41 +29,8 @@ from kcm_lite.api.request import WatchClosed
 from kcm_lite.api.selectors import NOTHING, parse_selector
 from kcm_lite.client._kubeconfig import Access
 from kcm_lite.client.clientset import Client, get_scale
-from kcm_lite.clock import RealClock
 from kcm_lite.remote.transport import HttpTransport
-
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
-Test = Callable[[Client], Awaitable[None]]
-
-
-def against(
-    handler: Handler, test: Test, accounts: dict[str, str] | None = None, **access: Any
-) -> None:
-    """Run a test against a server that has one handler for everything."""
-
-    async def main() -> None:
-        app = web.Application()
-        app.router.add_route("*", "/{path:.*}", handler)
-        async with TestServer(app, host="127.0.0.1") as server:
-            address = str(server.make_url("")).rstrip("/")
-            transport = HttpTransport(Access(address, **access), accounts)
-            try:
-                await test(Client(transport, RealClock(), agent="tester", qps=0))
-            finally:
-                await transport.close()
-
-    asyncio.run(main())
-
-
-def status(code: int, reason: str, message: str = "no", **details: Any) -> dict[str, Any]:
-    return {
-        "kind": "Status",
-        "apiVersion": "v1",
-        "code": code,
-        "reason": reason,
-        "message": message,
-        "details": details,
-    }
+from tests.support.mockserver import against, status
 
 
 def config_map(name: str, **more: Any) -> dict[str, Any]:

@@ -10,10 +10,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api._kinds import Kinds, NotServed
+from kcm_lite.api.core import Event
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, OwnerReference, Preconditions
 from kcm_lite.api.scheme import BY_KIND, Resource
+from kcm_lite.api.serial import to_wire
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue
@@ -28,6 +31,7 @@ from kcm_lite.controllers.garbagecollector.graph import (
     remember_absent,
 )
 from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._monitors import PERIOD, monitored_type, unreliable, wait_for_new
 from kcm_lite.reconcile.refmanager import release_patch
 from kcm_lite.trace import Trace
 
@@ -77,7 +81,7 @@ def resource_for(api_version: str, kind: str, kinds: Kinds | None = None) -> Res
 
 
 async def get_live(gc: GarbageCollector, who: Identity) -> Object:
-    """Read the object directly from the API server.
+    """Read the object, or at least its metadata, directly from the API server.
 
     Raises:
         NotFound: The object was deleted, or was recreated with a different UID.
@@ -86,9 +90,8 @@ async def get_live(gc: GarbageCollector, who: Identity) -> Object:
     resource = resource_for(who.api_version, who.kind, gc.kinds)
     if resource.namespaced and not who.namespace:
         raise NamespacedOwner(str(who))
-    live = await gc.client.get(
-        resource.type, who.namespace if resource.namespaced else "", who.name
-    )
+    namespace = who.namespace if resource.namespaced else ""
+    live = await gc.client.get(gc.kinds.metadata_type(resource), namespace, who.name)
     if live.metadata.uid != who.uid:
         raise NotFound(f'{resource.group_resource} "{who.name}" not found')
     return live
@@ -166,6 +169,9 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
         return
     except NamespacedOwner:
         return
+    except (RestMappingError, NotServed):
+        await gc.kinds.refresh(max_age=1.0)  # the server's kinds may have changed
+        raise
     if node.virtual:
         raise NotObserved(f"{node} has not been observed via an informer yet")
 
@@ -237,9 +243,21 @@ def decide(gc: GarbageCollector, node: Node, what: str, reason: str) -> None:
 
 
 async def patch(gc: GarbageCollector, who: Identity, body: dict[str, Any]) -> None:
-    """Send a strategic merge patch to the object ``who``."""
-    kind = resource_for(who.api_version, who.kind, gc.kinds).type
-    await gc.client.patch(kind, who.namespace, who.name, body, patch_type="strategic")
+    """Apply a strategic merge patch to the owner references of the object ``who``.
+
+    Custom resources do not support such patches. They get a merge patch with the whole list, and
+    with the ``resourceVersion`` as a precondition.
+    """
+    kind = gc.kinds.metadata_type(resource_for(who.api_version, who.kind, gc.kinds))
+    if (kind.API_VERSION, kind.KIND) in BUILT_IN:
+        await gc.client.patch(kind, who.namespace, who.name, body, patch_type="strategic")
+        return
+    live = (await get_live(gc, who)).metadata
+    edits = {edit["uid"]: edit for edit in body["metadata"]["ownerReferences"]}
+    refs = [to_wire(ref) | edits.get(ref.uid, {}) for ref in live.owner_references]
+    kept = [ref for ref in refs if ref.get("$patch") != "delete"]
+    merge = {"metadata": {"resourceVersion": live.resource_version, "ownerReferences": kept}}
+    await gc.client.patch(kind, who.namespace, who.name, merge, patch_type="merge")
 
 
 async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
@@ -265,6 +283,8 @@ async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
 # %% book/11a_garbage_collection.ipynb#1d23bdfb
 async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
     """Enqueue the owner's blocking dependents, or remove its finalizer if there are none."""
+    if not blocking_dependents(node):
+        await _require_complete_graph(gc, node, gc.attempt_to_delete)
     blocking = blocking_dependents(node)
     blocked = f"blocked by {len(blocking)} of {len(node.dependents)} dependents"
     decide(gc, node, "wait" if blocking else "finalizer", blocked)
@@ -281,7 +301,9 @@ async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
     Raises:
         ExceptionGroup: Some dependents could not be patched. The node is retried later.
     """
+    await _require_complete_graph(gc, node, gc.attempt_to_orphan)
     owner = node.identity
+    node = gc.graph.nodes.get(owner.uid, node)  # it is replaced if its API version changes
     decide(gc, node, "orphan", f"dependents to orphan: {len(node.dependents)}")
     results = await asyncio.gather(
         *(
@@ -309,7 +331,7 @@ async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str
             return
         rest = [f for f in live.finalizers if f != finalizer]
         body = {"metadata": {"resourceVersion": live.resource_version, "finalizers": rest}}
-        kind = resource_for(owner.api_version, owner.kind, gc.kinds).type
+        kind = gc.kinds.metadata_type(resource_for(owner.api_version, owner.kind, gc.kinds))
         try:
             await gc.client.patch(kind, owner.namespace, owner.name, body, patch_type="merge")
             return
@@ -320,3 +342,35 @@ async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str
                 raise
             await gc.clock.sleep(delay)
             delay *= 5
+
+
+# %% book/11a_garbage_collection.ipynb#b83f41a6
+def _collected_kinds(kinds: Kinds) -> list[Resource]:
+    """Return the kinds that the garbage collector watches."""
+    verbs = ("delete", "list", "watch")
+    return [r for r in kinds if r.type is not Event and kinds.supports(r, *verbs)]
+
+
+async def _require_complete_graph(
+    gc: GarbageCollector, node: Node, queue: RateLimitingQueue[Node]
+) -> None:
+    """Raise ``RuntimeError`` if ``node`` may have dependents that are not in the graph."""
+    kinds, informers, missing = gc.kinds, gc.informers, list[str]()
+    if failure := await kinds.refresh():
+        known = {entry.api_version for entry in kinds.entries()}
+        # The metrics APIs are often unavailable, but they store no objects.
+        groups = [g for g in failure.groups if g not in known and "metrics.k8s.io/" not in g]
+        missing += groups if failure.groups else [failure.message]
+    if informers is not None:
+        possible = (
+            r for r in _collected_kinds(kinds) if r.namespaced or not node.identity.namespace
+        )
+        types = (monitored_type(informers, kinds, resource) for resource in possible)
+        needed = [kind for kind in types if kinds.polled or kind in gc.watched]
+        await wait_for_new(informers, needed)
+        missing += unreliable(informers, needed)
+    if missing:
+        queue.add_after(node, PERIOD)  # limits the backoff
+        reason = f"cannot list all possible dependents: {', '.join(missing)}"
+        decide(gc, node, "wait", reason)
+        raise RuntimeError(f"keeping the finalizer of {node}: {reason}")

@@ -5,14 +5,11 @@
 See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 """
 
-import asyncio
 from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds import Kinds
-from kcm_lite.api.core import Event
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
-from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.client.cache import Tombstone
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
@@ -24,6 +21,7 @@ from kcm_lite.controllers.garbagecollector import dump
 from kcm_lite.controllers.garbagecollector.attempts import (
     NAME,
     GarbageCollector,
+    _collected_kinds,
     attempt_to_delete,
     attempt_to_orphan,
     resource_for,
@@ -36,8 +34,15 @@ from kcm_lite.controllers.garbagecollector.graph import (
     identity_of,
     process_delete,
     process_update,
+    unlink,
 )
-from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile._monitors import (
+    MonitoringLoop,
+    follow_kinds,
+    monitored_type,
+    stop_unserved,
+)
+from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.trace import Trace
 
 # %% book/11a_garbage_collection.ipynb#c40d744a
@@ -47,10 +52,10 @@ SYNC_ERRORS = (
 )
 
 
-def _new_collector(context: ControllerContext) -> tuple[ControlLoop, GarbageCollector]:
+def _new_collector(context: ControllerContext) -> tuple[MonitoringLoop, GarbageCollector]:
     """Create the graph and its queues, and register handlers for every kind except Event."""
     client = context.client_for(NAME)  # in v1.22, this client has no rate limiter gauge
-    loop = ControlLoop(context, NAME, client=client, event_source="garbage-collector-controller")
+    loop = MonitoringLoop(context, NAME, client=client, event_source="garbage-collector-controller")
     delete: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_delete")
     orphan: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_orphan")
 
@@ -63,7 +68,6 @@ def _new_collector(context: ControllerContext) -> tuple[ControlLoop, GarbageColl
         )
 
     if context.metrics is not None:
-        # The counter is always 0, because we skip API discovery.
         context.metrics.counter(*SYNC_ERRORS).with_labels()
     graph = Graph(delete.add, orphan.add, delete.add_rate_limited, invalid_namespace)
     gc = GarbageCollector(
@@ -98,11 +102,27 @@ def new_garbage_collector(
 
 # %% book/11a_garbage_collection.ipynb#cd68ad30
 def watch_kinds(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
-    """Register handlers for any kinds that are not watched yet, except Event."""
-    for resource in (*RESOURCES, *gc.kinds.own):
-        if resource.type is not Event and resource.type not in gc.watched:
-            gc.watched.add(resource.type)
-            monitor(gc, informers, resource.type)
+    """Watch the kinds that are new, and forget those that are no longer served."""
+    for kind in stop_unserved(informers, gc.kinds, gc.watched):
+        _forget_kind(gc.graph, kind)
+    for resource in _collected_kinds(gc.kinds):
+        kind = monitored_type(informers, gc.kinds, resource)
+        if kind not in gc.watched:
+            gc.watched.add(kind)
+            monitor(gc, informers, kind)
+
+
+def _forget_kind(graph: Graph, kind: type[Object]) -> None:
+    """Remove a kind's nodes. The objects may still exist, so owners among them become virtual."""
+    for uid, node in [*graph.nodes.items()]:
+        if (node.identity.api_version, node.identity.kind) == (kind.API_VERSION, kind.KIND):
+            unlink(graph, node, (ref.uid for ref in node.owners))
+            for ref in node.owners:
+                if (owner := graph.nodes.get(ref.uid)) and owner.deleting_dependents:
+                    graph.attempt_to_delete(owner)
+            node.virtual, node.owners = True, ()
+            if not node.dependents:
+                del graph.nodes[uid]
 
 
 def monitor(gc: GarbageCollector, informers: SharedInformerFactory, kind: type[Object]) -> None:
@@ -138,14 +158,15 @@ def stand_in(identity: Identity, kinds: Kinds | None = None) -> Object:
 
 # %% book/11a_garbage_collection.ipynb#9944138d
 async def discover(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
-    """Start watching each new kind when it is registered."""
-    joined = asyncio.Event()
-    gc.kinds.tell(joined)
-    while True:
-        watch_kinds(gc, informers)
-        informers.start()
-        await joined.wait()
-        joined.clear()
+    """Keep the watches up to date, for a garbage collector that runs without a control loop."""
+    await follow_kinds(informers, gc.kinds, partial(watch_kinds, gc, informers))
+
+
+def _sync_monitors(gc: GarbageCollector, context: ControllerContext) -> None:
+    """Update the watches after a discovery, and count the discovery if it failed altogether."""
+    watch_kinds(gc, context.informers)
+    if context.metrics is not None and gc.kinds.failure and not gc.kinds.failure.groups:
+        context.metrics.counter(*SYNC_ERRORS).with_labels().inc()
 
 
 def build(context: ControllerContext) -> Run:
@@ -155,5 +176,5 @@ def build(context: ControllerContext) -> Run:
     workers = context.setting("concurrent-gc-syncs", 20)
     loop.add_workers(partial(attempt_to_delete, gc), workers, queue=gc.attempt_to_delete)
     loop.add_workers(partial(attempt_to_orphan, gc), workers, queue=gc.attempt_to_orphan)
-    loop.on_start(partial(discover, gc, context.informers))
+    loop.monitors(partial(_sync_monitors, gc, context))
     return loop.run

@@ -30,12 +30,14 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     Memory,
     SyncState,
 )
+from kcm_lite.reconcile._monitors import refresh_for_scale
 
 
 async def read_target(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:
     """Read the target's scale."""
     meta, ref = hpa.metadata, hpa.spec.scale_target_ref
     try:
+        await refresh_for_scale(hc.kinds, ref.api_version, ref.kind)
         scale = await get_scale(hc.client, target_kind(hpa, hc.kinds), meta.namespace, ref.name)
     except (StatusError, OSError, ValueError) as error:
         hc.recorder.event(hpa, "Warning", "FailedGetScale", str(error))
