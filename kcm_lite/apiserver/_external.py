@@ -13,7 +13,7 @@ from kcm_lite.api._warnings import warnings_for
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
 from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.apiserver._fieldvalidation import patch_error, validate_fields
@@ -39,8 +39,6 @@ def respond(server: APIServer, request: Request) -> Response:
     """Handle a request. The result of a deletecollection is a list, and that of a log a string."""
     if request.subresource == "log":
         return Response(_pod_log(server, request))
-    if request.subresource == "approval":  # approval is stored in the status
-        request = replace(request, subresource="status")
     if request.verb in ("create", "update", "patch"):
         return _write(server, request)
     result = server.handle(request)

@@ -14,6 +14,7 @@ import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
+from kcm_lite.api._csr import is_request, update_request
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -25,7 +26,7 @@ from kcm_lite.api.errors import (
     NotFound,
 )
 from kcm_lite.api.golang import quote
-from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
+from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE, Resource
@@ -376,6 +377,10 @@ def before_update(
 ) -> tuple[Object, Iterable[Cause]]:
     """Restore the fields that the request may not change, and return the object and any errors."""
     strategy = STRATEGIES[request.type]
+    if isinstance(old, OpenObject) and is_request(request.type):
+        if request.subresource:
+            return update_request(new, old, request.subresource, reg.clock.timestamp())
+        new = replace(new, extra=old.extra)  # a CertificateSigningRequest's spec never changes
     if request.subresource == "status":
         new = strategy.prepare_for_status_update(new, old)
         return new, strategy.validate_status_update(new, old)

@@ -21,6 +21,7 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, TypeVar
 
+from kcm_lite.api._csr import is_request
 from kcm_lite.api._kinds import Kinds, plain
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
@@ -28,6 +29,7 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, obj
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
 from kcm_lite.api.validation._options import check_options
+from kcm_lite.apiserver._accessreview import ACCESS_REVIEW, review_access
 from kcm_lite.apiserver._fieldvalidation import validate_fields
 from kcm_lite.apiserver._paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
@@ -67,6 +69,9 @@ VERBS: dict[tuple[str, str], Verb] = {
     ("update", "status"): update,
     ("patch", ""): patch,
     ("patch", "status"): patch,
+    ("get", "approval"): get,
+    ("update", "approval"): update,
+    ("patch", "approval"): patch,
     ("delete", ""): delete,
     ("deletecollection", ""): delete_collection,
     **SUBRESOURCES,
@@ -83,6 +88,8 @@ def serves(resource: Resource, subresource: str) -> bool:
             return resource.has_status
         case "scale":
             return resource.has_scale
+        case "approval":
+            return is_request(resource.type)
         case "binding" | "eviction":
             return resource.type is Pod
         case _:
@@ -100,6 +107,8 @@ def route(kind: type[Object], verb: str, subresource: str) -> Verb:
     resource = BY_TYPE.get(kind)
     if resource is None or not serves(resource, subresource):
         raise NotFound("the server could not find the requested resource")
+    if (resource.api_version, resource.kind) == ACCESS_REVIEW and verb == "create":
+        return review_access
     serve = VERBS.get((verb, subresource))
     if serve is None or (kind is Namespace and verb == "deletecollection"):
         what = resource.group_resource
@@ -278,7 +287,7 @@ class APIServer(Verbs):
         """
         result = serve(self.registry, request)
         # Controllers watch a built-in kind without a class only once it has objects.
-        stored = isinstance(result, OpenObject) and not request.dry_run
+        stored = isinstance(result, OpenObject) and result.metadata.uid and not request.dry_run
         if stored and (resource := plain(result.API_VERSION, result.KIND)):
             self.kinds.add(resource)
         return result

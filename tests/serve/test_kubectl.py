@@ -14,6 +14,7 @@ from kcm_lite.api.services import Service
 from kcm_lite.serve import protobuf
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
+from tests.support.certificates import csr
 from tests.support.serve import Wire, served
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
@@ -65,9 +66,9 @@ STORED: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     (
         "/apis/certificates.k8s.io/v1/certificatesigningrequests",
         {
-            "spec": {"request": "YQ==", "signerName": "a/b", "usages": ["any"]},
+            "spec": csr("x", "a.io/b")["spec"],
         },
-        {"SignerName": "a/b", "RequestedDuration": "<none>", "Condition": "Pending"},
+        {"SignerName": "a.io/b", "RequestedDuration": "<none>", "Condition": "Pending"},
     ),
     (
         "/apis/networking.k8s.io/v1/ipaddresses",
@@ -297,7 +298,7 @@ def test_a_certificate_is_asked_for_by_name_and_then_approved() -> None:
     async def test(wire: Wire) -> None:
         path = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
         approved = {"conditions": [{"type": "Approved", "status": "True"}]}
-        spec = {"request": "YQ==", "signerName": "a/b", "usages": ["any"], "username": "root"}
+        spec = csr("x", "a.io/b", username="root")["spec"]
         body = {"metadata": {"name": "x"}, "spec": spec, "status": approved}
         made = await (await wire.ask("POST", path, body)).json()
         assert made["spec"]["username"] == "kcm-lite"

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._csr import validate_request_spec
 from kcm_lite.api._fields import kinds, normalize, type_of
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
@@ -203,6 +204,7 @@ NAMES: dict[tuple[str, str], NameRule] = {
 
 RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
+    ("certificates.k8s.io/v1", "CertificateSigningRequest"): validate_request_spec,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress,
     ("networking.k8s.io/v1", "NetworkPolicy"): _validate_network_policy,
     ("v1", "PersistentVolume"): validate_volume_spec,

@@ -51,8 +51,6 @@ def admit_write(server: APIServer, user: User, request: Request) -> Request:
 
 def _written(server: APIServer, request: Request) -> OpenObject:
     """Return the object that a request wants to store."""
-    if request.subresource == "approval":  # approval is stored in the status
-        request = replace(request, subresource="status")
     obj = server.handle(replace(request, dry_run=True)) if request.verb == "patch" else request.body
     raw = normalize(encode(obj), type_of(obj.API_VERSION, obj.KIND))
     written = STRATEGIES[request.type].default(decode(raw, request.type))
