@@ -55,17 +55,21 @@ Usage:
                               [--token TOKEN]
   kcm-lite controller-manager [flags] --kubeconfig KUBECONFIG [--until TIME]
 
-With --kubeconfig or --master, the controllers connect to that API server. Use
-this only with a test cluster in which no other controller manager is running.
+With --kubeconfig or --master, this command replaces kube-controller-manager in
+a test cluster. It runs the controllers of Kubernetes 1.22 with the behavior of
+the server's version, and logs failures to standard error. It waits for the
+lease after a restart or as a second replica, but exits with status 1 if a
+manager other than kcm-lite is renewing the lease.
 
 When running in real time, the manager serves /healthz, /metrics, /configz and
 /debug over HTTPS until it receives SIGINT or SIGTERM. All endpoints except
-/healthz require the bearer token. In every mode, the manager uses leader
-election and exits with status 1 if it loses its lease.
+/healthz require the bearer token or, on a real API server, RBAC permission. In
+every mode, the manager uses leader election and exits with status 1 if it
+loses its lease.
 
 All kube-controller-manager flags are accepted, and are described below as they
 work in Kubernetes. Flags for controllers and features that kcm-lite does not
-implement have no effect.
+implement have no effect. On a real API server, a warning at startup names them.
 """
 
 
@@ -100,7 +104,7 @@ class OwnFlags(Group):
         STRING,
         "token",
         "",
-        "Bearer token that clients must send to access the HTTPS endpoints other than /healthz. "
+        "Bearer token that grants access to all HTTPS endpoints. "
         "By default, a random token is generated and printed. This flag requires --real-time or "
         "a real API server",
     )

@@ -106,7 +106,7 @@ class Reflector(Generic[T]):
         self.name, self.watch_list, self.trace = name, watch_list, trace
         self.backoff = Backoff(clock, rng)
         self.last_sync_resource_version = ""
-        self._failing = False  # whether the sink is stale until the next list succeeds
+        self._failing = False  # whether the sink is known to be stale
 
     async def run(self) -> NoReturn:
         """List and watch forever, backing off before each relist."""
@@ -187,7 +187,9 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
         except (TooManyRequests, ConnectionRefusedError) as error:
             note(reflector, f"watch failed, backing off: {error}")
             log_interruption(reflector.name, "watch", error)
+            reflector._failing = True
             await clock.sleep(reflector.backoff.step())
+            reflector._failing = False
         except (WatchClosed, ConnectionError, TimeoutError) as error:
             note(reflector, f"watch closed: {error}")
             log_interruption(reflector.name, "watch", error)

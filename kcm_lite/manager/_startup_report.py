@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
@@ -58,6 +59,7 @@ def effective_flags(context: ManagerContext) -> frozenset[str]:
 def log_omissions(context: ManagerContext, effective: frozenset[str]) -> None:
     """Log what the manager will not do, given a context that `effective_flags` has built."""
     descriptors = new_controller_descriptors()
+    selected = context.config.component.generic.controllers
     missing = [name for name, reason in context.skipped.items() if reason == NOT_BUILT]
     if not context.config.feature_gates.enabled("StorageVersionMigrator"):
         # Upstream checks this gate while building the controller, so the descriptor lacks it.
@@ -66,7 +68,9 @@ def log_omissions(context: ManagerContext, effective: frozenset[str]) -> None:
         if descriptors[name].cloud_provider and reason != "disabled":
             logger.info('"Skipping a cloud provider controller" controller="%s"', name)
         elif reason != NOT_BUILT:
-            logger.log(WRITES, "%s: skipped: %s", name, reason)
+            by_default = name not in selected and reason.startswith("disabled by a feature gate")
+            level = WRITES if by_default or reason == "disabled" else logging.INFO
+            logger.log(level, "%s: skipped: %s", name, reason)
     ignored = [f"--{flag}" for flag in context.config._given_flags if flag not in effective]
     if context.config._given_flags.get("bind-address") in ("0.0.0.0", "::"):
         ignored.append("--bind-address (only a specific address is used; the default is 127.0.0.1)")

@@ -2,7 +2,7 @@
 
 >>> run_manager(completed, say=print)                                       # doctest: +SKIP
 kcm-lite's controllers run on https://127.0.0.1:6443 (v1.36.2): for test clusters only.
-leading as pc_0e6f..., with deployment-controller, job-controller, replicaset-controller, ...
+leading as pc_kcm-lite_0e6f..., with deployment-controller, job-controller, ...
 """
 
 from __future__ import annotations

@@ -153,6 +153,7 @@ def test_startup_names_what_has_no_effect(capsys):
         assert main(["controller-manager", f"--kubeconfig={cluster.kubeconfig}", *flags]) == 0
     assert messages(capsys) == [
         "I emulating Kubernetes 1.36, the server's version",
+        "I serviceaccount-token-controller: skipped: disabled because there is no private key",
         'I "Skipping a cloud provider controller" controller="node-route-controller"',
         "W controllers that kcm-lite does not implement: resourceclaim-controller; "
         "flags without effect: --cluster-name, --concurrent-job-syncs",

@@ -26,7 +26,7 @@ def replicas(count: int = 2, *flags: str, seed: int = 0, **more: Any) -> Replica
     times = {
         k: more.pop(k) for k in ("lease_duration", "renew_deadline", "retry_period") if k in more
     }
-    config = manager_config(*(flags or ("--controllers=ttl-controller",)), **times)
+    config = manager_config(*(flags or ("--controllers=service-lb-controller",)), **times)
     return Replicas(Cluster(1, seed, controllers=()), count, config=config, seed=seed, **more)
 
 
