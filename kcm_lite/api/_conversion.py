@@ -1,7 +1,7 @@
 """Convert objects between the storage version and the requested API version.
 
-For custom resources, only ``apiVersion`` changes. For Events and HorizontalPodAutoscalers, fields
-are converted too.
+A custom resource only loses the fields that the requested version lacks. For Events and
+HorizontalPodAutoscalers, fields are converted too.
 """
 
 from __future__ import annotations
@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import canonical, type_of
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.schemas import pruned
 from kcm_lite.api.scheme import Resource, resource_of
 
 EVENT_FIELDS = {
@@ -57,7 +59,11 @@ def from_storage_version(
 ) -> dict[str, Any]:
     """Convert a serialized object to the requested API version."""
     storage = resource.api_version
-    if not api_version or api_version == storage or raw.get("kind") != resource.kind:
+    if not api_version or raw.get("kind") != resource.kind:
+        return raw
+    if (schema := in_version(resource, api_version).schema) is not resource.schema:
+        raw = pruned(raw, schema)
+    if api_version == storage:
         return raw
     out = {**raw, "apiVersion": api_version}
     if api_version == "events.k8s.io/v1":

@@ -6,11 +6,12 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import canonical, fields_of, kinds, type_of
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.fields import Reading, _checker, check_fields
-from kcm_lite.api.golang import quote
+from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.schemas import unknown as unknown_fields
@@ -37,13 +38,38 @@ def wire_form(obj: Object) -> dict[str, Any]:
     return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **canonical(found, name)}
 
 
-def read_object(raw: Any, kind: type[Object], validation: str) -> tuple[Object, list[str]]:
+def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:
+    """Check that a custom resource names its kind, and the API version that is in the URL.
+
+    Raises:
+        BadRequest: It does not. The body of a built-in kind may omit both.
+    """
+    if kind not in BY_TYPE or not resource_of(kind).schema or not isinstance(raw, Mapping):
+        return
+    if not raw.get("kind"):
+        text = to_json(raw)
+        start = f"{text[:30]} ..." if text[30:] else text
+        raise BadRequest(
+            f"the object provided is unrecognized (must be of type {kind.KIND}):"
+            f" Object 'Kind' is missing in '{text}' ({start})"
+        )
+    if (found := raw.get("apiVersion") or "") != api_version:
+        raise BadRequest(
+            f"the API version in the data ({found}) does not match"
+            f" the expected API version ({api_version})"
+        )
+
+
+def read_object(
+    raw: Any, kind: type[Object], validation: str, api_version: str = ""
+) -> tuple[Object, list[str]]:
     """Decode a request body into an object.
 
     Args:
         raw: The parsed body.
         kind: The expected object type.
         validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
+        api_version: The version whose schema declares the fields of a custom resource.
 
     Returns:
         The object and any warnings for the client.
@@ -64,7 +90,8 @@ def read_object(raw: Any, kind: type[Object], validation: str) -> tuple[Object, 
         where = f"is registered for version {quote(str(version))} in scheme {quote(place)}"
         raise BadRequest(f"{cannot}no kind {quote(name)} {where}")
     full = {**raw, "apiVersion": version, "kind": name}
-    wrong, unknown = field_errors(full, resource_of(kind).schema if kind in BY_TYPE else {})
+    schema = in_version(resource_of(kind), api_version).schema if kind in BY_TYPE else {}
+    wrong, unknown = field_errors(full, schema)
     if wrong:
         raise BadRequest(cannot + unmarshal_error(wrong[0], kind))
     if unknown and validation == "Strict":

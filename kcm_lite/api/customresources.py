@@ -9,22 +9,27 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._catalog import APIResource
+from kcm_lite.api._custom.rules import VersionRules
+from kcm_lite.api._custom.versions import version_priority
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.api.schemas import HEAD, check, defaulted, pruned
 from kcm_lite.api.scheme import BY_TYPE, Resource, Rules, Scaling, define
-from kcm_lite.api.serial import to_wire
-from kcm_lite.api.validation._crd import validate_crd_spec
+from kcm_lite.api.strategy import raise_generation
+from kcm_lite.api.validation._crd import (
+    schema_of,
+    validate_approval,
+    validate_crd_spec,
+    validate_names,
+    validate_stored_versions,
+)
 from kcm_lite.api.validation.content import is_dns1123_subdomain
-from kcm_lite.api.validation.field import invalid, required
-from kcm_lite.api.validation.meta import validate_generic_meta
+from kcm_lite.api.validation.field import invalid
+from kcm_lite.api.validation.meta import immutable, validate_generic_meta
 
 JSON = Mapping[str, Any]
 
 CUSTOM_VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update", "watch")
 """The verbs of a custom resource, in discovery order."""
-
-_MAX_REPLICAS = 2**31 - 1
 
 
 def default_definition(obj: OpenObject) -> OpenObject:
@@ -36,40 +41,74 @@ def default_definition(obj: OpenObject) -> OpenObject:
     names["listKind"] = names.get("listKind") or (f"{kind}List" if kind else "")
     spec["names"] = names
     spec["conversion"] = spec.get("conversion") or {"strategy": "None"}
+    webhook = spec["conversion"].get("webhook") or {}
+    config = webhook.get("clientConfig") or {}
+    if "service" in config:
+        config = {**config, "service": {"port": 443, **config["service"]}}
+        spec["conversion"] = {**spec["conversion"], "webhook": {**webhook, "clientConfig": config}}
     status = dict(obj.status or {})
     if not status.get("storedVersions"):
-        status["storedVersions"] = [
-            v.get("name", "") for v in spec.get("versions") or () if v.get("storage")
-        ]
+        status["storedVersions"] = _storage_name(spec)
     extra = {**obj.extra, "spec": spec}
     same = extra == obj.extra and status == obj.status
     return obj if same else replace(obj, extra=extra, status=status)
 
 
+def _storage_name(spec: JSON) -> list[str]:
+    """Return the name of the storage version, or nothing for a spec that has none."""
+    return [v.get("name", "") for v in spec.get("versions") or () if v.get("storage")][:1]
+
+
 def check_definition(obj: OpenObject) -> list[Cause]:
     """Return a CRD's validation errors."""
-    spec = obj.extra.get("spec") or {}
-    names, versions, causes = spec.get("names") or {}, spec.get("versions") or [], []
-    for name in ("group", "scope"):
-        if not spec.get(name):
-            causes.append(required(f"spec.{name}"))
-    causes += validate_crd_spec(spec, "spec")
-    wanted = f"{names.get('plural')}.{spec.get('group')}"
-    if obj.metadata.name != wanted:
+    spec, causes = obj.extra.get("spec") or {}, []
+    if obj.metadata.name != f"{(spec.get('names') or {}).get('plural')}.{spec.get('group')}":
         text = 'must be spec.names.plural+"."+spec.group'
-        causes.insert(0, invalid("metadata.name", obj.metadata.name, text))
-    if sum(bool(version.get("storage")) for version in versions) != 1:
-        text = "must have exactly one version marked as storage version"
-        causes.append(invalid("spec.versions", versions, text))
-    for i, version in enumerate(versions):
-        if not (version.get("schema") or {}).get("openAPIV3Schema"):
-            text = "schemas are required"
-            causes.append(required(f"spec.versions[{i}].schema.openAPIV3Schema", text))
-    return causes
+        causes.append(invalid("metadata.name", obj.metadata.name, text))
+    return causes + validate_crd_spec(spec, "spec", internal_paths=True) + _check_state(obj)
 
 
-def _begin(obj: OpenObject) -> OpenObject:
-    return replace(obj, metadata=replace(obj.metadata, generation=1), status=None)
+def _check_state(obj: OpenObject) -> list[Cause]:
+    """Check that a CRD's stored versions and annotations agree with its spec."""
+    spec, status = obj.extra.get("spec") or {}, obj.status or {}
+    return [
+        *validate_stored_versions(status.get("storedVersions") or (), spec.get("versions") or ()),
+        *validate_approval(spec.get("group") or "", obj.metadata.annotations),
+    ]
+
+
+def _validate_update(new: OpenObject, old: OpenObject) -> list[Cause]:
+    spec, was = new.extra["spec"], old.extra["spec"]
+    if spec == was:  # validating a large schema takes long
+        return _check_state(new)
+    causes = validate_crd_spec(spec, "spec", internal_paths=True)
+    # Upstream lets the scope and kind change until the CRD is established, and here a kind is
+    # served from the start.
+    causes += immutable(spec.get("scope", ""), was["scope"], "spec.scope")
+    causes += immutable(spec["names"].get("kind", ""), was["names"]["kind"], "spec.names.kind")
+    causes += immutable(spec.get("group", ""), was["group"], "spec.group")
+    plural = spec["names"].get("plural", "")
+    causes += immutable(plural, was["names"]["plural"], "spec.names.plural")
+    return causes + _check_state(new)
+
+
+def _validate_status_update(new: OpenObject, old: OpenObject) -> list[Cause]:
+    names = (new.status or {}).get("acceptedNames") or {}
+    return list(validate_names(names, "status.acceptedNames"))
+
+
+def _prepare_for_create(obj: OpenObject) -> OpenObject:
+    fresh = replace(obj, metadata=replace(obj.metadata, generation=1), status=None)
+    return default_definition(fresh)
+
+
+def _prepare_for_update(new: OpenObject, old: OpenObject) -> OpenObject:
+    """Preserve the status, but add a new storage version to ``storedVersions``."""
+    status = old.status or {}
+    storage = _storage_name(new.extra["spec"])
+    stored = list(dict.fromkeys([*(status.get("storedVersions") or ()), *storage]))
+    new = replace(new, status={**status, "storedVersions": stored})
+    return raise_generation(new, old, ("extra",))
 
 
 def rules_of(
@@ -86,8 +125,13 @@ def rules_of(
     return Rules(validate=validate, validate_update=lambda new, old: check(new), **more)
 
 
-DEFINITION = rules_of(
-    check_definition, namespaced=False, default=default_definition, prepare_for_create=_begin
+DEFINITION = replace(
+    rules_of(check_definition, namespaced=False, default=default_definition),
+    prepare_for_create=_prepare_for_create,
+    prepare_for_update=_prepare_for_update,
+    validate_update=_validate_update,
+    validate_status_update=_validate_status_update,
+    unconditional_update=False,
 )
 
 
@@ -99,33 +143,51 @@ def stored_version(spec: JSON) -> JSON:
 
 def resource_of_definition(spec: JSON) -> Resource:
     """Build the resource for the storage version of a CRD spec."""
-    version, names = stored_version(spec), spec["names"]
-    parts = version.get("subresources") or {}
+    storage, names = stored_version(spec), spec["names"]
+    namespaced = spec.get("scope") != "Cluster"
+    parts = storage.get("subresources") or {}
     scale = parts.get("scale")
-    schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
     scaling = scale and Scaling(
         scale["specReplicasPath"].lstrip("."),
         scale["statusReplicasPath"].lstrip("."),
         scale.get("labelSelectorPath", "").lstrip("."),
     )
+    served = sorted(
+        (version for version in spec["versions"] if version.get("served")),
+        key=lambda version: version_priority(version["name"]),
+    )
+    selectable = (field for v in (storage, *served) for field in v.get("selectableFields") or ())
+
+    def rules(version: JSON, *, unconditional_update: bool) -> Rules[OpenObject]:
+        api_version = f"{spec['group']}/{version['name']}"
+        hooks = VersionRules(api_version, schema_of(version), namespaced, scaling or None)
+        return hooks.rules(unconditional_update=unconditional_update)
+
     resource = define(
         names["kind"],
-        f"{spec['group']}/{version['name']}",
+        f"{spec['group']}/{storage['name']}",
         names["plural"],
-        namespaced=spec.get("scope") != "Cluster",
+        namespaced=namespaced,
         has_status="status" in parts,
         short_names=names.get("shortNames") or (),
-        fields=[f["jsonPath"].lstrip(".") for f in version.get("selectableFields") or ()],
+        fields=dict.fromkeys(field["jsonPath"].lstrip(".") for field in selectable),
         scale=scaling or None,
-        rules=rules_of(
-            _check(schema, scaling),
-            namespaced=spec.get("scope") != "Cluster",
-            default=_default(schema),
-        ),
-        schema=schema,
+        rules=rules(storage, unconditional_update=True),
+        schema=schema_of(storage),
     )
-    served = tuple(_api_resource(resource, names, v) for v in spec["versions"] if v.get("served"))
-    resource = BY_TYPE[resource.type] = replace(resource, _served=served)
+    resource = BY_TYPE[resource.type] = replace(
+        resource,
+        _served=tuple(_api_resource(resource, names, version) for version in served),
+        _versions={
+            f"{spec['group']}/{version['name']}": replace(
+                resource,
+                schema=schema_of(version),
+                rules=rules(version, unconditional_update=False),
+            )
+            for version in spec["versions"]
+        },
+        _conversion_webhook=(spec.get("conversion") or {}).get("strategy") == "Webhook",
+    )
     return resource
 
 
@@ -146,41 +208,3 @@ def _api_resource(resource: Resource, names: JSON, version: JSON) -> APIResource
         storage_version="" if api_version == resource.api_version else resource.api_version,
         crd_version=version,
     )
-
-
-def _wire(obj: OpenObject) -> dict[str, Any]:
-    return {**obj.extra, **({} if obj.status is None else {"status": obj.status})}
-
-
-def _default(schema: JSON) -> Any:
-    def default(obj: OpenObject) -> OpenObject:
-        was = _wire(obj)
-        now = defaulted(pruned(was, schema), schema)
-        now = {key: value for key, value in now.items() if key not in HEAD}
-        if now == was:
-            return obj
-        status = now.pop("status", None)
-        return replace(obj, extra=now, status=status)
-
-    return default
-
-
-def _check(schema: JSON, scaling: Scaling | None) -> Any:
-    def check_object(obj: OpenObject) -> list[Cause]:
-        head = {"apiVersion": obj.API_VERSION, "kind": obj.KIND, "metadata": to_wire(obj.metadata)}
-        wire = {**_wire(obj), **head}
-        causes = list(check(wire, schema))
-        for path in (scaling.wanted, scaling.actual) if scaling else ():
-            value: Any = wire
-            for step in path.split("."):
-                value = value.get(step) if isinstance(value, Mapping) else None
-            if value is None:
-                continue
-            if type(value) not in (int, float) or value % 1 or value < 0:
-                causes.append(invalid(f".{path}", value, "should be a non-negative integer"))
-            elif value > _MAX_REPLICAS:
-                detail = f"should be less than or equal to {_MAX_REPLICAS}"
-                causes.append(invalid(f".{path}", value, detail))
-        return causes
-
-    return check_object

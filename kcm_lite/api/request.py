@@ -39,6 +39,9 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         continue_token: The token from the previous page of a list.
         resource_version: The oldest state that a get or list may return.
         resource_version_match: Exact, to list at exactly ``resource_version``, or NotOlderThan.
+        api_version: The API version that the client uses. A custom resource is validated against
+            that version's schema, and an update must then set ``resourceVersion``. By default,
+            the storage version's schema applies.
     """
 
     verb: str
@@ -60,6 +63,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     continue_token: str = ""
     resource_version: str = ""
     resource_version_match: str = ""
+    api_version: str = ""
 
 
 class ObjectList(msgspec.Struct, Generic[T], frozen=True, gc=False):

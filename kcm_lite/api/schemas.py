@@ -1,7 +1,6 @@
 """Apply OpenAPI schemas to custom resources: defaulting, pruning and validation.
 
-CEL validation rules (``x-kubernetes-validations``) are not evaluated.
-See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema`` and ``validation``.
+See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema``.
 """
 
 from __future__ import annotations
@@ -9,13 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._patterns import matches
+from kcm_lite.api._custom import tree
+from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
+from kcm_lite.api._custom.tree import EMBEDDED, PRESERVE, field_schema, inner_schema, join
+from kcm_lite.api._custom.values import validate_value
+from kcm_lite.api._fields import canonical
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.validation.field import invalid, not_supported, required, too_long, too_many
+from kcm_lite.api.fields import Reading, _checker
 
 Schema = Mapping[str, Any]
 
-HEAD = ("apiVersion", "kind", "metadata")
+HEAD = tree.HEAD
 """The fields that the API server handles itself for every object."""
 
 TYPES: Mapping[str, tuple[type, ...]] = {
@@ -27,152 +30,85 @@ TYPES: Mapping[str, tuple[type, ...]] = {
     "boolean": (bool,),
 }
 
-
-def _below(value: Any, schema: Schema) -> Iterator[tuple[str, Any, Schema]]:
-    """Yield (path segment, value, schema) for each child that the schema describes."""
-    if isinstance(value, Mapping):
-        known, others = schema.get("properties") or {}, schema.get("additionalProperties")
-        for key, one in value.items():
-            inner = known.get(key, others if isinstance(others, Mapping) else None)
-            if inner is not None:
-                yield key, one, inner
-    elif isinstance(value, list | tuple) and isinstance(items := schema.get("items"), Mapping):
-        for i, one in enumerate(value):
-            yield f"[{i}]", one, items
-
-
-def _join(at: str, step: str) -> str:
-    return f"{at}{step}" if not at or step.startswith("[") else f"{at}.{step}"
+_METADATA = "meta.v1.ObjectMeta"
 
 
 def unknown(value: Any, schema: Schema, at: str = "") -> Iterator[str]:
     """Yield the paths of fields that the schema does not declare."""
-    if schema.get("x-kubernetes-preserve-unknown-fields"):
-        known = schema.get("properties") or {}
-        value = {k: v for k, v in value.items() if k in known} if isinstance(value, Mapping) else ()
-    elif isinstance(value, Mapping) and not schema.get("additionalProperties"):
-        known = schema.get("properties") or {}
-        own = HEAD if not at or schema.get("x-kubernetes-embedded-resource") else ()
-        yield from (_join(at, key) for key in value if key not in known and key not in own)
-    for step, one, inner in _below(value, schema):
-        if at or step not in HEAD:
-            yield from unknown(one, inner, _join(at, step))
+    pruner = _Pruner()
+    pruner.prune(value, schema, at, resource=not at)
+    own = [path for path in pruner.in_metadata if path.startswith("metadata.")]
+    embedded = [path for path in pruner.in_metadata if path not in own]
+    yield from (*own, *sorted(pruner.dropped), *sorted(embedded))
 
 
 def pruned(value: Any, schema: Schema, *, root: bool = True) -> Any:
     """Return the value with undeclared fields pruned."""
-    if schema.get("x-kubernetes-preserve-unknown-fields") and not schema.get("properties"):
-        return value
-    inner = {step: (one, of) for step, one, of in _below(value, schema)}
-    if isinstance(value, Mapping):
-        if schema.get("additionalProperties") is True:
+    return _Pruner().prune(value, schema, "", resource=root)
+
+
+class _Pruner:
+    """Drops unknown fields, and records their paths."""
+
+    def __init__(self) -> None:
+        self.dropped: list[str] = []
+        self.in_metadata: list[str] = []
+
+    def prune(
+        self, value: Any, schema: Schema, at: str, *, resource: bool = False, keep: bool = False
+    ) -> Any:
+        keep = keep or bool(schema.get(PRESERVE))
+        if isinstance(value, list | tuple):
+            items = inner_schema(schema, "items") or {}
+            return [self.prune(one, items, f"{at}[{i}]", keep=keep) for i, one in enumerate(value)]
+        if not isinstance(value, Mapping):
             return value
-        own = HEAD if root or schema.get("x-kubernetes-embedded-resource") else ()
-        keep = schema.get("x-kubernetes-preserve-unknown-fields")
-        return {
-            key: pruned(*inner[key], root=False) if key in inner and key not in own else one
-            for key, one in value.items()
-            if key in inner or key in own or keep
-        }
-    if isinstance(value, list | tuple) and inner:
-        return [pruned(one, of, root=False) for one, of in inner.values()]
-    return value
+        out = {}
+        for key, child in value.items():
+            path, inner = join(at, key), field_schema(schema, key)
+            if key in HEAD and (resource or schema.get(EMBEDDED)):
+                out[key] = self._metadata(child, path) if key == "metadata" else child
+            elif inner is not None or "additionalProperties" in schema:
+                out[key] = self.prune(child, inner or {}, path)
+            elif keep:
+                out[key] = child
+            else:
+                self.dropped.append(path)
+        return out
+
+    def _metadata(self, raw: Any, at: str) -> Any:
+        errors = _checker(_METADATA, Reading(strict=True))(raw)
+        paths = [join(at, e.path) for e in errors if e.problem.startswith("unknown field")]
+        self.in_metadata += paths
+        if not paths or len(paths) < len(errors):  # validation reports malformed metadata
+            return raw
+        return {k: v for k, v in canonical(raw, _METADATA).items() if v is not None}
 
 
 def defaulted(value: Any, schema: Schema) -> Any:
     """Apply the schema's defaults, and drop nulls from fields that are not nullable."""
+    if value is None and not schema.get("nullable"):
+        value = schema.get("default")
     if isinstance(value, Mapping):
-        known = schema.get("properties") or {}
         out = dict(value)
-        for key, inner in known.items():
-            if "default" in inner and (
-                key not in out or (out[key] is None and not inner.get("nullable"))
-            ):
+        for key, inner in tree.properties(schema).items():
+            if key not in out and inner.get("default") is not None:
                 out[key] = inner["default"]
-        for key, one, inner in list(_below(out, schema)):
-            if one is None and not inner.get("nullable"):
-                del out[key]
-            else:
-                out[key] = defaulted(one, inner)
+        for key, child in list(out.items()):
+            if (known := field_schema(schema, key)) is not None:
+                out[key] = defaulted(child, known)
+                if out[key] is None and not known.get("nullable"):
+                    del out[key]
         return out
-    if isinstance(value, list | tuple) and isinstance(items := schema.get("items"), Mapping):
-        default = None if items.get("nullable") else items.get("default")
-        return [defaulted(default if one is None else one, items) for one in value]
+    if isinstance(value, list | tuple) and (items := inner_schema(schema, "items")) is not None:
+        return [defaulted(one, items) for one in value]
+    if isinstance(value, float) and schema.get("type") == "integer" and value.is_integer():
+        return int(value)  # Go clients cannot decode 1.0 into an integer
     return value
 
 
 def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
-    """Validate a value against a schema and yield the errors."""
-    if value is None and schema.get("nullable"):
-        return
-    body = f"{at} in body"
-    if schema.get("x-kubernetes-int-or-string"):
-        if not isinstance(value, int | str) or isinstance(value, bool):
-            yield _wrong_type(at, value, "integer,string")
-            return
-    elif (kind := schema.get("type")) and not _has_type(value, kind):
-        yield _wrong_type(at, value, kind)
-        return
-    if isinstance(value, Mapping):
-        for name in schema.get("required") or ():
-            if name not in value:
-                yield required(_join(at, name))
-        if len(value) > (most := schema.get("maxProperties", len(value))):
-            yield invalid(at, value, f"{body} should have at most {most} properties")
-    elif isinstance(value, str):
-        yield from _check_text(value, schema, at)
-    elif isinstance(value, int | float) and not isinstance(value, bool):
-        yield from _check_number(value, schema, at)
-    elif isinstance(value, list | tuple):
-        if len(value) > (most := schema.get("maxItems", len(value))):
-            yield too_many(at, len(value), most)
-        if len(value) < (least := schema.get("minItems", 0)):
-            yield invalid(at, value, f"{body} should have at least {least} items")
-        if schema.get("uniqueItems") and any(one in value[:i] for i, one in enumerate(value)):
-            yield invalid(at, value, f"{body} shouldn't contain duplicates")
-    if (allowed := schema.get("enum")) is not None and value not in allowed:
-        yield not_supported(at, value, [str(one) for one in allowed])
-    for step, one, inner in _below(value, schema):
-        yield from check(one, inner, _join(at, step))
-
-
-def _has_type(value: Any, kind: str) -> bool:
-    if isinstance(value, bool):
-        return kind == "boolean"
-    if kind == "integer" and isinstance(value, float):
-        return value.is_integer()
-    return isinstance(value, TYPES.get(kind, (object,)))
-
-
-def _wrong_type(at: str, value: Any, kind: str) -> Cause:
-    names = {str: "string", bool: "boolean", int: "integer", float: "number", type(None): "null"}
-    found = names.get(type(value), "array" if isinstance(value, list | tuple) else "object")
-    text = f'Invalid value: "{found}": {at} in body must be of type {kind}: "{found}"'
-    return Cause(reason="FieldValueTypeInvalid", message=text, field=at or "<nil>")
-
-
-def _check_text(value: str, schema: Schema, at: str) -> Iterator[Cause]:
-    if len(value) > (most := schema.get("maxLength", len(value))):
-        yield too_long(at, most)
-    if len(value) < (least := schema.get("minLength", 0)):
-        yield invalid(at, value, f"{at} in body should be at least {least} chars long")
-    pattern = schema.get("pattern")
-    if pattern and not matches(pattern, value):
-        yield invalid(at, value, f"{at} in body should match '{pattern}'")
-
-
-def _check_number(value: float, schema: Schema, at: str) -> Iterator[Cause]:
-    body = f"{at} in body should be"
-    least, most = schema.get("minimum"), schema.get("maximum")
-    if least is not None:
-        above = schema.get("exclusiveMinimum")
-        if value < least or (above and value == least):
-            yield invalid(
-                at, value, f"{body} greater than {'' if above else 'or equal to '}{least}"
-            )
-    if most is not None:
-        below = schema.get("exclusiveMaximum")
-        if value > most or (below and value == most):
-            yield invalid(at, value, f"{body} less than {'' if below else 'or equal to '}{most}")
-    if (step := schema.get("multipleOf")) and value % step:
-        yield invalid(at, value, f"{body} a multiple of {step}")
+    """Validate a value against a schema, apart from its CEL rules, and yield the errors."""
+    yield from validate_value(value, schema, at)
+    yield from validate_embedded(value, schema, at)
+    yield from validate_lists(value, schema, at)

@@ -115,6 +115,8 @@ class Resource(msgspec.Struct, frozen=True):
     scaling: Scaling | None = None  # custom field paths for the scale subresource
     schema: Mapping[str, Any] = {}  # a custom resource's OpenAPI schema
     _served: tuple[APIResource, ...] | None = None  # the versions that a CRD serves
+    _versions: Mapping[str, Resource] = {}  # the schema and rules of each, by API version
+    _conversion_webhook: bool = False  # whether a webhook should convert between them
 
     @property
     def kind(self) -> str:

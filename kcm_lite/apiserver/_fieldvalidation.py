@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import type_of
 from kcm_lite.api._wire import field_errors, read_object, unmarshal_error, wire_form
 from kcm_lite.api.errors import Invalid, StatusError
@@ -31,15 +32,17 @@ def validate_fields(request: Request, old: Object | None) -> list[str]:
     if request.subresource not in ("", "status"):
         return []
     if isinstance(body, Object):
-        return read_object(encode(body), request.type, mode)[1]
+        return read_object(encode(body), request.type, mode, request.api_version)[1]
     if patch_type == "apply":
-        return read_object(body, request.type, mode)[1]
+        return read_object(body, request.type, mode, request.api_version)[1]
     if old is None or patch_type not in PATCHES or not well_formed(patch_type, body):
         return []  # the verb's handler rejects the request
-    return unknown_fields_in_patch(old, patch_type, body, mode)
+    return unknown_fields_in_patch(old, patch_type, body, mode, request.api_version)
 
 
-def unknown_fields_in_patch(old: Object, how: str, body: Any, validation: str) -> list[str]:
+def unknown_fields_in_patch(
+    old: Object, how: str, body: Any, validation: str, api_version: str = ""
+) -> list[str]:
     """Return a warning for each unknown field that a patch adds.
 
     Args:
@@ -47,6 +50,7 @@ def unknown_fields_in_patch(old: Object, how: str, body: Any, validation: str) -
         how: The patch type.
         body: The patch.
         validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
+        api_version: The version whose schema declares the fields of a custom resource.
 
     Raises:
         Invalid: The patch adds unknown fields and validation is ``Strict``.
@@ -54,12 +58,15 @@ def unknown_fields_in_patch(old: Object, how: str, body: Any, validation: str) -
     if validation == "Ignore":
         return []
     head = {"apiVersion": old.API_VERSION, "kind": old.KIND}
-    schema = resource_of(old).schema
+    schema = in_version(resource_of(old), api_version).schema
     if how != "json" and not field_errors({**plain(body), **head}, schema)[1]:
         return []  # the common case, which avoids encoding the whole object
     if (result := _preview(old, how, body)) is None:
         return []
     unknown = field_errors({**result, **head}, schema)[1]
+    if schema:  # the stored object can have fields that only another version declares
+        stored = field_errors(wire_form(old), schema)[1]
+        unknown = [text for text in unknown if text not in stored]
     if unknown and validation == "Strict":
         raise _invalid_patch(how, body, result, f"strict decoding error: {', '.join(unknown)}")
     return unknown

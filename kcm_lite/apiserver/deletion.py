@@ -209,13 +209,16 @@ def delete_namespace(
 
 
 # %% book/04a_deletion.ipynb#delete-crd
+_CRD_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
+
+
 def _delete_crd(
     reg: Registry, table: Table, request: Request, old: OpenObject, options: DeleteOptions
 ) -> Object:
     """Mark a CRD as terminating. `kcm_lite.apiserver.extensions` completes the deletion."""
     status, now = old.status or {}, reg.clock.timestamp()
     conditions = {c.get("type"): c for c in status.get("conditions") or ()}
-    if "Established" not in conditions:  # its kind is not served yet
+    if conditions.get("Established", {}).get("status") != "True":  # its kind is not served
         return mark_or_remove(reg, table, request, old, options)
     if old.metadata.deletion_timestamp is not None:
         return old
@@ -223,7 +226,9 @@ def _delete_crd(
     head = {"type": "Terminating", "status": "True", "lastTransitionTime": format_time(now)}
     conditions["Terminating"] = {**head, "reason": "InstanceDeletionPending", "message": text}
     status = {**status, "conditions": list(conditions.values())}
-    marked = replace(old, metadata=replace(old.metadata, deletion_timestamp=now), status=status)
+    finalizers = tuple(dict.fromkeys((*old.metadata.finalizers, _CRD_FINALIZER)))
+    meta = replace(old.metadata, deletion_timestamp=now, finalizers=finalizers)
+    marked = replace(old, metadata=meta, status=status)
     new = commit(reg.store, table, request.name, old, marked)
     record(reg, request, request.name, old, new)
     return new

@@ -5,30 +5,36 @@ See: k8s.io/apiextensions-apiserver ``pkg/controller`` (status, establish, final
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api._kinds import plain
 from kcm_lite.api.customresources import resource_of_definition
+from kcm_lite.api.errors import Forbidden
+from kcm_lite.api.frozen import frozen
+from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.serial import format_time
 from kcm_lite.api.strategy import STRATEGIES, strategy_of
+from kcm_lite.api.validation._crd import approval
+from kcm_lite.apiserver.deletion import _CRD_FINALIZER
 from kcm_lite.apiserver.quiet import quiet
-from kcm_lite.apiserver.registry import record
+from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.apiserver.store import commit
 
 AGENT = "kube-apiserver"
-FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
+FINALIZER = _CRD_FINALIZER
 
 _DEFINITIONS = plain("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 assert _DEFINITIONS is not None
 DEFINITIONS: Resource = _DEFINITIONS
 
-
-def _conditions(definition: OpenObject) -> Any:
-    return (definition.status or {}).get("conditions") or ()
+_Condition = tuple[str, bool, str, str]  # type, status, reason and message
+_NAME_SPACES = (("plural", "singular", "shortNames"), ("kind", "listKind"))
+"""The sets of names within which each must be unique in an API group."""
 
 
 class Extensions:
@@ -41,37 +47,132 @@ class Extensions:
     def __init__(self, server: APIServer) -> None:
         self.server = server
         self.by_name: dict[str, tuple[Resource, Any]] = {}
+        self._terminating: dict[str, Callable[[], None]] = {}  # cancels the watch of each
+        self._as_written: dict[str, dict[str, Object]] = {}  # by CRD name and key
         server.subscribe(DEFINITIONS.type, self._seen)
 
-    def _seen(self, event: WatchEvent) -> None:
-        obj = event.object
-        assert isinstance(obj, OpenObject)
-        name, spec = obj.metadata.name, obj.extra["spec"]
-        before = self.by_name.get(name)
-        if event.type == "DELETED":
-            if before is not None:
-                self.server.kinds.remove(before[0])
-                del self.by_name[name]
-            return
-        if obj.metadata.deletion_timestamp is not None:
-            self.server.registry.clock.call_soon(self._clean_up, name)
-            return
-        if before is None or before[1] != spec:
-            made = resource_of_definition(spec)
-            if before is not None:  # existing objects keep their Python class
-                made = replace(made, type=before[0].type)
-                self._change(before[0], made)
-            self.server.kinds.add(made)
-            self.by_name[name] = made, spec
-        if not any(c.get("type") == "Established" for c in _conditions(obj)):
-            self.server.registry.clock.call_soon(self._establish, name)
+    def _definitions(self) -> Mapping[str, Any]:
+        return self.server.store.tables[DEFINITIONS.type].objects
 
-    def _change(self, old: Resource, new: Resource) -> None:
-        """Update a registered kind after its CRD changes."""
-        self.server.kinds.remove(old)
-        BY_TYPE[new.type] = new
-        self.server.store.tables[new.type].resource = new
-        STRATEGIES[new.type] = strategy_of(new)
+    def _seen(self, event: WatchEvent) -> None:
+        name, soon = event.object.metadata.name, self.server.registry.clock.call_soon
+        if event.type == "DELETED":
+            self._stop_serving(name)
+            for other in self._definitions().values():  # it may have been waiting for a name
+                if (
+                    self._conflict(other) is None
+                    and self._served_spec(other) != other.extra["spec"]
+                ):
+                    self._serve(other)
+                    soon(self._establish, other.metadata.name)
+        elif event.object.metadata.deletion_timestamp is not None:
+            soon(self._clean_up, name)
+        else:
+            assert isinstance(event.object, OpenObject)
+            self._serve(event.object)
+            soon(self._establish, name)
+
+    # ---- serving
+
+    def _served_spec(self, definition: OpenObject) -> Any:
+        return self.by_name.get(definition.metadata.name, (None, None))[1]
+
+    def _conflict(self, definition: OpenObject) -> tuple[str, str] | None:
+        """Return the reason and message if another CRD of the group uses one of the names."""
+        spec, found = definition.extra["spec"], None
+        others = [
+            served["names"]
+            for name, (_, served) in self.by_name.items()
+            if served["group"] == spec["group"] and name != definition.metadata.name
+        ]
+        for keys in _NAME_SPACES:
+            taken = {name for names in others for key in keys for name in _names(names, key)}
+            for key in keys:
+                if used := [name for name in _names(spec["names"], key) if name in taken]:
+                    message = aggregate(f"{quote(name)} is already in use" for name in used)
+                    found = f"{key[0].upper()}{key[1:]}Conflict", message
+        return found
+
+    def _serve(self, definition: OpenObject) -> None:
+        """Add a CRD's kind to the server, or update it."""
+        name, spec = definition.metadata.name, definition.extra["spec"]
+        old, before = self.by_name.get(name, (None, None))
+        if spec != before and self._conflict(definition) is not None:
+            spec = before and {**spec, "names": before["names"]}
+        if spec == before:
+            return
+        made = resource_of_definition(spec)
+        if old is not None:  # existing objects keep their Python class
+            made = replace(made, type=old.type)
+            self.server.kinds.remove(old)
+            BY_TYPE[made.type] = self.server.store.tables[made.type].resource = made
+            STRATEGIES[made.type] = strategy_of(made)
+            self._reread(name, made)
+        self.server.kinds.add(made)
+        self.by_name[name] = made, spec
+
+    def _reread(self, name: str, resource: Resource) -> None:
+        """Prune and default the stored objects with a new schema.
+
+        A real server does that on every read, so there is no write and no watch event, and a later
+        schema again starts from the object as it was written.
+        """
+        objects = self.server.store.tables[resource.type].objects
+        before, self._as_written[name] = self._as_written.get(name, {}), {}
+        for key, current in objects.items():
+            written = before.get(key, current)
+            if written.metadata.resource_version != current.metadata.resource_version:
+                written = current
+            read = as_stored(resource, written)
+            objects[key] = written if read is written else frozen(read)
+            if read is not written:
+                self._as_written[name][key] = written
+
+    def _stop_serving(self, name: str) -> None:
+        self._as_written.pop(name, None)
+        if (stop := self._terminating.pop(name, None)) is not None:
+            stop()
+        if (served := self.by_name.pop(name, None)) is not None:
+            self.server.kinds.remove(served[0])
+
+    # ---- status
+
+    def _establish(self, name: str) -> None:
+        """Report whether a CRD's names are accepted and its kind is served."""
+        if (obj := self._definitions().get(name)) is None:
+            return
+        conflict, served = self._conflict(obj), self._served_spec(obj)
+        conditions: list[_Condition] = []
+        reason, message = approval(obj.extra["spec"]["group"], obj.metadata.annotations)
+        if reason:
+            approved = reason == "ApprovedAnnotation"
+            conditions.append(("KubernetesAPIApprovalPolicyConformant", approved, reason, message))
+        conditions += [
+            ("NamesAccepted", not conflict, *(conflict or ("NoConflicts", "no conflicts found"))),
+            ("Established", True, "InitialNamesAccepted", "the initial names have been accepted")
+            if served
+            else ("Established", False, "NotAccepted", "not all names are accepted"),
+        ]
+        self._set_status(obj, conditions, **({"acceptedNames": served["names"]} if served else {}))
+
+    def _set_status(self, obj: OpenObject, conditions: list[_Condition], **fields: Any) -> Any:
+        """Set some of a CRD's conditions and status fields, and return the stored CRD."""
+        now = format_time(self.server.registry.clock.timestamp())
+        merged = list((obj.status or {}).get("conditions") or ())
+        for kind, holds, reason, message in conditions:
+            i = next((i for i, c in enumerate(merged) if c.get("type") == kind), len(merged))
+            unchanged = i < len(merged) and merged[i].get("status") == str(holds)
+            since = merged[i].get("lastTransitionTime") if unchanged else None
+            head = {"type": kind, "status": str(holds), "lastTransitionTime": since or now}
+            merged[i : i + 1] = [{**head, "reason": reason, "message": message}]
+        status = {**(obj.status or {}), "conditions": merged, **fields}
+        if status == obj.status:
+            return obj
+        with quiet(self.server):
+            obj = replace(obj, status=status)
+            return self.server.update(obj, subresource="status", agent=AGENT)
+
+    # ---- deletion
 
     def delete(self, request: Request) -> Object:
         """Mark a CRD for deletion.
@@ -88,47 +189,56 @@ class Extensions:
         )
 
     def _clean_up(self, name: str) -> None:
-        """Delete a terminating CRD's custom resources, then the CRD itself."""
-        table = self.server.store.tables[DEFINITIONS.type]
-        if (obj := table.objects.get(name)) is None:
+        """Delete a terminating CRD's custom resources, and then remove its finalizer."""
+        obj = self._definitions().get(name)
+        if obj is None or not obj.metadata.deletion_timestamp:
+            return
+        if FINALIZER not in obj.metadata.finalizers:
             return
         if name in self.by_name:
-            self._empty(self.by_name[name][0])
-        meta = obj.metadata
-        left = tuple(f for f in meta.finalizers if f != FINALIZER)
-        self.server.update(replace(obj, metadata=replace(meta, finalizers=left)), agent=AGENT)
+            kind = self.by_name[name][0].type
+            if name not in self._terminating:
+                self._delete_all(name, kind)
+            if self.server.store.tables[kind].objects:
+                message = "CustomResource deletion is in progress"
+                self._set_status(
+                    obj, [("Terminating", True, "InstanceDeletionInProgress", message)]
+                )
+                return
+        done = ("Terminating", False, "InstanceDeletionCompleted", "removed all instances")
+        obj = self._set_status(obj, [done])
+        left = tuple(f for f in obj.metadata.finalizers if f != FINALIZER)
+        self.server.update(
+            replace(obj, metadata=replace(obj.metadata, finalizers=left)), agent=AGENT
+        )
 
-    def _empty(self, resource: Resource) -> None:
-        """Delete all objects of a kind, ignoring their finalizers."""
-        reg, table = self.server.registry, self.server.store.tables[resource.type]
-        # Bypass update, which would reject an object that no longer matches its schema.
-        for key, obj in list(table.objects.items()):
-            meta = obj.metadata
-            request = Request(verb="delete", type=type(obj), namespace=meta.namespace, agent=AGENT)
-            commit(reg.store, table, key, obj, None)
-            record(reg, request, meta.name, obj, None)
+    def _delete_all(self, name: str, kind: type[Object]) -> None:
+        """Delete the objects of a kind, reject new ones, and watch for the last one to go."""
+        reg, table = self.server.registry, self.server.store.tables[kind]
 
-    def _condition(self, kind: str, reason: str, message: str) -> dict[str, str]:
-        now = format_time(self.server.registry.clock.timestamp())
-        head = {"type": kind, "status": "True", "lastTransitionTime": now}
-        return {**head, "reason": reason, "message": message}
+        def seen(event: WatchEvent) -> None:
+            if not table.objects:
+                reg.clock.call_soon(self._clean_up, name)
 
-    def _establish(self, name: str) -> None:
-        """Set the CRD's NamesAccepted and Established conditions."""
-        table = self.server.store.tables[DEFINITIONS.type]
-        obj = table.objects.get(name)
-        if obj is None or FINALIZER in obj.metadata.finalizers:
-            return
-        assert isinstance(obj, OpenObject)
-        conditions = [
-            self._condition("NamesAccepted", "NoConflicts", "no conflicts found"),
-            self._condition(
-                "Established", "InitialNamesAccepted", "the initial names have been accepted"
-            ),
-        ]
-        accepted = obj.extra["spec"]["names"]
-        status = {**(obj.status or {}), "conditions": conditions, "acceptedNames": accepted}
-        meta = replace(obj.metadata, finalizers=(*obj.metadata.finalizers, FINALIZER))
-        with quiet(self.server):
-            obj = self.server.update(replace(obj, metadata=meta), agent=AGENT)
-            self.server.update(replace(obj, status=status), subresource="status", agent=AGENT)
+        def stop() -> None:
+            cancel()
+            reg.plugins = tuple(other for other in reg.plugins if other is not plugin)
+            reg.chains.clear()
+
+        plugin = Plugin("CRDTerminating", frozenset({"create"}), frozenset({kind}), admit=_reject)
+        reg.plugins = (plugin, *reg.plugins)
+        reg.chains.clear()
+        cancel = self.server.subscribe(kind, seen)
+        self._terminating[name] = stop
+        for meta in [obj.metadata for obj in table.objects.values()]:
+            self.server.delete(kind, meta.namespace, meta.name, agent=AGENT)
+
+
+def _names(names: Mapping[str, Any], key: str) -> list[str]:
+    return list(names.get(key) or ()) if key == "shortNames" else [names[key]]
+
+
+def _reject(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+    about = f"{BY_TYPE[request.type].group_resource} {quote(obj.metadata.name)}"
+    why = "create not allowed while custom resource definition is terminating"
+    raise Forbidden(f"{about} is forbidden: {why}")

@@ -13,8 +13,10 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from typing import Any
 
 from kcm_lite.api._csr import is_request, update_request
+from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -29,8 +31,8 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import BY_TYPE, Resource
-from kcm_lite.api.strategy import STRATEGIES
+from kcm_lite.api.scheme import BY_TYPE, Resource, Strategy
+from kcm_lite.api.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.apiserver._fieldmanager import FieldManager
@@ -155,6 +157,15 @@ def find(table: Table, namespace: str, name: str) -> Object:
     return obj
 
 
+def _strategy(request: Request) -> Strategy[Any]:
+    """Return the kind's strategy. A custom resource has one for each API version."""
+    if request.api_version and request.subresource != "scale":
+        version = BY_TYPE[request.type]._versions.get(request.api_version)
+        if version is not None:
+            return strategy_of(version)
+    return STRATEGIES[request.type]
+
+
 def record(
     reg: Registry, request: Request, name: str, old: Object | None, new: Object | None
 ) -> None:
@@ -190,7 +201,7 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
         Forbidden: An admission plugin rejected the object.
     """
     kind, resource = request.type, table.resource
-    strategy = STRATEGIES[kind]
+    strategy = _strategy(request)
     admit, check = chain(reg, "create", kind)
     obj = strategy.default(in_namespace(resource, request.namespace, request.body))
     if obj.metadata.resource_version:
@@ -208,6 +219,8 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
     for verify in check:
         verify(reg, request, obj, None)
     obj = strategy.default(obj)  # prepare_for_create may have left fields that need defaults
+    if request.api_version:
+        obj = as_stored(resource, obj)
     key = key_of(meta.namespace, meta.name)
     if (taken := table.objects.get(key)) is not None:
         raise already_exists(resource, taken, generated=bool(meta.generate_name))
@@ -290,7 +303,7 @@ def updated_metadata(
     if request.verb != "patch":
         check_uid(resource, was, new.uid)
     anyway = new.resource_version in ("", "0")
-    if anyway and not STRATEGIES[request.type].unconditional_update:
+    if anyway and not _strategy(request).unconditional_update:
         cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
         text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
         raise Invalid(text, causes=(cause,))
@@ -361,6 +374,8 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
     new, causes = before_update(reg, request, old, new)
     if causes:
         raise invalid(kind, was.name, causes)
+    if request.api_version:
+        new = as_stored(table.resource, new)
     key = key_of(was.namespace, was.name)
     if was.deletion_timestamp and should_delete_during_update(was, new):
         commit(reg.store, table, key, old, None)
@@ -376,7 +391,7 @@ def before_update(
     reg: Registry, request: Request, old: Object, new: Object
 ) -> tuple[Object, Iterable[Cause]]:
     """Restore the fields that the request may not change, and return the object and any errors."""
-    strategy = STRATEGIES[request.type]
+    strategy = _strategy(request)
     if isinstance(old, OpenObject) and is_request(request.type):
         if request.subresource:
             return update_request(new, old, request.subresource, reg.clock.timestamp())

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from kcm_lite.api._fields import canonical, protobuf_fields, type_of
+from kcm_lite.api._fields import CRD_SCHEMA, SCHEMA_UNIONS, canonical, protobuf_fields, type_of
 from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest
 
@@ -101,6 +101,11 @@ def message(data: bytes, kind: str) -> dict[str, Any]:
             continue
         if item.inline:
             out |= message(value, item.kind)
+        elif item.json_type in SCHEMA_UNIONS or (kind, item.name) == (
+            CRD_SCHEMA,
+            "additionalItems",
+        ):
+            out[item.name] = _schema_union(value, boolean=item.name != "items")
         elif item.kind[:2] == "[]":
             out.setdefault(item.name, []).append(scalar(value, item.kind[2:]))
         elif item.kind[:2] == "{}":
@@ -110,6 +115,19 @@ def message(data: bytes, kind: str) -> dict[str, Any]:
         else:
             out[item.name] = scalar(value, item.kind)
     return out
+
+
+def _schema_union(data: bytes, *, boolean: bool) -> Any:
+    """Decode a field that holds a CRD schema, or else a boolean or a list of schemas."""
+    parts = list(fields(data))
+    schemas = [
+        (number, canonical(message(value, CRD_SCHEMA), CRD_SCHEMA))
+        for number, value in parts
+        if isinstance(value, bytes)
+    ]
+    if boolean:
+        return schemas[0][1] if schemas else bool(dict(parts).get(1))
+    return dict(schemas)[1] if 1 in dict(schemas) else [schema for _, schema in schemas]
 
 
 def scalar(value: Any, kind: str) -> Any:
@@ -126,7 +144,8 @@ def scalar(value: Any, kind: str) -> Any:
         case "int32" | "int64":
             return value - (1 << 64) if value >= 1 << 63 else value
         case "float":
-            return struct.unpack("<d", value)[0]
+            number = struct.unpack("<d", value)[0]
+            return int(number) if number.is_integer() else number  # as Go writes it in JSON
         case "time" | "microtime":
             return time(dict(fields(value)), micro=kind == "microtime")
         case "port":

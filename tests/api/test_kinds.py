@@ -92,5 +92,5 @@ def test_names_that_kubectl_accepts(kinds: Kinds, name: str, kind: str | None) -
 
 
 def test_custom_resources_belong_to_one_cluster(kinds: Kinds) -> None:
-    assert kinds.groups()["example.com"] == ["v1", "v2"]
+    assert kinds.groups()["example.com"] == ["v2", "v1"]
     assert Kinds().named("widgets") is None

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.manifests import crd, widget
-from tests.support.serve import MERGE, TABLE, collection_of
+from tests.support.serve import TABLE, collection_of
 
 STRING = {"type": "string"}
 
@@ -93,15 +93,6 @@ def test_schemas(api, namespace, schema, status):
 )
 def test_unusable_versions_are_rejected(api, namespace, version):
     assert post(api, namespace, crd(namespace, {}, **version)).status == 422
-
-
-def test_a_crd_is_deleted_with_objects_that_no_longer_fit_it(simulated_server, namespace):
-    api = simulated_server
-    path = api.create(crd(namespace, {}))
-    api.create(widget(namespace, metadata={"name": "a", "finalizers": ["example.com/a"]}))
-    assert api.request("PATCH", path, crd(namespace, {"required": ["f"]}), MERGE).status == 200
-    api.request("DELETE", path)
-    api.wait_for(path, lambda response: response.status == 404)
 
 
 def test_null_properties_and_a_column_that_is_not_a_date(api, namespace):

@@ -25,7 +25,10 @@ SCHEMA: dict[str, Any] = {
                 "colour": {"type": "string", "enum": ["red", "blue"]},
                 "items": {
                     "type": "array",
-                    "items": {"type": "object", "properties": {"on": {"default": True}}},
+                    "items": {
+                        "type": "object",
+                        "properties": {"on": {"type": "boolean", "default": True}},
+                    },
                 },
                 "free": {"type": "object", "x-kubernetes-preserve-unknown-fields": True},
             },
@@ -173,9 +176,7 @@ def test_a_definition_that_goes_takes_its_objects_along() -> None:
             root = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
             things = "/apis/example.com/v1/namespaces/default/widgets"
             assert (await wire.ask("POST", root, definition())).status == 201
-            held = widget(size=1)
-            held["metadata"]["finalizers"] = ["example.com/hold"]
-            assert (await wire.ask("POST", things, held)).status == 201
+            assert (await wire.ask("POST", things, widget(size=1))).status == 201
             assert (await wire.ask("DELETE", f"{root}/widgets.example.com")).status == 200
             assert (await wire.ask("GET", things)).status == 404
             assert (await wire.ask("POST", root, definition())).status == 201

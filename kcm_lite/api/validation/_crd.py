@@ -1,21 +1,37 @@
-"""Validate the parts of a CRD that the server uses to handle its custom resources.
+"""Validate a CustomResourceDefinition (CRD), apart from the contents of its schemas.
 
 See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._patterns import syntax_error, unavailable_warning
+from kcm_lite.api._custom.formats import parse_request_uri
+from kcm_lite.api._custom.tree import resolve, subschemas
+from kcm_lite.api._patterns import unavailable_warning
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.validation.field import forbidden, invalid, required
+from kcm_lite.api.golang import quote
+from kcm_lite.api.validation._crdschema import validate_schema
+from kcm_lite.api.validation._names import validate_kind, validate_label
+from kcm_lite.api.validation.content import is_dns1123_subdomain
+from kcm_lite.api.validation.field import (
+    Causes,
+    duplicate,
+    each,
+    forbidden,
+    invalid,
+    one_of,
+    required,
+    too_many,
+)
 
 JSON = Mapping[str, Any]
 
 COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")
+COLUMN_FORMATS = ("byte", "date", "date-time", "double", "float", "int32", "int64", "password")
+MAX_SELECTABLE_FIELDS = 8
 
 SCALE_PATHS = {
     "specReplicasPath": (".spec",),
@@ -23,105 +39,243 @@ SCALE_PATHS = {
     "labelSelectorPath": (".spec", ".status"),
 }
 
-
-def _validate_name(name: str | None, path: str, *, mixed_case: bool = False) -> Iterator[Cause]:
-    """Validate a kind, a plural or the name of a version."""
-    if not name:
-        yield required(path)
-    elif not re.fullmatch("[a-z]([-a-z0-9]{0,61}[a-z0-9])?", name.lower() if mixed_case else name):
-        letters = "letters" if mixed_case else "lowercase letters"
-        detail = (
-            f"at most 63 {letters}, digits or '-', starting with a letter and not ending in '-'"
-        )
-        yield invalid(path, name, f"must be a DNS-1035 label: {detail}")
+APPROVAL = "api-approved.kubernetes.io"
 
 
-def validate_crd_spec(spec: JSON, path: str) -> list[Cause]:
-    """Validate the names of a CRD, and the schema, subresources and columns of each version."""
-    names = spec.get("names") or {}
-    causes = [
-        *_validate_name(names.get("plural"), f"{path}.names.plural"),
-        *_validate_name(names.get("kind"), f"{path}.names.kind", mixed_case=True),
-    ]
-    for i, version in enumerate(spec.get("versions") or ()):
-        causes += _validate_version(version, f"{path}.versions[{i}]")
-    return causes
-
-
-def _validate_version(version: JSON, path: str) -> Iterator[Cause]:
-    yield from _validate_name(version.get("name"), f"{path}.name")
-    if schema := (version.get("schema") or {}).get("openAPIV3Schema"):
-        yield from _validate_schema(schema, f"{path}.schema.openAPIV3Schema")
-    if (scale := (version.get("subresources") or {}).get("scale")) is not None:
-        yield from _validate_scale(scale, f"{path}.subresources.scale")
-    for i, column in enumerate(version.get("additionalPrinterColumns") or ()):
-        yield from _validate_column(column, f"{path}.additionalPrinterColumns[{i}]")
-    for i, field in enumerate(version.get("selectableFields") or ()):
-        yield from _validate_path(field.get("jsonPath"), f"{path}.selectableFields[{i}].jsonPath")
+def schema_of(version: JSON) -> JSON:
+    """Return the OpenAPI schema of an item of ``spec.versions``."""
+    return (version.get("schema") or {}).get("openAPIV3Schema") or {}
 
 
 def skipped_checks(schema: JSON) -> list[str]:
     """Return a warning if a schema has patterns that this installation cannot check."""
     warning = unavailable_warning() if schema else ""
-    if warning and any(inner.get("pattern") for inner, _, _ in subschemas(schema)):
+    if warning and any(inner.get("pattern") for inner, _ in subschemas(schema)):
         return [warning]
     return []
 
 
-def subschemas(
-    schema: JSON, path: str = "", *, structural: bool = True
-) -> Iterator[tuple[JSON, str, bool]]:
-    """Yield a schema and every schema in it, with its path and whether it declares a field.
+def validate_crd_spec(spec: JSON, path: str, *, internal_paths: bool = False) -> Causes:
+    """Validate the spec of a CRD.
 
-    Schemas under ``allOf``, ``anyOf``, ``oneOf`` and ``not`` only constrain declared fields.
+    Args:
+        spec: The spec.
+        path: Its path.
+        internal_paths: Use the paths of the API server's internal type, not those of a manifest.
+            It has defaults, and keeps what all versions share in fields such as
+            ``spec.validation``.
     """
-    yield schema, path, structural
-    for name, inner in (schema.get("properties") or {}).items():
-        yield from subschemas(inner, f"{path}.properties[{name}]", structural=structural)
-    for key in ("items", "additionalProperties", "not"):
-        if isinstance(inner := schema.get(key), Mapping):
-            yield from subschemas(inner, f"{path}.{key}", structural=structural and key != "not")
-    for key in ("allOf", "anyOf", "oneOf"):
-        for i, inner in enumerate(schema.get(key) or ()):
-            yield from subschemas(inner, f"{path}.{key}[{i}]", structural=False)
+    versions, names = spec.get("versions") or (), spec.get("names") or {}
+    causes = list(_validate_group(spec.get("group") or "", f"{path}.group"))
+    causes += one_of(spec.get("scope") or "", ("Cluster", "Namespaced"), f"{path}.scope")
+    shared: Causes = []
+    for i, version in enumerate(versions):
+        where = f"{path}.versions[{i}]"
+        if (version.get("schema") or {}).get("openAPIV3Schema") is None:
+            causes.append(required(f"{where}.schema.openAPIV3Schema"))
+        causes += validate_label(version.get("name") or "", f"{where}.name")
+        causes += _validate_deprecation(version, f"{where}.deprecationWarning")
+        for part, validate in _PARTS.items():
+            if not internal_paths or any(v.get(part) != version.get(part) for v in versions):
+                causes += validate(version, f"{where}.{part}")
+            elif i == 0:
+                shared += validate(version, f"{path}.{'validation' if part == 'schema' else part}")
+    causes += _validate_versions(versions, f"{path}.versions")
+    if internal_paths and versions:
+        causes += validate_label(versions[0].get("name") or "", f"{path}.version")
+    needed = ("plural", "singular", "kind", "listKind") if internal_paths else ("plural", "kind")
+    causes += [required(f"{path}.names.{key}") for key in needed if not names.get(key)]
+    causes += validate_names(names, f"{path}.names")
+    causes += shared
+    causes += _validate_conversion(spec.get("conversion") or {"strategy": "None"}, path)
+    if spec.get("preserveUnknownFields"):
+        remedy = "set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema"
+        detail = f"cannot set to true, {remedy} instead"
+        causes.append(invalid(f"{path}.preserveUnknownFields", True, detail))
+    return causes
 
 
-def _validate_schema(root: JSON, root_path: str) -> Iterator[Cause]:
-    for schema, path, structural in subschemas(root, root_path):
-        if structural and not schema:
-            what = "array items" if path.endswith(".items") else "object fields"
-            yield required(f"{path}.type", f"must not be empty for specified {what}")
-        if isinstance(schema.get("items"), list | tuple):
-            yield forbidden(f"{path}.items", "items must be a schema object and not an array")
-        if (pattern := schema.get("pattern")) and (error := syntax_error(pattern)):
-            detail = f"must be a valid regular expression, but isn't: {error}"
-            yield invalid(f"{path}.pattern", pattern, detail)
+def _validate_group(group: str, path: str) -> Iterator[Cause]:
+    if not group:
+        yield required(path)
+    elif errs := is_dns1123_subdomain(group):
+        yield invalid(path, group, ",".join(errs))
+    elif "." not in group:
+        yield invalid(path, group, "should be a domain with at least one dot")
 
 
-def _validate_scale(scale: JSON, path: str) -> Iterator[Cause]:
+def validate_names(names: JSON, path: str) -> Iterator[Cause]:
+    """Validate those of a CRD's requested or accepted names that are set."""
+    for key in ("plural", "singular", "kind", "listKind"):
+        if name := names.get(key):
+            validate = validate_kind if key in ("kind", "listKind") else validate_label
+            yield from validate(name, f"{path}.{key}")
+    yield from each(names.get("shortNames") or (), validate_label, f"{path}.shortNames")
+    if names.get("kind") and names["kind"] == names.get("listKind"):
+        yield invalid(f"{path}.listKind", names["kind"], "kind and listKind may not be the same")
+    yield from each(names.get("categories") or (), validate_label, f"{path}.categories")
+
+
+def _validate_versions(versions: Sequence[JSON], path: str) -> Iterator[Cause]:
+    names = [version.get("name", "") for version in versions]
+    if len(set(names)) < len(names):
+        yield invalid(path, names, "must contain unique version names")
+    if sum(bool(version.get("storage")) for version in versions) != 1:
+        yield invalid(path, names, "must have exactly one version marked as storage version")
+
+
+def _validate_deprecation(version: JSON, path: str) -> Iterator[Cause]:
+    if (text := version.get("deprecationWarning")) is None:
+        return
+    if not version.get("deprecated"):
+        yield invalid(path, text, "can only be set for deprecated versions")
+    elif not text:
+        yield invalid(path, text, "must not be an empty string")
+    elif len(text.encode(errors="replace")) > 256:
+        yield invalid(path, text, "must be <= 256 characters long")
+    elif not text.isprintable():
+        index = next(i for i, char in enumerate(text) if not char.isprintable())
+        found = f"non-printable character found at index {index}"
+        yield invalid(path, text, f"must only contain printable UTF-8 characters; {found}")
+
+
+def _validate_schema(version: JSON, path: str) -> Iterator[Cause]:
+    if (version.get("schema") or {}).get("openAPIV3Schema") is not None:
+        has_status = "status" in (version.get("subresources") or {})
+        where = f"{path}.openAPIV3Schema"
+        yield from validate_schema(schema_of(version), where, has_status=has_status)
+
+
+def _validate_subresources(version: JSON, path: str) -> Iterator[Cause]:
+    if (scale := (version.get("subresources") or {}).get("scale")) is None:
+        return
     for name, roots in SCALE_PATHS.items():
-        value = scale.get(name)
-        if not value:
-            if name != "labelSelectorPath":
-                yield required(f"{path}.{name}")
+        value, where = scale.get(name), f"{path}.scale.{name}"
+        if not value and name == "labelSelectorPath":
+            continue
+        if causes := _validate_path(value, where):
+            yield from causes
         elif not any(value.startswith(f"{root}.") for root in roots):
             under = f"either {' or '.join(roots)}" if roots[1:] else roots[0]
-            yield invalid(f"{path}.{name}", value, f"should be a json path under {under}")
+            yield invalid(where, value, f"should be a json path under {under}")
 
 
-def _validate_column(column: JSON, path: str) -> Iterator[Cause]:
-    if not column.get("name"):
-        yield required(f"{path}.name")
-    detail = f"must be one of {','.join(COLUMN_TYPES)}"
-    if not column.get("type"):
-        yield required(f"{path}.type", detail)
-    elif column["type"] not in COLUMN_TYPES:
-        yield invalid(f"{path}.type", column["type"], detail)
-    yield from _validate_path(column.get("jsonPath"), f"{path}.JSONPath")
+def _validate_columns(version: JSON, path: str) -> Iterator[Cause]:
+    for i, column in enumerate(version.get("additionalPrinterColumns") or ()):
+        if not column.get("name"):
+            yield required(f"{path}[{i}].name")
+        for key, allowed in ("type", COLUMN_TYPES), ("format", COLUMN_FORMATS):
+            detail = f"must be one of {','.join(allowed)}"
+            if column.get(key) and column[key] not in allowed:
+                yield invalid(f"{path}[{i}].{key}", column[key], detail)
+            elif key == "type" and not column.get(key):
+                yield required(f"{path}[{i}].type", detail)
+        yield from _validate_path(column.get("jsonPath"), f"{path}[{i}].JSONPath")
 
 
-def _validate_path(value: str | None, path: str) -> Iterator[Cause]:
+def _validate_path(value: str | None, path: str) -> Causes:
     if not value:
-        yield required(path)
-    elif not value.startswith("."):
-        yield invalid(path, value, "must be a simple json path starting with .")
+        return [required(path)]
+    detail = "must be a simple json path starting with ."
+    return [] if value.startswith(".") else [invalid(path, value, detail)]
+
+
+def _validate_selectable_fields(version: JSON, path: str) -> Iterator[Cause]:
+    seen = set()
+    for i, field in enumerate(version.get("selectableFields") or ()):
+        value, where = field.get("jsonPath"), f"{path}[{i}].jsonPath"
+        if not value:
+            yield required(where)
+            continue
+        try:
+            if "[" in value:
+                raise ValueError("array notation is not allowed")
+            name, schema = resolve(value, schema_of(version))
+        except ValueError as error:
+            yield invalid(where, value, f"is an invalid path: {error}")
+            continue
+        if name.partition(".")[0] == "metadata":
+            yield invalid(where, value, "must not point to fields in metadata")
+        if schema.get("type") not in ("string", "boolean", "integer"):
+            detail = (
+                "must point to a field of type string, boolean or integer."
+                " Enum string fields and strings with formats are allowed."
+            )
+            yield invalid(where, value, detail)
+        if name in seen:
+            yield duplicate(where, value)
+        seen.add(name)
+    if len(seen) > MAX_SELECTABLE_FIELDS:
+        yield too_many(path, len(seen), MAX_SELECTABLE_FIELDS)
+
+
+_PARTS = {
+    "schema": _validate_schema,
+    "subresources": _validate_subresources,
+    "additionalPrinterColumns": _validate_columns,
+    "selectableFields": _validate_selectable_fields,
+}
+
+
+def _validate_conversion(conversion: JSON, spec_path: str) -> Iterator[Cause]:
+    path, strategy = f"{spec_path}.conversion", conversion.get("strategy") or ""
+    webhook = conversion.get("webhook") or {}
+    config, versions = webhook.get("clientConfig"), webhook.get("conversionReviewVersions")
+    config_path, versions_path = f"{path}.webhookClientConfig", f"{path}.conversionReviewVersions"
+    yield from one_of(strategy, ("None", "Webhook"), f"{path}.strategy")
+    if strategy != "Webhook":
+        for where, is_set in (config_path, config is not None), (versions_path, versions):
+            if is_set:
+                yield forbidden(where, "should not be set when strategy is not set to Webhook")
+        return
+    if config is None:
+        yield required(config_path, "required when strategy is set to Webhook")
+    elif ("url" in config) == ("service" in config):
+        yield required(config_path, "exactly one of url or service is required")
+    if not versions:
+        yield required(versions_path)
+    elif not {"v1", "v1beta1"} & set(versions):
+        yield invalid(versions_path, versions, "must include at least one of v1, v1beta1")
+
+
+def validate_stored_versions(stored: Sequence[str], versions: Sequence[JSON]) -> Iterator[Cause]:
+    """Check that every version in which objects may be stored is still defined."""
+    path = "status.storedVersions"
+    if not stored:
+        yield invalid(path, None, "must have at least one stored version")
+    for version in versions if stored else ():
+        if version.get("storage") and (name := version.get("name", "")) not in stored:
+            yield invalid(path, stored, f"must have the storage version {name}")
+    for i, name in enumerate(stored):
+        if all(version.get("name", "") != name for version in versions):
+            detail = (
+                f"missing from spec.versions; {name} was previously a storage version, and must"
+                " remain in spec.versions until a storage migration ensures no data remains"
+                f" persisted in {name} and removes {name} from status.storedVersions"
+            )
+            yield invalid(f"{path}[{i}]", name, detail)
+
+
+def approval(group: str, annotations: Mapping[str, str]) -> tuple[str, str]:
+    """Return the reason and message about a CRD's approval, which Kubernetes' own groups need."""
+    if not f".{group}".endswith((".k8s.io", ".kubernetes.io")):
+        return "", ""
+    value, needed = annotations.get(APPROVAL), "protected groups must have approval annotation"
+    link = "see https://github.com/kubernetes/enhancements/pull/1111"
+    if not value:
+        return "MissingAnnotation", f'{needed} "{APPROVAL}", {link}'
+    if value.startswith("unapproved"):
+        return "UnapprovedAnnotation", f"not approved: {quote(value)}"
+    if (url := parse_request_uri(value)) and url.scheme and url.netloc:
+        return "ApprovedAnnotation", f"approved in {value}"
+    either = 'with either a URL or a reason starting with "unapproved"'
+    return "InvalidAnnotation", f'{needed} "{APPROVAL}" {either}, {link}'
+
+
+def validate_approval(group: str, annotations: Mapping[str, str]) -> Iterator[Cause]:
+    """Check the approval annotation of a CRD."""
+    reason, message = approval(group, annotations)
+    if reason == "MissingAnnotation":
+        yield required(f"metadata.annotations[{APPROVAL}]", message)
+    elif reason == "InvalidAnnotation":
+        yield invalid(f"metadata.annotations[{APPROVAL}]", annotations[APPROVAL], message)

@@ -1,0 +1,1 @@
+"""The rules that a CustomResourceDefinition (CRD) sets for its custom resources."""

@@ -1,0 +1,52 @@
+"""Serve a custom resource in several API versions, each with its own schema.
+
+Conversion changes only ``apiVersion``, and drops the fields that the target version lacks.
+See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TypeVar, cast
+
+from kcm_lite.api._custom.rules import content, with_content
+from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.schemas import defaulted, pruned
+from kcm_lite.api.scheme import Resource
+
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def in_version(resource: Resource, api_version: str) -> Resource:
+    """Return a custom resource with the schema and rules of a version. Other kinds have one set."""
+    return resource._versions.get(api_version, resource)
+
+
+def as_stored(resource: Resource, obj: O) -> O:
+    """Prune and default a custom resource with the schema of its storage version."""
+    if not resource._versions or not isinstance(obj, OpenObject):
+        return obj
+    fields = content(obj)
+    if not resource._conversion_webhook:  # it would move the fields, so dropping them loses data
+        fields = pruned(fields, resource.schema)
+    return cast(O, with_content(obj, defaulted(fields, resource.schema)))
+
+
+def version_priority(name: str) -> tuple[int, int, int, str]:
+    """Return a sort key that puts stable versions first, and then newer ones."""
+    found = re.fullmatch(r"v([0-9]+)(?:(alpha|beta)([0-9]+))?", name)
+    if found is None:
+        return 3, 0, 0, name
+    return (None, "beta", "alpha").index(found[2]), -int(found[1]), -int(found[3] or 0), name
+
+
+def deprecation_warning(resource: Resource, api_version: str) -> str:
+    """Return the warning for a request to a deprecated version, or an empty string."""
+    versions = {entry.api_version: entry.crd_version or {} for entry in resource._served or ()}
+    used = versions.get(api_version, {})
+    if not used.get("deprecated"):
+        return ""
+    current = [version["name"] for version in versions.values() if not version.get("deprecated")]
+    best = min([used["name"], *current], key=version_priority)
+    advice = "" if best == used["name"] else f"; use {resource.group}/{best} {resource.kind}"
+    return used.get("deprecationWarning") or f"{api_version} {resource.kind} is deprecated{advice}"

@@ -1,0 +1,50 @@
+"""Collect what validation has to tell the client about a request that it does not reject.
+
+See: k8s.io/apiserver ``pkg/warning``.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import NamedTuple
+
+
+class CheckSkippedWarning(UserWarning):
+    """A check that a real API server makes was skipped."""
+
+
+class Notices(NamedTuple):
+    """The warnings that a real API server would send too, and the checks that were skipped."""
+
+    warnings: list[str]
+    skipped: list[str]
+
+
+_current: ContextVar[Notices | None] = ContextVar("notices", default=None)
+
+
+@contextmanager
+def collect() -> Iterator[Notices]:
+    """Collect the notices of the requests that are handled in this block."""
+    token = _current.set(notices := Notices([], []))
+    try:
+        yield notices
+    finally:
+        _current.reset(token)
+
+
+def warn(text: str) -> None:
+    """Add a warning to the response, if the caller collects warnings."""
+    if (notices := _current.get()) is not None and text not in notices.warnings:
+        notices.warnings.append(text)
+
+
+def skip(text: str) -> None:
+    """Report a skipped check. A caller that does not collect notices gets a Python warning."""
+    if (notices := _current.get()) is None:
+        warnings.warn(text, CheckSkippedWarning, stacklevel=2)
+    elif text not in notices.skipped:
+        notices.skipped.append(text)
