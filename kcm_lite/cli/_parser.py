@@ -538,6 +538,15 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         help="controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
         "one, and '-*' disables all so that you can run your own (default: all)",
     )
+    add(
+        "--disable",
+        metavar="COMPONENT",
+        action="append",
+        default=[],
+        choices=("scheduler", "provisioner", "attacher"),
+        help="turn off the simulated scheduler, provisioner or attacher so that you can run your "
+        "own; can be repeated",
+    )
     add("--nodes", metavar="N", type=_serve_node_count, help="number of nodes (default: 3)")
     add("--seed", metavar="N", type=_number_between(int, 0, 2**63), help="random seed (default: 0)")
 

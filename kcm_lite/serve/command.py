@@ -51,23 +51,29 @@ class Settings:
         kubeconfig: Where to write the kubeconfig. If None, a temporary file is used and removed on
             exit.
         controllers: The names of the controllers to run, or None for all controllers.
+        disabled: The simulated components to turn off: scheduler, provisioner or attacher.
     """
 
     port: int = 0
     speed: float = 1.0
     kubeconfig: Path | None = None
     controllers: Sequence[str] | None = None
+    disabled: Sequence[str] = ()
 
 
 def begin(
-    scenario: Scenario, controllers: Sequence[str] | None = None, *, root_ca: bytes = b""
+    scenario: Scenario,
+    controllers: Sequence[str] | None = None,
+    *,
+    root_ca: bytes = b"",
+    disabled: Sequence[str] = (),
 ) -> Cluster:
     """Create a scenario's cluster, starting at the current time, and schedule its actions."""
     now = datetime.now(UTC).replace(microsecond=0)
     cluster = cluster_of(
         scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
     )
-    cluster.kubelets.config.strict = True
+    cluster._serve(disabled)
     create_default_roles(cluster.server)
     populate(cluster, scenario)
     cluster._priority_classes.require()
@@ -117,7 +123,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
     with interruptible():  # a large scenario is slow to load
-        cluster = begin(scenario, settings.controllers, root_ca=root_ca)
+        cluster = begin(scenario, settings.controllers, root_ca=root_ca, disabled=settings.disabled)
     async with AsyncExitStack() as cleanup:
         process = cleanup.enter_context(ProcessRunner())
         cleanup.callback(asyncio.create_task(collect()).cancel)
