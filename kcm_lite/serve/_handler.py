@@ -12,6 +12,7 @@ from aiohttp import web
 
 from kcm_lite.api._catalog import DEPRECATED
 from kcm_lite.api._conversion import from_storage_version
+from kcm_lite.api._custom.versions import deprecation_warning
 from kcm_lite.api._json import sanitize
 from kcm_lite.api._wire import wire_form
 from kcm_lite.api.errors import (
@@ -305,6 +306,7 @@ def _warnings(call: Call, texts: Iterable[str] = ()) -> list[tuple[str, str]]:
     """Return the Warning headers, including one if the kind is deprecated."""
     resource = call.place.resource
     old = DEPRECATED.get((resource.api_version, resource.kind))
+    old = old or deprecation_warning(resource, call.place.api_version)
     return [("Warning", warning_header(text)) for text in (*([old] if old else []), *texts)]
 
 

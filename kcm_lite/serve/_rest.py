@@ -12,7 +12,7 @@ from typing import Any
 from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api._conversion import to_storage_version
 from kcm_lite.api._kinds import Kinds, entry_of
-from kcm_lite.api._wire import check_body, read_object
+from kcm_lite.api._wire import check_body, check_type_meta, read_object
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Binding
 from kcm_lite.api.errors import BadRequest, MethodNotSupported, NotFound
@@ -135,6 +135,7 @@ def _parse(call: Call) -> tuple[Request, list[str]]:
         namespace=info.namespace,
         name=info.name,
         subresource=info.subresource,
+        api_version=info.api_version,
         agent=call.agent,
     )
     match call.verb:
@@ -159,6 +160,8 @@ def _parse(call: Call) -> tuple[Request, list[str]]:
 def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
     info, kind = call.place, _BODY_TYPES.get(request.subresource, request.type)
     raw = read_body(call.body, call.content_type, kind)
+    if request.subresource in ("", "status"):
+        check_type_meta(raw, kind, info.api_version)
     raw = to_storage_version(info.resource, info.api_version, raw)
     if is_review(request):
         return replace(request, body=raw), []
@@ -166,7 +169,7 @@ def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
         check_body(raw, "policy.v1.Eviction")
         return _with_delete_options(request, raw.get("deleteOptions") or {}), []
     # Decoding drops unknown fields, so they are reported here instead of by the server.
-    obj, warnings = read_object(raw, kind, request.field_validation)
+    obj, warnings = read_object(raw, kind, request.field_validation, info.api_version)
     if request.verb == "create" and info.resource.namespaced and not info.namespace:
         raise MethodNotSupported(NOT_ALLOWED)
     return replace(request, body=obj, field_validation=""), warnings

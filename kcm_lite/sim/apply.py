@@ -95,15 +95,17 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
     """
     # Decoding has checked the fields of a kind with a class, but only the server knows a CRD.
     validation = "Strict" if isinstance(obj, OpenObject) else ""
+    options = {
+        "field_validation": validation,
+        "api_version": (manifest or {}).get("apiVersion", ""),
+    }
     if not obj.metadata.name:  # with generateName, which kubectl rejects, always create
-        return server.create(obj, field_validation=validation)
+        return server.create(obj, **options)
     new = configuration(obj, manifest or {})
     text = to_json(new) + "\n"
     meta = obj.metadata
     annotations = {**meta.annotations, LAST_APPLIED: text}
-    send_patch = partial(
-        server.patch, type(obj), meta.namespace, meta.name, field_validation=validation
-    )
+    send_patch = partial(server.patch, type(obj), meta.namespace, meta.name, **options)
     size = sum(len(key) + len(value.encode()) for key, value in annotations.items())
     if isinstance(obj, OpenObject) and size > TOTAL_ANNOTATION_SIZE:
         # Many charts have such CRDs. They install with Helm, which does not add the annotation.
@@ -115,7 +117,7 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
         live = server.get(type(obj), meta.namespace, meta.name)
     except NotFound:
         fresh = replace(meta, annotations=annotations, resource_version="")
-        return server.create(replace(obj, metadata=fresh), field_validation=validation)
+        return server.create(replace(obj, metadata=fresh), **options)
     try:
         last = json.loads(live.metadata.annotations.get(LAST_APPLIED, "{}"))
     except ValueError:

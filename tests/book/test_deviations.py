@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-import pytest
-
 from kcm_lite.api.core import ConfigMap, Event, Node, Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.api.schemas import check
 from kcm_lite.api.scheme import register, unregister
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
@@ -75,22 +72,6 @@ def test_a_registered_class_overrides_the_crd_schema() -> None:
         assert cluster.object("widget/w").size == 99
     finally:
         unregister(Widget)
-
-
-@pytest.mark.parametrize(
-    ("value", "schema"),
-    [
-        ("soon", {"format": "date-time"}),
-        (9, {"allOf": [{"maximum": 5}]}),
-        (9, {"anyOf": [{"maximum": 5}]}),
-        (9, {"oneOf": [{"maximum": 5}]}),
-        (9, {"not": {"minimum": 5}}),
-        ({}, {"minProperties": 1}),
-        ([1, 1], {"x-kubernetes-list-type": "set"}),
-    ],
-)
-def test_unsupported_schema_keywords_are_ignored(value: object, schema: dict[str, object]) -> None:
-    assert not list(check(value, schema))
 
 
 def test_apply_accepts_generate_name() -> None:

@@ -65,7 +65,8 @@ def _decode(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]] | No
             raise NotFound(f'no matches for kind "{inert.kind}" {version} for "{inert.name}"')
         return None
     raw = to_storage_version(resource, inert.api_version, inert.raw)
-    return in_namespace(decode(raw, resource.type), inert.namespace), raw
+    manifest = {**raw, "apiVersion": inert.api_version}  # it selects a custom resource's schema
+    return in_namespace(decode(raw, resource.type), inert.namespace), manifest
 
 
 def _group_kind(inert: Inert) -> tuple[str, str]:
