@@ -50,6 +50,7 @@ parts:
       - file: book/17_autoscaling
       - file: book/18_node_dies
       - file: book/19_endpoints
+      - file: book/19a_volumes
   - caption: Cases and faults
     chapters:
       - file: book/12_cases

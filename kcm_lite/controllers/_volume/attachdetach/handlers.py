@@ -77,7 +77,8 @@ def _inputs(node: Node) -> tuple[object, ...]:
 def _on_node(adc: AttachDetach, old: Node | None, new: Node) -> None:
     """Enqueue a node's volumes, unless only its heartbeat or other irrelevant fields changed."""
     name = new.metadata.name
-    if is_managed(new) and not (old and is_managed(old)):  # its pods may have been here first
+    # The node's pods may have been here first. Without PVCs, the index of pods is never built.
+    if adc.claims.indexer and is_managed(new) and not (old and is_managed(old)):
         for pod in adc.pods.indexer.by_index(_POD_NODE_INDEX, name):
             _on_pod(adc, None, pod)
     if old is None or _inputs(old) != _inputs(new):
