@@ -55,7 +55,7 @@ from kcm_lite.controllers.job import sync as job
 from kcm_lite.controllers.job import types as job_types
 from kcm_lite.controllers.nodelifecycle import handlers as nodelifecycle
 from kcm_lite.controllers.nodelifecycle import types as nodelifecycle_types
-from kcm_lite.controllers.registry import CONTROLLERS, register_controller
+from kcm_lite.controllers.registry import _REPLACEABLE, CONTROLLERS, register_controller
 from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types
 from kcm_lite.controllers.statefulset import sync as statefulset
@@ -221,6 +221,7 @@ register_controller(
     queue=tainteviction.QUEUE,
 )
 register_controller("ttl-after-finished-controller", ttlafterfinished.build, kind=Job)
+_first_added = len(CONTROLLERS)
 register_controller(
     "clusterrole-aggregation-controller",
     on_demand(
@@ -242,6 +243,7 @@ _bootstrap.register()
 _certificates.register()
 _nodeipam.register()
 _volume.register()
+_REPLACEABLE.update([*CONTROLLERS.values()][_first_added:])
 # These come last because they watch every kind, and share the informers that the others create.
 register_controller(
     "resourcequota-controller",

@@ -36,6 +36,9 @@ REGISTERED: dict[str, Controller] = {}
 CONTROLLERS: dict[str, Build] = {}
 """The build function of each controller, by the name used in ``--controllers``."""
 
+_REPLACEABLE: set[Build] = set()
+"""Built-in controllers that earlier releases lacked, whose names programs may already use."""
+
 _NAME = re.compile(r"[a-z][-a-z0-9]*")
 
 
@@ -65,13 +68,15 @@ def register_controller(
     """
     if not _NAME.fullmatch(name):
         raise ValueError(f'controller "{name}": use a lowercase name, such as "backup-controller"')
-    for taken in CONTROLLERS:
-        if short_name(taken) == short_name(name):
-            remedy = f'call unregister_controller("{taken}") first'
-            raise ValueError(f'controller "{name}": {taken} is already registered; {remedy}')
+    taken = next((other for other in CONTROLLERS if short_name(other) == short_name(name)), "")
+    if taken and CONTROLLERS[taken] not in _REPLACEABLE:
+        remedy = f'call unregister_controller("{taken}") first'
+        raise ValueError(f'controller "{name}": {taken} is already registered; {remedy}')
     if kind is not None and kind not in BY_TYPE:
         remedy = "call kcm_lite.api.scheme.register first"
         raise ValueError(f'controller "{name}": {kind.__name__} is not registered; {remedy}')
+    if taken:
+        unregister_controller(taken)
     REGISTERED[name] = Controller(name, agent or name, kind, queue, tuple(flags))
     CONTROLLERS[name] = build
 

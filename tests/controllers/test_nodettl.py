@@ -1,5 +1,7 @@
 """Nodes are annotated with a cache TTL that depends on the size of the cluster."""
 
+import subprocess
+import sys
 from contextlib import closing
 
 import pytest
@@ -51,3 +53,14 @@ def test_a_lost_annotation_is_restored(value):
         cluster.server.patch(Node, "", "node-1", patch, field_manager="kubectl")
         assert ttls(cluster) == ["0"]
         assert len(list(cluster.trace.of(ApiWrite, agent="ttl-controller"))) == 1
+
+
+def test_a_program_with_its_own_ttl_controller_replaces_the_built_in_one():
+    code = """if True:
+        from kcm_lite.controllers.context import CONTROLLERS, register_controller
+        register_controller("ttl-controller", print)
+        assert CONTROLLERS["ttl-controller"] is print
+        register_controller("ttl-controller", len)
+    """
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
+    assert "line 5" in done.stderr and "ttl-controller is already registered" in done.stderr

@@ -56,8 +56,15 @@ def informers(context: ManagerContext) -> list[Any]:
     return list(context.controllers.informers.informers.values())
 
 
-IDLE = {"root-ca-certificate-publisher-controller", "serviceaccount-token-controller"}
-"""Those that have nothing to do in a simulated cluster."""
+IDLE = {
+    "certificatesigningrequest-signing-controller",
+    "node-ipam-controller",
+    "root-ca-certificate-publisher-controller",
+    "serviceaccount-token-controller",
+}
+"""The controllers that do not start without their flags."""
+
+ALL = "--controllers=*,bootstrapsigner,tokencleaner"
 
 
 # ---- the context
@@ -100,7 +107,7 @@ def test_a_build_error_starts_nothing_whichever_it_is(
 
     monkeypatch.setitem(controllers_context.CONTROLLERS, broken, refuse)
     bare_cluster.apply(replica_set(2))
-    context, checks = managed(), list[str]()
+    context, checks = managed(ALL), list[str]()
     with pytest.raises(InvalidOptions, match="no luck"):
         bare_cluster.clock.run(run(context, add_health_check=checks.append))
     bare_cluster.run_for(10)
@@ -111,7 +118,7 @@ def test_a_build_error_starts_nothing_whichever_it_is(
 
 def test_health_checks_are_those_of_what_was_built(managed: Managed) -> None:
     checks: list[str] = []
-    built = build_controllers(managed("--controllers=*,-job"), add_health_check=checks.append)
+    built = build_controllers(managed(f"{ALL},-job"), add_health_check=checks.append)
     assert checks == list(built) and "job-controller" not in checks
     assert set(checks) == CONTROLLERS.keys() - IDLE - {"job-controller"}
     assert checks == [name for name in new_controller_descriptors() if name in built]
@@ -128,7 +135,7 @@ def test_health_checks_come_after_the_last_build(
             return build(context)
 
         monkeypatch.setitem(controllers_context.CONTROLLERS, name, noted)
-    build_controllers(managed(), add_health_check=lambda name: events.append(f"check {name}"))
+    build_controllers(managed(ALL), add_health_check=lambda name: events.append(f"check {name}"))
     kinds = [event.split()[0] for event in events]
     assert kinds == ["build"] * len(CONTROLLERS) + ["check"] * len(CONTROLLERS.keys() - IDLE)
 
@@ -146,7 +153,7 @@ def test_informers_start_when_all_have_been_built_and_before_any_controller_runs
     bare_cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     events: list[str] = []
-    context = managed()
+    context = managed(ALL)
 
     def spy(name: str, build: Any) -> Any:
         def built(given: ControllerContext) -> Any:

@@ -21,13 +21,14 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: bus
 
 
 def test_controllers_are_chosen_as_the_manager_does() -> None:
-    assert controllers_of("*") == list(CONTROLLERS)
+    assert controllers_of("*,bootstrapsigner,tokencleaner") == list(CONTROLLERS)
+    off = {"bootstrap-signer-controller", "token-cleaner-controller"}
     assert controllers_of("-*") == []
     assert controllers_of("job, replicaset-controller") == [
         "job-controller",
         "replicaset-controller",
     ]
-    assert {*CONTROLLERS} - {*controllers_of("*,-deployment")} == {"deployment-controller"}
+    assert {*CONTROLLERS} - {*controllers_of("*,-deployment")} == {"deployment-controller", *off}
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ See: kubernetes ``pkg/apis/core/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from kcm_lite.api.core import (
     ConfigMap,
@@ -34,6 +34,7 @@ from kcm_lite.api.validation.content import (
 from kcm_lite.api.validation.field import (
     Causes,
     duplicate,
+    each,
     forbidden,
     invalid,
     not_supported,
@@ -60,6 +61,7 @@ from kcm_lite.api.validation.resources import (
     validate_quota_resource_name,
     validate_resource_name,
 )
+from kcm_lite.api.validation.service import validate_network
 
 Amounts = Mapping[str, str | int | float]
 
@@ -94,13 +96,33 @@ def check_replication_controller(rc: ReplicationController) -> Causes:
 
 def check_node(node: Node) -> Causes:
     """Check the spec and the status of a new node."""
-    return _validate_taints(node.spec.taints) + _validate_node_resources(node)
+    causes = _validate_taints(node.spec.taints) + _validate_node_resources(node)
+    return causes + _validate_pod_cidrs(_pod_cidrs(node))
+
+
+def _pod_cidrs(node: Node) -> Sequence[str]:
+    """Return a node's pod address ranges. If the two fields disagree, ``podCIDR`` counts."""
+    first, every = node.spec.extra.get("podCIDR"), node.spec.extra.get("podCIDRs") or ()
+    return (first,) if first and first not in every[:1] else tuple(every)
+
+
+def _validate_pod_cidrs(cidrs: Sequence[str]) -> Causes:
+    causes = each(cidrs, validate_network, "spec.podCIDRs")
+    if len(cidrs) > len({":" in cidr for cidr in cidrs}):
+        detail = "may specify no more than one CIDR for each IP family"
+        causes.append(invalid("spec.podCIDRs", cidrs, detail))
+    return causes
 
 
 def validate_node_update(new: Node, old: Node) -> Causes:
     """Check an update of a node or of its status."""
     causes = validate_meta_update(new.metadata, old.metadata)
     causes += _validate_node_resources(new)
+    if new.spec is not old.spec and (cidrs := _pod_cidrs(new)) != (before := _pod_cidrs(old)):
+        causes += _validate_pod_cidrs(cidrs)
+        if before:
+            detail = 'node updates may not change podCIDR except from "" to valid'
+            causes.append(forbidden("spec.podCIDRs", detail))
     provider = old.spec.extra.get("providerID")
     if provider and new.spec.extra.get("providerID") != provider:
         detail = 'node updates may not change providerID except from "" to valid'

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.validation.core import _pod_cidrs
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
@@ -35,16 +35,10 @@ class RangeAllocator:
     held: dict[str, list[Network]] = field(default_factory=dict)
 
 
-def pod_cidrs(node: Node) -> Sequence[str]:
-    """Return the ranges that are assigned to a node."""
-    spec = node.spec.extra
-    return spec.get("podCIDRs") or [cidr for cidr in [spec.get("podCIDR")] if cidr]
-
-
 def observe(ra: RangeAllocator, node: Node) -> None:
     """Mark a node's ranges as used, whoever assigned them."""
     networks: list[Network] = []
-    for text in pod_cidrs(node):
+    for text in _pod_cidrs(node):
         with suppress(ValueError):  # the node's sync reports it
             networks.append(parse_cidr(text))
     if networks and networks != ra.held.get(node.metadata.uid):
@@ -72,7 +66,7 @@ async def sync_node(ra: RangeAllocator, name: str) -> None:
     node = ra.nodes.indexer.get(name)
     if node is None or node.metadata.deletion_timestamp:
         return
-    if pod_cidrs(node):
+    if _pod_cidrs(node):
         _check_existing(ra, node)
         return
     uid = node.metadata.uid
@@ -99,7 +93,7 @@ async def sync_node(ra: RangeAllocator, name: str) -> None:
 
 def _check_existing(ra: RangeAllocator, node: Node) -> None:
     name = node.metadata.name
-    for i, network in enumerate(map(parse_cidr, pod_cidrs(node))):
+    for i, network in enumerate(map(parse_cidr, _pod_cidrs(node))):
         if i >= len(ra.sets):
             problem = f"node:{name} has an allocated cidr: {network} at index:{i}"
             raise ValueError(f"{problem} that does not exist in cluster cidrs configuration")
