@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from kcm_lite.client._log import WRITES, logger
+from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import NOT_BUILT, ManagerContext, build_controllers
 
@@ -52,8 +53,10 @@ def effective_flags(context: ManagerContext) -> frozenset[str]:
         InvalidOptions: A controller cannot be built.
     """
     settings = _RecordedSettings(context.controllers.settings)
-    build_controllers(replace(context, controllers=replace(context.controllers, settings=settings)))
-    return MANAGER_FLAGS | settings.read
+    recording = replace(context, controllers=replace(context.controllers, settings=settings))
+    built = [REGISTERED[name] for name in build_controllers(recording) if name in REGISTERED]
+    # A controller may read the flags that it has registered only once it is running.
+    return MANAGER_FLAGS.union(settings.read, *(controller.flags for controller in built))
 
 
 def log_omissions(context: ManagerContext, effective: frozenset[str]) -> None:
