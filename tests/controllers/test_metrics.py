@@ -42,18 +42,18 @@ def test_names_types_and_labels_are_upstreams(
 
 def test_every_queue_counts_under_its_name(idle: Lab) -> None:
     text = idle.registry.expose()
-    queues = (
-        *("cronjob", "daemonset", "daemonset-node-updates", "deployment", "disruption"),
-        *("endpoint", "endpoint_slice", "endpoint_slice_mirroring"),
-        "garbage_collector_attempt_to_delete",
-        *("garbage_collector_attempt_to_orphan", "horizontalpodautoscaler", "job"),
-        *("job_orphan_pod", "namespace", "node_lifecycle_controller"),
-        *("node_lifecycle_controller_pods", "noexec_taint_node", "noexec_taint_pod"),
-        *("pvcprotection", "replicaset", "replicationmanager", "resourcequota_primary"),
-        *("serviceaccount", "stale_pod_disruption", "statefulset", "ttl_jobs_to_delete"),
-    )
+    queues = """
+        ClusterRoleAggregator attachdetach bootstrap_signer_queue certificate claims cronjob
+        csrcleaner daemonset daemonset-node-updates deployment disruption endpoint endpoint_slice
+        endpoint_slice_mirroring ephemeral_volume garbage_collector_attempt_to_delete
+        garbage_collector_attempt_to_orphan horizontalpodautoscaler job job_orphan_pod namespace
+        node_lifecycle_controller node_lifecycle_controller_pods noexec_taint_node noexec_taint_pod
+        pvcprotection pvprotection replicaset replicationmanager resourcequota_primary
+        serviceaccount stale_pod_disruption statefulset token_cleaner ttl_jobs_to_delete
+        ttlcontroller volume_expand volumes
+    """
     depths = [line for line in text.splitlines() if line.startswith("workqueue_depth")]
-    assert depths == [f'workqueue_depth{{name="{queue}"}} 0' for queue in queues]
+    assert depths == [f'workqueue_depth{{name="{queue}"}} 0' for queue in queues.split()]
 
 
 def bounds(lab: Lab, name: str) -> list[str]:
