@@ -10,7 +10,6 @@ from __future__ import annotations
 from kcm_lite.api.core import Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import WatchEvent
-from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.apiserver.admission import quota_status
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
@@ -40,12 +39,13 @@ class QuotaLoop:
         self.server, self.clock, self.delay = server, clock, delay
         self._quotas: dict[str, ResourceQuota] = {}  # by namespace/name
         self._due: dict[str, None] = {}
-        self._watched: set[type[Object]] = set()
-        self._watch_kinds()
+        self._watched = set[type[Object]]()
+        server.kinds.tell(self)
+        self.set()
 
-    def _watch_kinds(self) -> None:
-        """Watch every kind that a quota may count and that is not watched yet."""
-        for resource in RESOURCES:
+    def set(self) -> None:
+        """Watch every kind that a quota may count. The server calls this for each new kind."""
+        for resource in self.server.kinds:
             if resource.type not in self._watched:
                 self._watched.add(resource.type)
                 if resource.type is ResourceQuota:
@@ -61,7 +61,6 @@ class QuotaLoop:
             self._quotas.pop(key, None)
             return
         self._quotas[key] = quota
-        self._watch_kinds()  # admitting an object of a newly registered kind updates the quota
         if quota.spec.hard != quota.status.hard:
             self._plan(key)
 
