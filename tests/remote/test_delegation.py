@@ -17,9 +17,8 @@ from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.manager.endpoints import Endpoints, handle_get
 from kcm_lite.manager.options import new_options
 from kcm_lite.testing.served import served
-from tests.remote.test_manager import manager
-from tests.remote.test_standby import read_until
 from tests.support.manifests import manifest
+from tests.support.remote import manager, read_until
 
 PEM = serialization.Encoding.PEM
 RBAC = "rbac.authorization.k8s.io"

@@ -4,43 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import json
-import sys
 from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kcm_lite.api.yaml import dump
 from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.remote import credentials
 from kcm_lite.remote.credentials import Credentials, NoCredentials
-
-V1 = "client.authentication.k8s.io/v1"
-
-
-def config(
-    folder: Path,
-    user: dict[str, Any] | None = None,
-    cluster: dict[str, Any] | None = None,
-    **more: Any,
-) -> Path:
-    raw = {
-        "kind": "Config",
-        "current-context": "here",
-        "contexts": [
-            {"name": "here", "context": {"cluster": "one", "user": "me"}},
-            {"name": "there", "context": {"cluster": "two", "user": "me"}},
-        ],
-        "clusters": [
-            {"name": "one", "cluster": {"server": "https://one:6443/", **(cluster or {})}},
-            {"name": "two", "cluster": {"server": "https://two:6443"}},
-        ],
-        "users": [{"name": "me", "user": user or {}}],
-    }
-    path = folder / "config"
-    path.write_text(dump({**raw, **more}))
-    return path
+from tests.support.remote import V1, config, plugin
 
 
 def test_the_current_context_counts_unless_another_is_named(tmp_path: Path) -> None:
@@ -142,12 +115,6 @@ def test_a_token_file_is_read_again_when_it_is_old_or_was_refused(
     token.unlink()
     with pytest.raises(NoCredentials, match="token: No such file"):
         asyncio.run(Credentials(owner.access).get())
-
-
-def plugin(folder: Path, program: str, **more: Any) -> Credentials:
-    (folder / "plugin.py").write_text(program)
-    entry = {"command": sys.executable, "args": [str(folder / "plugin.py")], "apiVersion": V1}
-    return Credentials(read_access(config(folder, {"exec": entry | more})))
 
 
 def test_a_plugin_is_told_the_cluster_and_asked_again_when_its_answer_is_old(

@@ -16,8 +16,8 @@ from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-from tests.remote.test_kubeconfig import V1, config, plugin
 from tests.support.programs import require
+from tests.support.remote import V1, config, plugin
 from tests.support.tools import ROOT
 
 CHAIN, KEY = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
@@ -157,7 +157,7 @@ sys.exit(f"{spec['interactive']} {sys.stdin.readline()}".strip() + "!")
     keyboard, terminal = os.openpty()
     os.write(keyboard, b"1234\n")
     code = (
-        "import asyncio, pathlib; from tests.remote.test_kubeconfig import plugin; "
+        "import asyncio, pathlib; from tests.support.remote import plugin; "
         f"asyncio.run(plugin(pathlib.Path({str(tmp_path)!r}), {program!r}, "
         f"interactiveMode={mode!r}).get())"
     )

@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
-import sys
 import time
-from asyncio.subprocess import PIPE, Process
 from base64 import b64decode, urlsafe_b64decode
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, cast
 
@@ -37,6 +33,7 @@ from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.sim.input.manifests import read_documents
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.testing.served import served
+from tests.support.remote import manager
 
 ROOT = Path(__file__).parents[2]
 
@@ -69,25 +66,6 @@ class Proxy:
         for writer in open_now:
             writer.transport.abort()
         return len(open_now) // 2
-
-
-@asynccontextmanager
-async def manager(kubeconfig: Path, *flags: str) -> AsyncIterator[Process]:
-    """Run a manager in a process of its own."""
-    words = ["controller-manager", f"--kubeconfig={kubeconfig}", "--secure-port=0", *flags]
-    process = await asyncio.create_subprocess_exec(
-        sys.executable,
-        *("-m", "kcm_lite", *words),
-        stdout=PIPE,
-        stderr=PIPE,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
-    )
-    try:
-        yield process
-    finally:
-        if process.returncode is None:
-            process.kill()
-            await process.wait()
 
 
 async def until(what: str, test: Callable[[], Any]) -> None:

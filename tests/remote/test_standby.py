@@ -12,7 +12,7 @@ from kcm_lite.clock import VirtualClock
 from kcm_lite.manager.options import new_options
 from kcm_lite.remote._standby import find_conflict, own_identity
 from kcm_lite.testing.served import served
-from tests.remote.test_manager import manager
+from tests.support.remote import manager, read_until
 
 SHORT_LEASE = (
     "--controllers=deployment",
@@ -62,13 +62,6 @@ def test_only_a_lease_that_is_being_renewed_is_refused(identity, stops, skew, el
     conflict = holder.clock.run(find_conflict(holder, election, holder.spec(), lambda line: None))
     assert ("is renewing it: stop that manager first" in conflict) == refused
     assert holder.clock.time() < 20
-
-
-async def read_until(process, text):
-    async with asyncio.timeout(120):
-        while text not in (line := (await process.stdout.readline()).decode()):
-            assert line, (await process.stderr.read()).decode()
-    return line
 
 
 def test_a_second_replica_waits_and_takes_over():
