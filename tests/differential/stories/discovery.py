@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime
 
+from tests.differential.adapter import api_service, metrics_adapter
 from tests.differential.cluster import conditions, names, status_is
 from tests.differential.story import story
 from tests.support.dependents import ingress, owned, with_meta
@@ -232,6 +233,7 @@ def autoscaler_reads_the_metrics_api(cluster):
         cluster.create(with_meta(sample, labels=running["metadata"]["labels"]))
         scaled = cluster.wait_for("Deployment", "web", lambda d: d["spec"]["replicas"] > 1)
     finally:
+        cluster.delete("HorizontalPodAutoscaler", "web")
         cluster.delete("CustomResourceDefinition", name)
         cluster.wait_gone("CustomResourceDefinition", name)
     return absent, scaled["spec"]["replicas"]
@@ -240,18 +242,10 @@ def autoscaler_reads_the_metrics_api(cluster):
 @story("namespace-controller", "garbage-collector-controller", exclusive=True)
 def unavailable_api_service_holds_a_namespace(cluster):
     """While an aggregated API is down, garbage is collected but no namespace is finalized."""
-    name, service = f"{cluster.namespace}-x", "v1beta1.custom.metrics.k8s.io"
+    name = f"{cluster.namespace}-x"
     cluster.add_namespace(name)
     cluster.create(with_meta(secret(), namespace=name))
-    spec = {
-        "group": "custom.metrics.k8s.io",
-        "version": "v1beta1",
-        "service": {"namespace": cluster.namespace, "name": "absent"},
-        "groupPriorityMinimum": 100,
-        "versionPriority": 100,
-    }
-    cluster.create(manifest("apiregistration.k8s.io/v1", "APIService", service, spec=spec))
-    try:
+    with api_service(cluster, "custom.metrics.k8s.io/v1beta1", "absent") as service:
         cluster.wait_for("APIService", service, lambda s: "False" in conditions(s)["Available"])
         cluster.delete("Namespace", name)
         waiting = cluster.wait_for("Namespace", name, messages)
@@ -261,7 +255,64 @@ def unavailable_api_service_holds_a_namespace(cluster):
         cluster.delete("ConfigMap", "owner", propagationPolicy="Foreground")
         cluster.wait_gone("ConfigMap", "owner")
         cluster.wait_gone("Secret", "a")
-    finally:
-        cluster.delete("APIService", service)
     cluster.wait_gone("Namespace", name, timeout=DISCOVERY)
     return conditions(waiting), messages(waiting), left
+
+
+@story("horizontal-pod-autoscaler-controller", exclusive=True)
+def autoscaler_reads_custom_and_external_metrics(cluster):
+    """An HPA reads pod, object and external metrics from an aggregated API server."""
+    cluster.create(deployment(1))
+    cluster.wait_for("Deployment", "web", status_is(readyReplicas=1))
+    [name] = names(cluster.list("Pod"))
+    metric = {"name": "rps", "selector": {"matchLabels": {"verb": "GET"}}}
+    average = {"metric": metric, "target": {"type": "AverageValue", "averageValue": "5"}}
+    described = [
+        {"apiVersion": NETWORKING, "kind": "Ingress", "name": "a"},
+        {"apiVersion": "v1", "kind": "Namespace", "name": "other"},
+    ]
+    metrics = [
+        {"type": "Pods", "pods": average},
+        {"type": "External", "external": average},
+        *({"type": "Object", "object": average | {"describedObject": d}} for d in described),
+    ]
+    with metrics_adapter(cluster, "4800m", name) as requests:
+        cluster.create(autoscaler(metrics=metrics))
+        status = cluster.wait_for(
+            "HorizontalPodAutoscaler",
+            "web",
+            lambda hpa: all(hpa["status"]["currentMetrics"][i]["type"] for i in range(4)),
+            timeout=DISCOVERY,
+        )["status"]
+        cluster.delete("HorizontalPodAutoscaler", "web")
+    return sorted(requests), status["currentMetrics"], status["desiredReplicas"]
+
+
+@story("garbage-collector-controller", "resourcequota-controller", exclusive=True)
+def a_kind_that_cannot_be_listed_blocks_no_other(cluster):
+    """Garbage is collected and quotas are counted although a conversion webhook is down."""
+    kind, definition = define_widget(cluster), f"widgets.{cluster.namespace}.example.com"
+    cluster.create(widget(cluster.namespace))
+    [v1] = cluster.get("CustomResourceDefinition", definition)["spec"]["versions"]
+    webhook = {
+        "conversionReviewVersions": ["v1"],
+        "clientConfig": {"service": {"namespace": cluster.namespace, "name": "absent"}},
+    }
+    spec = {
+        "versions": [v1, v1 | {"name": "v2", "storage": False}],
+        "conversion": {"strategy": "Webhook", "webhook": webhook},
+    }
+    cluster.patch("CustomResourceDefinition", definition, {"spec": spec})
+    try:
+        path = cluster.path(kind.replace("/v1/", "/v2/"))
+        cluster.wait(lambda: cluster.request("GET", path).status >= 429, "the list to fail")
+        cluster.managers.restart()
+        cluster.create(owned(secret(), cluster.create(config_map("owner"))))
+        cluster.create(manifest("v1", "ResourceQuota", "q", spec={"hard": {"secrets": "2"}}))
+        cluster.delete("ConfigMap", "owner")
+        cluster.wait_gone("Secret", "a", timeout=DISCOVERY)
+        used = status_is(used={"secrets": "0"})
+        return cluster.wait_for("ResourceQuota", "q", used, timeout=DISCOVERY)["status"]
+    finally:
+        repaired = {"conversion": {"strategy": "None", "webhook": None}}
+        cluster.patch("CustomResourceDefinition", definition, {"spec": repaired})
