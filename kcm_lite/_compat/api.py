@@ -10,8 +10,9 @@ import msgspec
 from kcm_lite.api._catalog import BUILT_IN, REMOVED_IN, APIResource
 from kcm_lite.api._conversion import from_storage_version, to_storage_version
 from kcm_lite.api._fields import ReleaseRange, field_types
+from kcm_lite.api._quota import LEGACY_COUNTS
 from kcm_lite.api.meta import Object
-from kcm_lite.api.scheme import Resource, Rules, Strategy, resource_of
+from kcm_lite.api.scheme import RESOURCES, Resource, Rules, Strategy, resource_of
 from kcm_lite.api.serial import _PARTIAL_TYPES
 from kcm_lite.api.strategy import _complete
 
@@ -114,3 +115,9 @@ CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
 def strategy(kind: type[Object], *, generation: bool = False, **hooks: Any) -> Strategy[Any]:
     """Build a kind's strategy from the hooks of `Rules`."""
     return _complete(Rules(**hooks), resource_of(kind), generation)
+
+
+def countable() -> set[str]:
+    """Return the resource names that limit the object counts of Secrets and registered kinds."""
+    counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
+    return {"pods", "count/secrets", *LEGACY_COUNTS} | counts

@@ -35,7 +35,7 @@ from kcm_lite.api.scheduling.resources import (
     pod_requests,
     read,
 )
-from kcm_lite.api.scheme import BY_TYPE, RESOURCES, resource_of
+from kcm_lite.api.scheme import BY_TYPE, resource_of
 from kcm_lite.api.services import Service
 
 # ---- resource names
@@ -77,12 +77,6 @@ KIND_OF: dict[str, type[Object]] = {
     LOAD_BALANCERS: Service,
     STORAGE: PersistentVolumeClaim,
 }
-
-
-def count_names() -> set[str]:
-    """Return the resource names that limit the object counts of Secrets and registered kinds."""
-    counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
-    return {"pods", "count/secrets", *LEGACY_COUNTS} | counts
 
 
 def resource_matcher(kind: type[Object]) -> Callable[[str], bool]:

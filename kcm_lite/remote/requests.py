@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any, NamedTuple
+from urllib.parse import quote
 
 import msgspec
 
@@ -43,6 +44,7 @@ def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource
     root = f"/apis/{resource.api_version}" if resource.group else f"/api/{resource.api_version}"
     if namespace and resource.namespaced:
         root += f"/namespaces/{namespace}"
+    name = quote(name, safe=":@")  # the name of a Role can contain "?" or "#"
     return "/".join(part for part in (root, resource.plural, name, subresource) if part)
 
 

@@ -27,6 +27,7 @@ import kcm_lite
 from kcm_lite.api._kinds import NotServed, PartialObject
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import Expired, InternalError, NotFound, Unauthorized
+from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
@@ -144,7 +145,7 @@ class HttpTransport:
                 return await self._list(request)
             raw = await self.ask(call_of(request), request.agent)
         except NotFound as error:
-            if issubclass(request.type, PartialObject) and f'"{request.name}"' not in error.message:
+            if issubclass(request.type, PartialObject) and quote(request.name) not in error.message:
                 resource = resource_of(request.type)
                 text = f"the server does not serve {resource.plural} in {resource.api_version}"
                 raise NotServed(f"{text}: {error}") from error

@@ -71,7 +71,7 @@ def test_a_kind_that_cannot_be_listed_delays_collection_by_30_seconds(caplog):
 
 
 @pytest.mark.parametrize("policy", ["Orphan", "Foreground"])
-@pytest.mark.parametrize("problem", ["never listed", PARTIAL, TOTAL], ids=str)
+@pytest.mark.parametrize("problem", ["never listed", "stale cache", PARTIAL, TOTAL], ids=str)
 def test_an_owner_keeps_its_finalizer_while_dependents_may_be_unknown(policy, problem):
     cluster = Cluster()
     owner = create(cluster, config_map("owner"))

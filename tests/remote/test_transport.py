@@ -343,3 +343,14 @@ def test_an_agent_with_an_account_gets_a_token_of_its_own_once() -> None:
         ("b", "Bearer its-own"),
         ("c", "Bearer manager"),
     ]
+
+
+def test_a_name_cannot_change_the_path_or_the_query() -> None:
+    async def handler(request: web.Request) -> web.Response:
+        return web.json_response(config_map(request.path.rpartition("/")[2]))
+
+    async def test(client: Client) -> None:
+        for name in ("a?b", "a#b", "system:a b"):
+            assert (await client.get(ConfigMap, "default", name)).metadata.name == name
+
+    against(handler, test)

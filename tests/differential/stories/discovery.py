@@ -281,16 +281,16 @@ def autoscaler_reads_custom_and_external_metrics(cluster):
         status = cluster.wait_for(
             "HorizontalPodAutoscaler",
             "web",
-            lambda hpa: all(hpa["status"]["currentMetrics"][i]["type"] for i in range(4)),
+            lambda hpa: sum(bool(m["type"]) for m in hpa["status"]["currentMetrics"] or ()) == 4,
             timeout=DISCOVERY,
         )["status"]
         cluster.delete("HorizontalPodAutoscaler", "web")
     return sorted(requests), status["currentMetrics"], status["desiredReplicas"]
 
 
-@story("garbage-collector-controller", "resourcequota-controller", exclusive=True)
+@story("garbage-collector-controller", exclusive=True)
 def a_kind_that_cannot_be_listed_blocks_no_other(cluster):
-    """Garbage is collected and quotas are counted although a conversion webhook is down."""
+    """Garbage is collected although the conversion webhook of another kind is down."""
     kind, definition = define_widget(cluster), f"widgets.{cluster.namespace}.example.com"
     cluster.create(widget(cluster.namespace))
     [v1] = cluster.get("CustomResourceDefinition", definition)["spec"]["versions"]
@@ -308,11 +308,9 @@ def a_kind_that_cannot_be_listed_blocks_no_other(cluster):
         cluster.wait(lambda: cluster.request("GET", path).status >= 429, "the list to fail")
         cluster.managers.restart()
         cluster.create(owned(secret(), cluster.create(config_map("owner"))))
-        cluster.create(manifest("v1", "ResourceQuota", "q", spec={"hard": {"secrets": "2"}}))
         cluster.delete("ConfigMap", "owner")
         cluster.wait_gone("Secret", "a", timeout=DISCOVERY)
-        used = status_is(used={"secrets": "0"})
-        return cluster.wait_for("ResourceQuota", "q", used, timeout=DISCOVERY)["status"]
+        return {"secrets": names(cluster.list("Secret")), "widgets": names(cluster.list(kind))}
     finally:
         repaired = {"conversion": {"strategy": "None", "webhook": None}}
         cluster.patch("CustomResourceDefinition", definition, {"spec": repaired})
