@@ -24,6 +24,8 @@ from kcm_lite.reconcile import _incremental
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults import types as faults
 from tests.notebook.support import exported_cell, read
+from tests.support.storage import volume
+from tests.support.volumes import MANUAL, database
 
 LABELS = {"app": "web"}
 ZONE = "topology.kubernetes.io/zone"
@@ -295,7 +297,18 @@ def set_the_clock_back(cluster):
     cluster.patch("pod/web-0", {"metadata": {"labels": {"tier": "web"}}})
 
 
-@pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back])
+def wait_for_volumes(cluster):
+    volumes = [volume(f"pv-{i}", storageClassName="manual") for i in range(3)]
+    cluster.apply([MANUAL, *volumes, database(8, "manual", podManagementPolicy="Parallel")])
+    cluster.run_for(20)
+    cluster.delete("pvc/data-db-6")
+    cluster.run_for(5)
+    cluster.set_image("statefulset/db", {"main": "app:2"})
+    cluster.run_for(20)
+    cluster.apply([volume(f"more-{i}", storageClassName="manual") for i in range(5)])
+
+
+@pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back, wait_for_volumes])
 def test_trackers_do_not_change_the_trace_of_a_rare_case(case):
     traces = []
     for min_tracked in 0, math.inf:

@@ -8,6 +8,7 @@ from kcm_lite.api._storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
 from kcm_lite.api._volumematching import is_accessible
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.controllers.statefulset import _tracker
 from kcm_lite.sim._analysis.assumptions import assumptions_of
 from kcm_lite.sim.nodes._scheduler import Scheduler
 from tests.support.placement import HOSTNAME, REQUIRED, ZONE, priority_class, term
@@ -291,10 +292,12 @@ def test_every_pod_can_reach_its_own_volume(seed):
 
 
 @pytest.mark.parametrize("mode", [{}, DELAYED])
-def test_a_pod_is_retried_only_for_its_own_claims(monkeypatch, mode):
+def test_the_work_per_pod_does_not_depend_on_the_pods_that_wait(monkeypatch, mode):
     attempts, pick = [], Scheduler.pick
     monkeypatch.setattr(Scheduler, "pick", lambda *args: attempts.append(1) or pick(*args))
+    visits, process = [], _tracker.process_replica
+    monkeypatch.setattr(_tracker, "process_replica", lambda *a: visits.append(1) or process(*a))
     cluster = zoned(storage_class(**mode), database(60, "fast", podManagementPolicy="Parallel"))
     cluster.run_for(120)
     assert cluster.object("sts/db").status.ready_replicas == 60
-    assert len(attempts) <= 4 * 60
+    assert len(attempts) <= 4 * 60 and len(visits) <= 20 * 60

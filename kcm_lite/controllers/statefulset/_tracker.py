@@ -1,7 +1,8 @@
 """Track which of a StatefulSet's pods need attention, so that a sync can skip the others.
 
 A pod is *settled* if it is available and `process_replica` has nothing to repair. It stays settled
-until it or one of its PVCs changes.
+until it or one of its PVCs changes. With the Parallel policy, the same holds for a pod that is
+*waiting*: it is Pending, for example until its volume is provisioned.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from kcm_lite.api.meta import object_key, replace
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX
-from kcm_lite.controllers.statefulset.claims import owners_match
+from kcm_lite.controllers.statefulset.claims import has_unexpected_controller, known, owners_match
 from kcm_lite.controllers.statefulset.identity import (
     _parse_pod_name,
     identity_matches,
@@ -39,6 +40,7 @@ from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncSt
 from kcm_lite.reconcile._incremental import (
     Projection,
     SortedGroups,
+    SortedValues,
     adoptable_pods,
     owned_pods,
     should_track,
@@ -55,6 +57,7 @@ class ReplicaTracker:
     Attributes:
         replicas: The pods in the desired range, by ordinal.
         settled: The settled replicas, by revision and ordinal.
+        waiting: The waiting replicas, by revision and ordinal.
         unsettled: The other replicas, by ordinal.
     """
 
@@ -65,6 +68,7 @@ class ReplicaTracker:
         self._claims = Feed(ssc.claims.indexer, NAMESPACE_INDEX, sts.metadata.namespace)
         self.replicas: dict[int, Pod] = {}
         self.settled = SortedGroups[Pod]()
+        self.waiting = SortedGroups[Pod]()
         self.unsettled: dict[int, Pod] = {}
         self._now = ssc.clock.now()
 
@@ -89,6 +93,8 @@ class ReplicaTracker:
         for number, pod in [*self.unsettled.items()]:
             if self._is_settled(pod, now):
                 self.settled.add(revision_of(pod), number, self.unsettled.pop(number))
+            elif self._is_waiting(pod):
+                self.waiting.add(revision_of(pod), number, self.unsettled.pop(number))
         self._orphans.update()
         return len(self.replicas) == len(self._pods.values) and not self._orphans.values
 
@@ -109,27 +115,46 @@ class ReplicaTracker:
     def _unsettle(self, number: int) -> None:
         if number in self.replicas and number not in self.unsettled:
             pod = self.unsettled[number] = self.replicas[number]
-            self.settled.remove(revision_of(pod), number)
+            group = self.waiting if pod.status.phase == "Pending" else self.settled
+            group.remove(revision_of(pod), number)
 
     def _is_settled(self, pod: Pod, now: datetime) -> bool:
+        return (
+            is_running_and_ready(pod)
+            and is_pod_available(pod, self.sts.spec.min_ready_seconds, now)
+            and self._needs_no_repair(pod)
+        )
+
+    def _is_waiting(self, pod: Pod) -> bool:
+        sts = self.sts
+        if pod.status.phase != "Pending" or is_ordered(sts):
+            return False
+        usable = sum(
+            not claim.metadata.deletion_timestamp and not has_unexpected_controller(claim, sts, pod)
+            for claim in known(self._ssc, sts, pod)
+        )
+        return usable == len(sts.spec.volume_claim_templates) and self._needs_no_repair(pod)
+
+    def _needs_no_repair(self, pod: Pod) -> bool:
         sts = self.sts
         return (
             is_pod_active(pod)
-            and is_running_and_ready(pod)
-            and is_pod_available(pod, sts.spec.min_ready_seconds, now)
             and identity_matches(sts, pod)
             and storage_matches(sts, pod)
             and owners_match(self._ssc, sts, pod)
         )
 
+    def _groups(self) -> list[SortedValues[Pod]]:
+        return [*self.settled.values(), *self.waiting.values()]
+
     def sample(self) -> list[Pod]:
-        """Return the unsettled replicas, and one settled replica of each revision."""
-        return [*self.unsettled.values(), *(pods.values[0] for pods in self.settled.values())]
+        """Return the unsettled replicas, and one settled and one waiting replica per revision."""
+        return [*self.unsettled.values(), *(pods.values[0] for pods in self._groups())]
 
     def status(self, view: SyncState) -> StatefulSetStatus:
         """Return the result of `calculate_status` for all replicas."""
         status = calculate_status(view, self.unsettled.values())
-        for pods in self.settled.values():
+        for pods in self._groups():
             each = calculate_status(view, pods.values[:1])
             status = with_counts(status, each, len(pods), COMPARED[:5])
         return status
@@ -181,6 +206,10 @@ async def manage_tracked_replicas(
     if stop or sts.spec.update_strategy.type == "OnDelete":
         return status, error
     pods_by_ordinal = {**tracker.unsettled, **new, **dict(_next_outdated(view, tracker))}
+    for waiting in tracker.waiting.values():
+        # This many unavailable pods already block an update. Only the metric counts all of them.
+        limit = max_unavailable(sts) if ssc.metrics is None else len(waiting)
+        pods_by_ordinal.update(zip(waiting.keys[-limit:], waiting.values[-limit:], strict=True))
     replicas = [pods_by_ordinal[number] for number in sorted(pods_by_ordinal)]
     return await update_replicas(ssc, _repartitioned(view, pods_by_ordinal), replicas, status)
 
