@@ -168,7 +168,7 @@ class Api:
             if time.monotonic() > deadline:
                 last = json.dumps(_without_managed_fields(value), default=repr)[:3000]
                 raise TimeoutError(f"timed out waiting for {what}; last value: {last}")
-            time.sleep(delay := min(delay * 1.5, 0.5))
+            time.sleep(delay := min(delay * 1.5, 1))
 
     def wait_for(self, kind, name, condition=bool, namespace=None, timeout=0):
         """Wait until an object exists and meets a condition, and return it."""

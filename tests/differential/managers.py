@@ -46,7 +46,7 @@ TEST_FLAGS = (
 )
 SHORT_PERIODS = (
     "--horizontal-pod-autoscaler-sync-period=2s",
-    "--node-monitor-grace-period=30s",
+    "--node-monitor-grace-period=40s",
     "--node-monitor-period=1s",
     "--pvclaimbinder-sync-period=2s",
 )

@@ -17,7 +17,7 @@ from itertools import count
 
 from tests.support.manifests import manifest
 
-HEARTBEAT_PERIOD = 4
+HEARTBEAT_PERIOD = 5
 CAPACITY = {"cpu": "1000", "memory": "4000Gi", "pods": "1000"}
 LEASES = "kube-node-lease"
 
@@ -31,7 +31,7 @@ class Kubelets:
         self.api, self.running, self.errors = api, set(), []
         self._stop = threading.Event()
         self._addresses = count(int(IPv4Address("10.244.0.1")))
-        self._workers = ThreadPoolExecutor(4)
+        self._workers = ThreadPoolExecutor(16)
         self._threads = [threading.Thread(target=f) for f in (self._watch, self._heartbeats)]
 
     def run(self):
@@ -87,10 +87,12 @@ class Kubelets:
         )
 
     def _heartbeats(self):
-        while not self._stop.wait(HEARTBEAT_PERIOD):
-            for name in self.running.copy():
+        # They have their own threads, so that a slow API server cannot make a node look dead.
+        with ThreadPoolExecutor(32) as pool:
+            while not self._stop.wait(HEARTBEAT_PERIOD):
                 patch = {"spec": {"renewTime": datetime.now(UTC).isoformat("T", "microseconds")}}
-                self._tolerantly(self.api.patch, "Lease", name, patch, "", LEASES)
+                for name in self.running.copy():
+                    pool.submit(self._tolerantly, self.api.patch, "Lease", name, patch, "", LEASES)
 
     def _watch(self):
         for pod in self.api.watch("Pod", self._stop):

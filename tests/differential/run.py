@@ -85,5 +85,6 @@ def failure(story, upstream, ours):
         return ""
     diff = difflib.unified_diff(wanted.split("\n"), got.split("\n"), UPSTREAM, OURS, lineterm="")
     lines = ours.log.splitlines()
-    log = [line for line in lines if story.namespace in line] or lines
-    return "\n".join([actual.error or "\n".join(diff), "From kcm-lite's log:", *log[-15:]])
+    log = [line for line in lines if story.namespace in line][-15:] or lines[-3:]
+    log = [line[:400] for line in log]
+    return "\n".join([actual.error or "\n".join(diff), "From kcm-lite's log:", *log])

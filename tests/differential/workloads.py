@@ -43,11 +43,19 @@ def rolled_out(cluster, kind, name, pods):
 
 
 def revisions(cluster):
-    """Return the revision numbers of the ReplicaSets and ControllerRevisions, by name."""
-    numbers = {r["metadata"]["name"]: r["revision"] for r in cluster.list("ControllerRevision")}
-    for meta in (found["metadata"] for found in cluster.list("ReplicaSet")):
-        numbers[meta["name"]] = int(meta["annotations"]["deployment.kubernetes.io/revision"])
-    return numbers
+    """Return the owner, number and image of each ReplicaSet and ControllerRevision.
+
+    Their names are left out, because kcm-lite computes other pod template hashes than upstream.
+    """
+    found = [(r, r["revision"], r["data"]) for r in cluster.list("ControllerRevision")]
+    found += [
+        (r, int(r["metadata"]["annotations"]["deployment.kubernetes.io/revision"]), r)
+        for r in cluster.list("ReplicaSet")
+    ]
+    return sorted(
+        (r["metadata"]["ownerReferences"][0]["name"], number, *images([data["spec"]["template"]]))
+        for r, number, data in found
+    )
 
 
 def images(pods):

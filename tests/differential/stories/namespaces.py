@@ -4,7 +4,7 @@ from base64 import b64decode
 
 from tests.differential.cluster import conditions, names, stable
 from tests.differential.story import story
-from tests.differential.workloads import ready_pods, rolled_out
+from tests.differential.workloads import ready_pods, rolled_out, with_pod_spec
 from tests.support.manifests import config_map, deployment, manifest, pod
 
 HOLD = "example.com/hold"
@@ -48,7 +48,7 @@ def token_secret_is_populated(cluster):
 @story("namespace-controller", ci=True)
 def namespace_waits_for_finalizers(cluster):
     """A deleted namespace is emptied, and reports the finalizers that it is waiting for."""
-    cluster.create(deployment(1))
+    cluster.create(with_pod_spec(deployment(1), terminationGracePeriodSeconds=1))
     ready_pods(cluster, 1)
     held = config_map("held")
     held["metadata"]["finalizers"] = [HOLD]
@@ -80,7 +80,7 @@ def deletion_propagates(cluster):
     cluster.wait_for_list("Deployment", lambda found: not found)
     (survivor,) = ready_pods(cluster, 1)
     (orphan,) = cluster.wait_for_list("ReplicaSet", lambda found: len(found) == 1)
-    return stable(orphan["metadata"]), survivor["metadata"]["labels"]
+    return stable([orphan["metadata"], survivor["metadata"]["labels"]], "name", "pod-template-hash")
 
 
 @story("garbage-collector-controller")

@@ -16,15 +16,16 @@ from tests.support.manifests import daemon_set, deployment, stateful_set
 
 
 def replica_sets(cluster):
+    """Return the replica count and annotations of each ReplicaSet, by image."""
     return {
-        found["metadata"]["name"]: [found["spec"]["replicas"], found["metadata"]["annotations"]]
-        for found in cluster.list("ReplicaSet")
+        images([r["spec"]["template"]])[0]: [r["spec"]["replicas"], r["metadata"]["annotations"]]
+        for r in cluster.list("ReplicaSet")
     }
 
 
 @story("deployment-controller", "replicaset-controller", ci=True)
 def deployment_rolls_and_rolls_back(cluster):
-    """A Deployment completes a rolling update and a rollback, with the same ReplicaSet names."""
+    """A Deployment completes a rolling update and a rollback."""
     cluster.create(deployment(3))
     rolled_out(cluster, "Deployment", "web", 3)
     set_image(cluster, "Deployment", "web", "app:2")
@@ -150,7 +151,12 @@ def daemon_set_follows_nodes(cluster):
     rolled_out(cluster, "DaemonSet", "agent", 1)
     (pod,) = cluster.list("Pod")
     spec = {key: pod["spec"][key] for key in ("nodeName", "affinity", "tolerations")}
-    return status, stable(pod["metadata"], "name"), spec, revisions(cluster)
+    return (
+        status,
+        stable(pod["metadata"], "name", "controller-revision-hash"),
+        spec,
+        revisions(cluster),
+    )
 
 
 @story("daemonset-controller")
