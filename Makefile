@@ -3,6 +3,8 @@
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
 # make test      run the unit tests on all cores
+# make differential
+#                compare kcm-lite with kube-controller-manager on real control planes
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks, and set which cells JupyterLab collapses
 # make clean     remove what was built; make clean-all removes the environment too
@@ -21,7 +23,7 @@ endif
 # Jupyter does not start as root unless it is told to.
 AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 
-.PHONY: book serve lab test lint export clean clean-all
+.PHONY: book serve lab test differential lint export clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -39,6 +41,9 @@ lab: $(VENV)/dev-ready
 # The tests of a file share fixtures such as servers, so each file stays in one process.
 test: $(VENV)/dev-ready
 	$(BIN)/pytest -q -m "not book" -n logical --dist loadfile
+
+differential: $(VENV)/dev-ready
+	$(BIN)/python -m tests.differential
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check

@@ -16,7 +16,6 @@ import os
 import re
 import tempfile
 import time
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from string import Template
@@ -122,10 +121,10 @@ def measure(implementation: str, folder: Path, options: argparse.Namespace) -> d
             "elapsed time (s)": time.monotonic() - start,
         }
         requests = running.requests()
-        created = Counter(
+        created = [
             event["objectRef"]["resource"] for event in requests if event["verb"] == "create"
-        )
-        return result | {"requests": len(requests), "pods created": created["pods"]}
+        ]
+        return result | {"requests": len(requests), "pods created": created.count("pods")}
 
 
 def main() -> None:
@@ -139,10 +138,9 @@ def main() -> None:
             lambda name: measure(name, Path(scratch), options), (UPSTREAM, OURS)
         )
     print(f"{'':20}{UPSTREAM:>10}{OURS:>10}{'ratio':>8}")
-    for name, theirs in upstream.items():
-        print(
-            f"{name:20}{round(theirs, 1):>10,}{round(ours[name], 1):>10,}{ours[name] / theirs:>8.2f}"
-        )
+    for name in upstream:
+        values = "".join(f"{round(side[name], 1):>10,}" for side in (upstream, ours))
+        print(f"{name:20}{values}{ours[name] / upstream[name]:>8.2f}")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 
 from tests.differential.managers import OURS, UPSTREAM
+from tests.differential.report import write_report
 from tests.differential.run import failure, run_both, run_under
 from tests.differential.story import all_stories
 
@@ -18,7 +19,10 @@ def parse_arguments():
     add("--only", choices=(UPSTREAM, OURS), help="run one manager, and print the outcomes")
     add("--logs", type=Path, metavar="DIR", help="keep the logs in a new subdirectory of DIR")
     add("--timeout", type=float, default=120, help="seconds to wait for a condition (default: 120)")
+    add("--report", type=Path, metavar="FILE", help="write the results for the Fidelity page")
     options = parser.parse_args()
+    if options.report and (options.names or options.only):
+        parser.error("--report needs all stories and both managers")
     stories = all_stories()
     known = {name for story in stories for name in (story.name, story.module)}
     if unknown := set(options.names) - known:
@@ -58,7 +62,10 @@ def main():
             print(f"The logs are in {folder}")
         if options.only:
             return show(stories, run_under(options.only, stories, folder, options.timeout))
-        return compare(stories, *run_both(stories, folder, options.timeout))
+        runs = run_both(stories, folder, options.timeout)
+    if options.report:
+        write_report(options.report, stories, *runs)
+    return compare(stories, *runs)
 
 
 if __name__ == "__main__":

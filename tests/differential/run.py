@@ -22,12 +22,19 @@ class Result(NamedTuple):
 
 
 class Run(NamedTuple):
-    """What happened under one implementation. ``problems`` belong to no single story."""
+    """What happened under one implementation."""
 
     results: dict[str, Result]
-    problems: list[str]
+    denied: list[str]
+    kubelet_errors: list[str]
     log: str
     version: str
+
+    @property
+    def problems(self):
+        """The failures that belong to no single story."""
+        denied = [f"denied: {request}" for request in self.denied]
+        return denied + [f"kubelet: {error}" for error in self.kubelet_errors]
 
 
 def run_under(implementation, stories, folder, timeout):
@@ -44,10 +51,9 @@ def run_under(implementation, stories, folder, timeout):
                 if running.managers.processes != [process]:
                     process = running.managers.restart()
                 results[story.name] = _play(story, running)
-            problems = [f"denied: {request}" for request in running.denied()]
-            problems += [f"kubelet: {error}" for error in running.kubelets.errors]
             version = running.api.call("GET", "/version")["gitVersion"]
-            return Run(results, problems, running.managers.log.read_text(), version)
+            log = running.managers.log.read_text()
+            return Run(results, running.denied(), running.kubelets.errors, log, version)
     except (AssertionError, TimeoutError) as error:
         log = (folder / "controller-manager.log").read_text()
         raise RuntimeError(f"{implementation}: {error}\n{log[-4000:]}") from error
