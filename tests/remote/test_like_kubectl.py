@@ -73,7 +73,7 @@ class Echo(BaseHTTPRequestHandler):
     def do_GET(self):
         headers = [(name.lower(), value) for name, value in self.headers.items()]
         wanted = [h for h in headers if h[0].startswith(("authorization", "impersonate"))]
-        body = json.dumps(sorted(wanted)).encode()
+        body = json.dumps({"headers": sorted(wanted)}).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
