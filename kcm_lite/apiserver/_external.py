@@ -15,7 +15,6 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
-from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.apiserver._fieldvalidation import patch_error, validate_fields
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
@@ -61,7 +60,6 @@ def _write(server: APIServer, request: Request) -> Response:
     warnings = validate_fields(request, old) if request.field_validation == "Warn" else []
     if not request.subresource:
         warnings += warnings_for(result, old)
-    warnings += skipped_checks(table.resource.schema)
     return Response(result, old is None or request.verb == "create", warnings)
 
 

@@ -547,6 +547,14 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         help="turn off the simulated scheduler, provisioner or attacher so that you can run your "
         "own; can be repeated",
     )
+    add(
+        "--skipped-checks",
+        choices=("warn", "error"),
+        default="warn",
+        help="how to respond to a request that a webhook, an admission policy or an unsupported "
+        "CEL rule applies to, because kcm-lite does not run them: warn the client, or reject the "
+        "request (default: warn)",
+    )
     add("--nodes", metavar="N", type=_serve_node_count, help="number of nodes (default: 3)")
     add("--seed", metavar="N", type=_number_between(int, 0, 2**63), help="random seed (default: 0)")
 

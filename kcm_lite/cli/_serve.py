@@ -98,7 +98,9 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         scenario, controllers = scenario_of(args), controllers_of(args.controllers)
         for note in scenario.notes:
             sys.stderr.write(f"kcm-lite: {escape(note)}\n")
-        settings = Settings(args.port, args.speed, args.kubeconfig, controllers, args.disable)
+        settings = Settings(
+            args.port, args.speed, args.kubeconfig, controllers, args.disable, args.skipped_checks
+        )
         asyncio.run(run(scenario, settings, say))
     except OSError as error:
         where = f"--port {args.port}" if args.port and error.filename is None else error.filename

@@ -46,6 +46,7 @@ from kcm_lite.serve._rest import (
     Reply,
     UnknownPath,
     boolean,
+    conversion_warnings,
     dispatch,
     request_info,
     split_path,
@@ -248,9 +249,10 @@ class ApiHandler:
     async def _watch(
         self, request: web.Request, call: Call, form: ResponseFormat
     ) -> web.StreamResponse:
+        warnings = _warnings(call, conversion_warnings(self.live, call))
         watch = begin(self.live, call)
         include = call.query.get("includeObject", "Metadata")
-        response = web.StreamResponse(headers=[("Content-Type", JSON), *_warnings(call)])
+        response = web.StreamResponse(headers=[("Content-Type", JSON), *warnings])
         await response.prepare(request)
 
         def show(event: WatchEvent) -> bytes:

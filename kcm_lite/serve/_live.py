@@ -25,6 +25,7 @@ from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
 from kcm_lite.manager._process import Pacer
+from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import FaultyWire
 
@@ -83,6 +84,7 @@ class Live:
         extensions: Extensions,
         *,
         speed: float = 1.0,
+        _skipped: SkippedChecks | None = None,
     ) -> None:
         self.clock, self.wire, self.speed = clock, wire, speed
         self.extensions = extensions
@@ -92,6 +94,7 @@ class Live:
         wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
         self._errors = ErrorLog()
+        self._skipped = _skipped or SkippedChecks(self.server)
         isolate_watchers(self.server, self._errors.report)  # simulated nodes run inside each write
 
     @property
@@ -183,9 +186,11 @@ class Live:
 class GuardedLive(Live):
     """Runs a whole cluster in real time, with a pod limit and a supervised controller manager."""
 
-    def __init__(self, cluster: Cluster, speed: float) -> None:
+    def __init__(
+        self, cluster: Cluster, speed: float, skipped: SkippedChecks | None = None
+    ) -> None:
         wire = cluster.transport.another(NO_LATENCY)
-        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed)
+        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, _skipped=skipped)
         self._manager, self._restart_pending = cluster.manager, False
         limit_pods(cluster.server, MAX_PODS)
 

@@ -28,7 +28,8 @@ from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._auth.reviews import is_review, review
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User
 from kcm_lite.apiserver._auth.writes import admit_write
-from kcm_lite.apiserver._external import Response, respond
+from kcm_lite.apiserver._external import Response
+from kcm_lite.apiserver._skipped import skipped_conversion
 from kcm_lite.serve._codecs import PATCH_TYPES, media_of, read_body, read_patch, success
 from kcm_lite.serve._live import Live
 
@@ -111,9 +112,10 @@ async def dispatch(live: Live, call: Call) -> Reply:
     request, warnings = _parse(call)
     if is_review(request):
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
+    warnings += conversion_warnings(live, call)
 
     def answer(request: Request) -> Response:
-        return respond(live.server, admit_write(live.server, call.user, request))
+        return live._skipped.respond(admit_write(live.server, call.user, request))
 
     response: Response = await live.call(request, answer)
     result = response.result
@@ -124,6 +126,14 @@ async def dispatch(live: Live, call: Call) -> Reply:
         if not (meta.deletion_timestamp and meta.finalizers):
             result = success(name=meta.name, group=entry.group, kind=entry.plural, uid=meta.uid)
     return Reply(result, 201 if response.created else 200, [*warnings, *response.warnings])
+
+
+def conversion_warnings(live: Live, call: Call) -> list[str]:
+    """Announce a conversion webhook that a request needs."""
+    place = call.place
+    return live._skipped.announce(
+        skipped_conversion(live.server, place.resource, place.api_version)
+    )
 
 
 def _parse(call: Call) -> tuple[Request, list[str]]:

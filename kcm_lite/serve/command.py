@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from secrets import token_urlsafe
 
@@ -17,12 +18,15 @@ from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
+from kcm_lite.apiserver._auth.tokens import sign
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
+from kcm_lite.reconcile.loop import Sign
 from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
+from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes._addresses import NodeAddresses
@@ -52,6 +56,8 @@ class Settings:
             exit.
         controllers: The names of the controllers to run, or None for all controllers.
         disabled: The simulated components to turn off: scheduler, provisioner or attacher.
+        skipped_checks: ``warn`` or ``error``: how to respond to a request that a webhook, an
+            admission policy or another check that kcm-lite does not run would apply to.
     """
 
     port: int = 0
@@ -59,6 +65,7 @@ class Settings:
     kubeconfig: Path | None = None
     controllers: Sequence[str] | None = None
     disabled: Sequence[str] = ()
+    skipped_checks: str = "warn"
 
 
 def begin(
@@ -69,10 +76,32 @@ def begin(
     disabled: Sequence[str] = (),
 ) -> Cluster:
     """Create a scenario's cluster, starting at the current time, and schedule its actions."""
+    cluster = _new_cluster(scenario, controllers, root_ca)
+    _load(cluster, scenario, controllers, disabled)
+    return cluster
+
+
+def _new_cluster(
+    scenario: Scenario,
+    controllers: Sequence[str] | None,
+    root_ca: bytes,
+    signer: Sign | None = None,
+) -> Cluster:
     now = datetime.now(UTC).replace(microsecond=0)
-    cluster = cluster_of(
-        scenario, detail=False, start=now, controllers=controllers, root_ca=root_ca
+    return cluster_of(
+        scenario,
+        detail=False,
+        start=now,
+        controllers=controllers,
+        root_ca=root_ca,
+        _token_signer=signer,
     )
+
+
+def _load(
+    cluster: Cluster, scenario: Scenario, controllers: Sequence[str] | None, disabled: Sequence[str]
+) -> None:
+    """Create the objects that every cluster has and those of a scenario, and start its actions."""
     cluster._serve(disabled)
     create_default_roles(cluster.server)
     populate(cluster, scenario)
@@ -80,12 +109,11 @@ def begin(
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     if controllers is None or controllers:
-        cluster.put(_manager_lease(now))
+        cluster.put(_manager_lease(cluster.clock.timestamp()))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
     cluster.kubelets.events.begin()
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)
-    return cluster
 
 
 def _kubernetes_service() -> Service:
@@ -122,14 +150,16 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     raise_connection_limits()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
+    token = token_urlsafe()
     with interruptible():  # a large scenario is slow to load
-        cluster = begin(scenario, settings.controllers, root_ca=root_ca, disabled=settings.disabled)
+        cluster = _new_cluster(scenario, settings.controllers, root_ca, partial(sign, token))
+        skipped = SkippedChecks(cluster.server, reject=settings.skipped_checks == "error")
+        _load(cluster, scenario, settings.controllers, settings.disabled)
     async with AsyncExitStack() as cleanup:
         process = cleanup.enter_context(ProcessRunner())
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
-        live = GuardedLive(cluster, settings.speed)
-        token = token_urlsafe()
+        live = GuardedLive(cluster, settings.speed, skipped)
         face = ApiHandler(live, token)
         runner = web.AppRunner(
             face.application(),

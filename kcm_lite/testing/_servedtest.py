@@ -100,5 +100,14 @@ class ServedTest:
 
     def close(self) -> None:
         """Tear down the fixtures that are bound to the cluster, then stop it."""
-        with self._running:
-            self._bound_fixtures.close()
+        try:
+            with self._running:
+                self._bound_fixtures.close()
+        finally:
+            self._show_denied_requests()
+
+    def _show_denied_requests(self) -> None:
+        """Add them to a failed test's report: an operator often retries a 403 without failing."""
+        process = self._result.process if isinstance(self._result, Served) else None
+        if isinstance(process, ServerProcess) and (denied := process.notices["denied"]):
+            self._item.add_report_section("teardown", "denied requests", "\n".join(denied))

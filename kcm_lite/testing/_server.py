@@ -21,7 +21,11 @@ served_ports: set[int] = set()
 
 
 class ServerProcess(subprocess.Popen[str]):
-    """A server whose output is read continuously, because a full pipe would block it."""
+    """A server whose output is read continuously, because a full pipe would block it.
+
+    Attributes:
+        notices: The messages that the server has logged about denied requests and skipped checks.
+    """
 
     def __init__(self, arguments: Sequence[str]) -> None:
         super().__init__(
@@ -34,6 +38,7 @@ class ServerProcess(subprocess.Popen[str]):
             errors="replace",
         )
         self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
+        self.notices: dict[str, list[str]] = {"denied": [], "skipped": []}
         self._port = 0
         self._internal_errors = 0
         self._exit_expected = False
@@ -47,7 +52,9 @@ class ServerProcess(subprocess.Popen[str]):
             while line := self.stdout.readline(_MAX_LINE_LENGTH):
                 self._lines.append(line)
                 self._internal_errors += line.startswith("kcm-lite: internal error")
-                if match := re.match(r"Serving .* on https://127\.0\.0\.1:(\d+)", line):
+                if match := re.match(r"kcm-lite: (denied|skipped): (.*)", line):
+                    self.notices[match[1]].append(match[2])
+                elif match := re.match(r"Serving .* on https://127\.0\.0\.1:(\d+)", line):
                     self._port = int(match[1])
                 elif self._port and line.startswith("export KUBECONFIG="):
                     self._startup_over.set()
@@ -90,6 +97,14 @@ class ServerProcess(subprocess.Popen[str]):
         if self._internal_errors:
             message = f"kcm-lite serve had {self._internal_errors} internal error(s)."
             warnings.warn(f"{message} Its last output:\n{self._final_output()}", stacklevel=1)
+
+    def report_skipped_checks(self, *, fail: bool) -> None:
+        """Warn if the server skipped checks, or raise `RuntimeError` if ``fail`` is set."""
+        if skipped := self.notices["skipped"]:
+            message = "\n".join(["kcm-lite serve skipped checks of a real cluster:", *skipped])
+            if fail:
+                raise RuntimeError(message)
+            warnings.warn(message, stacklevel=1)
 
     def stop(self, timeout: float) -> None:
         """Terminate the server, and kill it if it is still running after ``timeout`` seconds."""

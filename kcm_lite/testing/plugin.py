@@ -23,7 +23,8 @@ Fixtures:
 ``kcm_served``
     A cluster that serves the Kubernetes API to kubectl and operators (`kcm_lite.testing.served`).
     The marker of the same name takes manifests and options: ``kcm_served("deploy/", speed=10)``.
-    If the server dies, the test fails and shows the server's output.
+    If the server dies, the test fails and shows the server's output. A failed test also shows the
+    requests that RBAC denied, and skipped webhooks and policies appear in the warnings summary.
 
 A test that uses ``kcm_served`` is isolated from your own clusters, starting with its first fixture:
 

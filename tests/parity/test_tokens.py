@@ -109,6 +109,14 @@ def test_invalid_token_requests(both, namespace, body):
     assert both.compare("POST", token_path(namespace), body).status >= 400
 
 
+def test_a_token_binds_only_to_a_pod_of_its_account(api, namespace):
+    api.create(manifest("v1", "ServiceAccount", "other"), namespace)
+    api.create({**POD, "spec": {**POD["spec"], "serviceAccountName": "other"}}, namespace)
+    body = {"spec": {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "a"}}}
+    assert api.request("POST", token_path(namespace, "other"), body).status == 201
+    assert api.request("POST", token_path(namespace), body).status == 400
+
+
 def test_a_token_request_is_defaulted(both, namespace):
     def defaults(response):
         return [response.json()["spec"][name] for name in ("audiences", "expirationSeconds")]

@@ -138,7 +138,7 @@ def _bind(reg: Registry, account: Object, ref: JSON) -> dict[str, Any]:
     obj = find(table, meta.namespace if table.resource.namespaced else "", name)
     claims = {kind.lower(): _reference(obj)}
     if isinstance(obj, Pod):
-        if (obj.spec.extra.get("serviceAccountName") or "default") != meta.name:
+        if (obj.spec.service_account_name or "default") != meta.name:
             raise BadRequest(
                 f"cannot bind token for serviceaccount {quote(meta.name)} to pod running with"
                 " different serviceaccount name."

@@ -1,0 +1,60 @@
+"""Announce the checks that a real API server would run for a request, but kcm-lite does not."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kcm_lite.api._notices import collect
+from kcm_lite.api.errors import InternalError
+from kcm_lite.api.meta import replace
+from kcm_lite.api.request import Request
+from kcm_lite.apiserver._external import Response, respond
+from kcm_lite.apiserver._skipped import report_skipped_admission, skipped_outside_admission
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.serve._notices import Notices
+
+
+class SkippedChecks:
+    """Logs each skipped check once, and warns every client that it affects.
+
+    Args:
+        server: The API server.
+        reject: Whether to reject a client's request instead of warning the client.
+    """
+
+    def __init__(self, server: APIServer, *, reject: bool = False) -> None:
+        self._reject = reject
+        self._server, self._log = server, Notices("skipped")
+        self._of_request: list[str] | None = None
+        report_skipped_admission(server, self._report)
+
+    def _report(self, message: str) -> None:
+        self._log.add(message)
+        if self._of_request is not None:
+            self._of_request.append(message)
+
+    def announce(self, messages: Iterable[str]) -> list[str]:
+        """Log a request's skipped checks, and return the warnings for its client.
+
+        Raises:
+            InternalError: A check was skipped, and such requests are rejected.
+        """
+        distinct = list(dict.fromkeys(messages))
+        for message in distinct:
+            self._log.add(message)
+        if distinct and self._reject:
+            raise InternalError(f"rejected by --skipped-checks=error: {'; '.join(distinct)}")
+        return distinct
+
+    def respond(self, request: Request) -> Response:
+        """Handle a client's request, and add the skipped checks to the response's warnings."""
+        if self._reject and not request.dry_run and request.verb not in ("get", "list"):
+            self.respond(replace(request, dry_run=True))  # so that a rejected write is not stored
+        skipped = self._of_request = list(skipped_outside_admission(self._server, request))
+        try:
+            with collect() as notices:
+                response = respond(self._server, request)
+        finally:
+            self._of_request = None
+        warnings = [*response.warnings, *notices.warnings]
+        return response._replace(warnings=warnings + self.announce(skipped + notices.skipped))
