@@ -94,7 +94,9 @@ class Live:
         wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
         self._errors = ErrorLog()
-        self._skipped = _skipped or SkippedChecks(self.server)
+        self._skipped = _skipped or SkippedChecks()
+        if _skipped is None:
+            self._skipped.observe(self.server)
         isolate_watchers(self.server, self._errors.report)  # simulated nodes run inside each write
 
     @property

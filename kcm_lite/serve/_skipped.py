@@ -18,14 +18,16 @@ class SkippedChecks:
     """Logs each skipped check once, and warns every client that it affects.
 
     Args:
-        server: The API server.
         reject: Whether to reject a client's request instead of warning the client.
     """
 
-    def __init__(self, server: APIServer, *, reject: bool = False) -> None:
+    def __init__(self, *, reject: bool = False) -> None:
         self._reject = reject
-        self._server, self._log = server, Notices("skipped")
+        self._log = Notices("skipped")
         self._of_request: list[str] | None = None
+
+    def observe(self, server: APIServer) -> None:
+        """Start to report the checks that are skipped for a server's writes."""
         report_skipped_admission(server, self._report)
 
     def _report(self, message: str) -> None:
@@ -46,14 +48,14 @@ class SkippedChecks:
             raise InternalError(f"rejected by --skipped-checks=error: {'; '.join(distinct)}")
         return distinct
 
-    def respond(self, request: Request) -> Response:
+    def respond(self, server: APIServer, request: Request) -> Response:
         """Handle a client's request, and add the skipped checks to the response's warnings."""
         if self._reject and not request.dry_run and request.verb not in ("get", "list"):
-            self.respond(replace(request, dry_run=True))  # so that a rejected write is not stored
-        skipped = self._of_request = list(skipped_outside_admission(self._server, request))
+            self.respond(server, replace(request, dry_run=True))  # a rejection must store nothing
+        skipped = self._of_request = list(skipped_outside_admission(server, request))
         try:
             with collect() as notices:
-                response = respond(self._server, request)
+                response = respond(server, request)
         finally:
             self._of_request = None
         warnings = [*response.warnings, *notices.warnings]

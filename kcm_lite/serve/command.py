@@ -19,6 +19,8 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
+from kcm_lite.apiserver._podreferences import resolve_pod_references
+from kcm_lite.apiserver._podsecurity import enable_pod_security
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
@@ -74,46 +76,36 @@ def begin(
     *,
     root_ca: bytes = b"",
     disabled: Sequence[str] = (),
+    _token_signer: Sign | None = None,
+    _skipped: SkippedChecks | None = None,
 ) -> Cluster:
     """Create a scenario's cluster, starting at the current time, and schedule its actions."""
-    cluster = _new_cluster(scenario, controllers, root_ca)
-    _load(cluster, scenario, controllers, disabled)
-    return cluster
-
-
-def _new_cluster(
-    scenario: Scenario,
-    controllers: Sequence[str] | None,
-    root_ca: bytes,
-    signer: Sign | None = None,
-) -> Cluster:
     now = datetime.now(UTC).replace(microsecond=0)
-    return cluster_of(
+    cluster = cluster_of(
         scenario,
         detail=False,
         start=now,
         controllers=controllers,
         root_ca=root_ca,
-        _token_signer=signer,
+        _token_signer=_token_signer,
     )
-
-
-def _load(
-    cluster: Cluster, scenario: Scenario, controllers: Sequence[str] | None, disabled: Sequence[str]
-) -> None:
-    """Create the objects that every cluster has and those of a scenario, and start its actions."""
+    if _skipped is not None:
+        _skipped.observe(cluster.server)
     cluster._serve(disabled)
     create_default_roles(cluster.server)
+    enable_pod_security(cluster.server)
     populate(cluster, scenario)
     cluster._priority_classes.require()
+    resolve_pod_references(cluster.server)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     if controllers is None or controllers:
-        cluster.put(_manager_lease(cluster.clock.timestamp()))
+        cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
     cluster.kubelets.events.begin()
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)
+    return cluster
 
 
 def _kubernetes_service() -> Service:
@@ -150,11 +142,16 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     raise_connection_limits()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
-    token = token_urlsafe()
+    token, skipped = token_urlsafe(), SkippedChecks(reject=settings.skipped_checks == "error")
     with interruptible():  # a large scenario is slow to load
-        cluster = _new_cluster(scenario, settings.controllers, root_ca, partial(sign, token))
-        skipped = SkippedChecks(cluster.server, reject=settings.skipped_checks == "error")
-        _load(cluster, scenario, settings.controllers, settings.disabled)
+        cluster = begin(
+            scenario,
+            settings.controllers,
+            root_ca=root_ca,
+            disabled=settings.disabled,
+            _token_signer=partial(sign, token),
+            _skipped=skipped,
+        )
     async with AsyncExitStack() as cleanup:
         process = cleanup.enter_context(ProcessRunner())
         cleanup.callback(asyncio.create_task(collect()).cancel)
