@@ -274,9 +274,18 @@ def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
     return causes
 
 
+def _validate_binding_update(new: OpenObject, old: OpenObject) -> list[Cause]:
+    ref = new.extra.get("roleRef")
+    if ref == old.extra.get("roleRef"):
+        return []
+    return [invalid("roleRef", ref, "cannot change roleRef")]
+
+
 _UPDATE_RULES = {
+    "ClusterRoleBinding": (_validate_binding_update,),
     "PersistentVolume": (validate_volume_update,),
     "PriorityClass": (validate_priority_class_update,),
+    "RoleBinding": (_validate_binding_update,),
     "Secret": (_validate_secret_update,),
     "StorageClass": (validate_storage_class_update,),
 }

@@ -316,3 +316,15 @@ def test_null_items_in_a_role_grant_nothing(api, namespace):
     assert api.request("POST", roles, role("a", urls)).status == 201
     api.create(binding("a", "a", user("a")), namespace)
     assert api.using(Impersonate_User="a").request("GET", roles).status == 403
+
+
+@pytest.mark.parametrize("bad", [{"resources": ["a"]}, {"nonResourceURLs": ["/"]}])
+def test_invalid_rules(both, namespace, bad):
+    path = f"/apis/{RBAC}/namespaces/{namespace}/roles"
+    assert both.compare("POST", path, role("a", {"verbs": ["get"], **bad})).status == 422
+
+
+def test_the_role_of_a_binding_is_immutable(api, namespace):
+    path = api.create(binding("a", "a", user("a")), namespace)
+    response = api.request("PATCH", path, {"roleRef": {"name": "b"}}, MERGE)
+    assert response.status == 422 and "cannot change roleRef" in response.text

@@ -193,6 +193,26 @@ def _validate_binding(raw: Raw, meta: ObjectMeta) -> Causes:
     return causes
 
 
+def _validate_role(raw: Raw, meta: ObjectMeta) -> Causes:
+    """Check that each rule is either for resources or, in a ClusterRole, for non-resource URLs."""
+    causes: Causes = []
+    for i, rule in enumerate(raw.get("rules") or ()):
+        if urls := rule.get("nonResourceURLs"):
+            at = f"rules[{i}].nonResourceURLs"
+            if raw["kind"] == "Role":
+                why = "namespaced rules cannot apply to non-resource URLs"
+                causes.append(invalid(at, urls, why))
+            if any(rule.get(field) for field in ("apiGroups", "resources", "resourceNames")):
+                why = "rules cannot apply to both regular resources and non-resource URLs"
+                causes.append(invalid(at, urls, why))
+            continue
+        for field, item in (("apiGroups", "api group"), ("resources", "resource")):
+            if not rule.get(field):
+                why = f"resource rules must supply at least one {item}"
+                causes.append(required(f"rules[{i}].{field}", why))
+    return causes
+
+
 RBAC = "rbac.authorization.k8s.io/v1"
 SUBJECTS = ("ServiceAccount", "User", "Group")
 NAMES: dict[tuple[str, str], NameRule] = {
@@ -214,7 +234,9 @@ RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
 
 WHOLE: dict[tuple[str, str], Callable[[Raw, ObjectMeta], Causes]] = {
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress_class,
+    (RBAC, "ClusterRole"): _validate_role,
     (RBAC, "ClusterRoleBinding"): _validate_binding,
+    (RBAC, "Role"): _validate_role,
     (RBAC, "RoleBinding"): _validate_binding,
     PRIORITY_CLASS: validate_priority_class,
     ("v1", "Secret"): _validate_secret,
