@@ -50,7 +50,9 @@ scenario:
       A paragraph that explains what the scenario shows. It appears in the report and does not
       affect the run.
     kubelet: How pods start, become ready and exit.
-    objects: Kubernetes manifests, applied in order at the start of the run.
+    objects: >-
+      Kubernetes manifests, applied in order at the start of the run. Include a StorageClass or
+      PersistentVolumes to simulate [volumes](guide_pods.md#volumes).
     actions: Changes to make to the cluster at given times.
     faults: Failures to inject.
     load: Metrics for HorizontalPodAutoscalers.
