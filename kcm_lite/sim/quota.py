@@ -7,6 +7,8 @@ enabled.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from kcm_lite.api.core import Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import WatchEvent
@@ -26,6 +28,16 @@ def count_now(server: APIServer, quota: ResourceQuota) -> ResourceQuota:
     return server.update(counted, subresource="status", agent=AGENT)
 
 
+class _Callback:
+    """A `Signal` that calls a function."""
+
+    def __init__(self, function: Callable[[], None]) -> None:
+        self._function = function
+
+    def set(self) -> None:
+        self._function()
+
+
 class QuotaLoop:
     """Watches quotas and the objects that they track.
 
@@ -40,11 +52,12 @@ class QuotaLoop:
         self._quotas: dict[str, ResourceQuota] = {}  # by namespace/name
         self._due: dict[str, None] = {}
         self._watched = set[type[Object]]()
-        server.kinds.tell(self)
-        self.set()
+        self._new_kinds = _Callback(self._watch_kinds)  # the server keeps a weak reference
+        server.kinds.tell(self._new_kinds)
+        self._watch_kinds()
 
-    def set(self) -> None:
-        """Watch every kind that a quota may count. The server calls this for each new kind."""
+    def _watch_kinds(self) -> None:
+        """Watch every kind that a quota may count and that is not watched yet."""
         for resource in self.server.kinds:
             if resource.type not in self._watched:
                 self._watched.add(resource.type)

@@ -17,7 +17,7 @@ NUMBERS = itertools.count()
 
 @pytest.fixture(scope="session")
 def simulated_server():
-    with served(controllers="-*", nodes=0) as cluster:
+    with served(controllers="-*", nodes=0, disable="attacher") as cluster:
         yield Client(cluster.kubeconfig)
 
 
