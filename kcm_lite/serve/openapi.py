@@ -1,6 +1,7 @@
 """The parts of the OpenAPI documents that kubectl, Helm and ``kubectl explain`` need.
 
-Types and fields come from the field table. The schemas have no descriptions.
+Types and fields come from the field table.
+Only metadata and custom resources have descriptions.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from functools import cache
 from typing import Any
 
 from kcm_lite.api._catalog import LATEST, APIResource
+from kcm_lite.api._custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
 from kcm_lite.api._fields import Field, fields_of, is_atomic, type_of
 
 Schema = dict[str, Any]
@@ -103,6 +105,9 @@ def _struct(kind: str, found: dict[str, Schema]) -> Schema:
     items = fields_of(kind)
     if items:
         out["properties"] = {name: _field(item, found) for name, item in sorted(items.items())}
+    if kind == "meta.v1.ObjectMeta":
+        for name, field in out["properties"].items():
+            field["description"] = METADATA_DESCRIPTIONS.get(name, "")
     needed = [name for name, item in sorted(items.items()) if item.always and not item.is_struct]
     if needed and not kind.endswith("Status"):
         out["required"] = needed
@@ -150,10 +155,7 @@ def document(entries: Iterable[APIResource], schemas: Mapping[str, Schema]) -> d
         else:
             own = ".".join([*reversed(group.split(".")), version, entry.kind])
             meta = schema_of("meta.v1.ObjectMeta", found)
-            given = schemas.get(entry.kind) or {"type": "object"}
-            head = {"apiVersion": PLAIN["string"], "kind": PLAIN["string"], "metadata": meta}
-            properties = {**given.get("properties", {}), **head}
-            found[own] = {**given, "properties": properties}
+            found[own] = published(schemas.get(entry.kind) or {"type": "object"}, meta)
             found[own]["x-kubernetes-group-version-kind"] = [gvk]
             ref = {"$ref": f"#/components/schemas/{own}"}
         paths |= _paths(entry, gvk, ref)
@@ -247,6 +249,13 @@ def protobuf_two() -> bytes:
     return field(1, b"2.0") + field(2, info)
 
 
+def _is_custom(schema: Schema) -> bool:
+    return any(
+        not type_of(f"{gvk['group']}/{gvk['version']}".lstrip("/"), gvk["kind"])
+        for gvk in schema.get("x-kubernetes-group-version-kind", ())
+    )
+
+
 def version_two(texts: Iterable[str]) -> str:
     """Merge all documents into one OpenAPI v2 document."""
     paths: dict[str, Any] = {}
@@ -254,6 +263,7 @@ def version_two(texts: Iterable[str]) -> str:
     for text in texts:
         one = json.loads(text.replace("#/components/schemas/", "#/definitions/"))
         paths |= one["paths"]
-        definitions |= one["components"]["schemas"]
+        for name, schema in one["components"]["schemas"].items():
+            definitions[name] = in_version_two(schema) if _is_custom(schema) else schema
     whole = {"swagger": "2.0", "info": INFO, "paths": paths, "definitions": definitions}
     return json.dumps(whole, separators=(",", ":"))
