@@ -55,6 +55,18 @@ def matches(pattern: str, value: str) -> bool:
     return _skipped() or _compile(pattern).search(value.encode(errors="replace")) is not None
 
 
+def find_all(pattern: str, value: str) -> list[str]:
+    """Return all matches of a pattern. It needs the RE2 binding, which the ``cel`` extra includes.
+
+    Raises:
+        ValueError: The pattern is invalid.
+    """
+    if error := syntax_error(pattern):
+        raise ValueError(f"Illegal regex: {error}")
+    found = _compile(pattern).finditer(value.encode(errors="replace"))
+    return [match.group().decode(errors="replace") for match in found]
+
+
 def _skipped() -> bool:
     if message := unavailable_warning():
         warnings.warn(message, PatternSkippedWarning, stacklevel=1)

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import struct
 from base64 import b64encode
-from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
+from kcm_lite.api import _protobuf
 from kcm_lite.api._fields import CRD_SCHEMA, SCHEMA_UNIONS, canonical, protobuf_fields, type_of
 from kcm_lite.api._json import loads
 from kcm_lite.api.errors import BadRequest
@@ -18,7 +18,8 @@ from kcm_lite.api.errors import BadRequest
 MEDIA = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\x00"
 
-VARINT, FIXED64, BYTES, FIXED32 = 0, 1, 2, 5
+VARINT, FIXED64, BYTES, FIXED32 = _protobuf.WIRE_TYPES
+fields, varint = _protobuf.fields, _protobuf.varint
 
 _MALFORMED = (
     AttributeError,
@@ -55,41 +56,6 @@ def read(body: bytes, expected: tuple[str, str]) -> dict[str, Any]:
     except _MALFORMED as error:
         raise BadRequest(f"the body is not a valid Kubernetes protobuf message: {error}") from None
     return {"apiVersion": version, "kind": kind, **found}
-
-
-def fields(data: bytes) -> Iterator[tuple[int, Any]]:
-    """Yield the number and value of each field in a message."""
-    at = 0
-    while at < len(data):
-        tag, at = varint(data, at)
-        number, wire = tag >> 3, tag & 7
-        if wire == VARINT:
-            value, at = varint(data, at)
-            yield number, value
-            continue
-        if wire == BYTES:
-            size, at = varint(data, at)
-        elif wire in (FIXED32, FIXED64):
-            size = 8 if wire == FIXED64 else 4
-        else:
-            raise ValueError(f"wire type {wire}")
-        if at + size > len(data):
-            raise ValueError("unexpected end of data")
-        yield number, data[at : at + size]
-        at += size
-
-
-def varint(data: bytes, at: int) -> tuple[int, int]:
-    """Decode the varint at an offset, and return its value and the next offset."""
-    value = shift = 0
-    while shift < 70:
-        byte = data[at]
-        at += 1
-        value |= (byte & 0x7F) << shift
-        if byte < 0x80:
-            return value, at
-        shift += 7
-    raise ValueError("a number is too long")
 
 
 def message(data: bytes, kind: str) -> dict[str, Any]:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
-from kcm_lite.api._custom.tree import Previous, Schema, properties
+from kcm_lite.api._custom.tree import EMBEDDED, NO_PATH, Previous, Schema, has_rules, properties
 from kcm_lite.api._custom.values import validate_value
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
@@ -21,7 +22,16 @@ from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid
 from kcm_lite.api.validation.meta import validate_generic_meta
 
+if TYPE_CHECKING:
+    from kcm_lite.api._cel.rules import Validator
+
 _MAX_REPLICAS = 2**31 - 1
+
+_BLOCK_RULES = frozenset(
+    f"FieldValue{name}"
+    for name in ("NotSupported", "Required", "TooLong", "TooMany", "TypeInvalid")
+)
+"""The errors that stop CEL rules from running, because rules rely on types and size limits."""
 
 
 def content(obj: OpenObject) -> dict[str, Any]:
@@ -93,7 +103,23 @@ class VersionRules:
         duplicates = list(validate_lists(wire, self.schema))
         if duplicates and (old is None or not any(validate_lists(old.value, self.schema))):
             causes += duplicates
-        return causes
+        if self._cel is None:
+            return causes
+        if any(cause.reason in _BLOCK_RULES for cause in causes):
+            detail = (
+                "some validation rules were not checked because the object was invalid;"
+                " correct the existing errors to complete validation"
+            )
+            return [*causes, invalid(NO_PATH, None, detail)]
+        return [*causes, *self._cel.validate(wire, old)]
+
+    @cached_property
+    def _cel(self) -> Validator | None:
+        if not has_rules(self.schema):
+            return None
+        from kcm_lite.api._cel.rules import Validator  # few clusters need these modules
+
+        return Validator({**self.schema, EMBEDDED: True})
 
     def _validate_replicas(self, wire: Mapping[str, Any]) -> Iterator[Cause]:
         for path in (self.scaling.wanted, self.scaling.actual) if self.scaling else ():

@@ -70,6 +70,11 @@ def subschemas(schema: Schema, path: str = "") -> Iterator[tuple[Schema, str]]:
         yield from subschemas(inner, where)
 
 
+def has_rules(schema: Schema) -> bool:
+    """Whether a schema has CEL validation rules at any level."""
+    return any(inner.get(VALIDATIONS) for inner, _ in subschemas(schema))
+
+
 def declared(schema: Schema, path: str) -> Iterator[tuple[Schema, str]]:
     """Yield the schemas of a value's fields, items or map values, with their paths."""
     for name, inner in properties(schema).items():

@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api import _cel
 from kcm_lite.api._custom.formats import parse_request_uri
-from kcm_lite.api._custom.tree import resolve, subschemas
+from kcm_lite.api._custom.tree import has_rules, resolve, subschemas
 from kcm_lite.api._patterns import unavailable_warning
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
@@ -48,11 +49,16 @@ def schema_of(version: JSON) -> JSON:
 
 
 def skipped_checks(schema: JSON) -> list[str]:
-    """Return a warning if a schema has patterns that this installation cannot check."""
-    warning = unavailable_warning() if schema else ""
+    """Return warnings if a schema has patterns or rules that this installation cannot check."""
+    if not schema:
+        return []
+    found = []
+    warning = unavailable_warning()
     if warning and any(inner.get("pattern") for inner, _ in subschemas(schema)):
-        return [warning]
-    return []
+        found.append(warning)
+    if not _cel.is_installed() and has_rules(schema):
+        found.append(_cel.unavailable_warning())
+    return found
 
 
 def validate_crd_spec(spec: JSON, path: str, *, internal_paths: bool = False) -> Causes:

@@ -47,6 +47,10 @@ def validate_schema(root: Schema, path: str, *, has_status: bool) -> Causes:
         causes += validate_structural(root, path) or _validate_defaults(root, path, resource=True)
     for schema, where in everything:
         causes += _validate_keywords(schema, where)
+    if not causes and any(schema.get(VALIDATIONS) for schema, _ in everything):
+        from kcm_lite.api._cel.definition import validate_rules  # few clusters need these modules
+
+        causes += validate_rules(root, path)
     return causes
 
 

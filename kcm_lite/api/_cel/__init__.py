@@ -1,0 +1,33 @@
+"""The CEL validation rules of a CRD (``x-kubernetes-validations``).
+
+The optional library cel-expr-python parses and evaluates the rules. This package adds what is
+specific to Kubernetes: types from the schema, cost limits and functions.
+See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema/cel`` and k8s.io/apiserver ``pkg/cel``.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from importlib.util import find_spec
+
+from kcm_lite._extras import install_hint
+
+
+@cache
+def is_installed() -> bool:
+    """Whether the library is installed. It is not imported, because that is slow."""
+    return find_spec("cel_expr_python") is not None
+
+
+def unavailable_warning() -> str:
+    """Return the warning that rules are skipped, or an empty string if they are evaluated."""
+    return "" if is_installed() else _warning()
+
+
+@cache
+def _warning() -> str:
+    return (
+        "kcm-lite skipped the CEL validation rules (x-kubernetes-validations) in a"
+        " CustomResourceDefinition, because cel-expr-python is not installed; to evaluate them,"
+        f" run {install_hint('cel')}"
+    )
