@@ -120,6 +120,12 @@ def test_a_forced_deletion_is_followed_by_a_forced_detach(until, said):
     assert said in text and (node_of(cluster, "db-0") is None) == (until < 460)
 
 
+def test_a_deleted_node_keeps_its_volume_for_a_while():
+    removal = {"at": 10, "do": "removeNode", "node": 1}
+    _, text = summary(DISKS, database(), actions=[removal], until=200)
+    assert "is still attached to node-1, which no longer exists" in text
+
+
 def test_the_out_of_service_taint_skips_the_wait():
     taint = {"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}
     action = {"at": 100, "do": "taintNode", "node": 1, "taints": [taint]}

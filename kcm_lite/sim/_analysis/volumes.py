@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from kcm_lite.api._storage import (
     NO_PROVISIONER,
+    VOLUME_ATTACHMENT,
     allows_multi_attach,
     claim_class,
     pod_claims,
@@ -177,7 +178,17 @@ def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
             users = mounts.users_of(obstacle.claim).items()
             pods = [kubelets.pods[uid].pod for uid, where in users if where == node]
             return obstacle.claim.partition("/")[2], node, pods
+    for attachment in map(spec_of, cluster.objects(VOLUME_ATTACHMENT)):  # on a deleted node
+        source, node = attachment.get("source") or {}, attachment.get("nodeName", "")
+        if source.get("persistentVolumeName") == volume.metadata.name and _lost(cluster, node):
+            return obstacle.claim.partition("/")[2], node, []
     return None
+
+
+def _lost(cluster: Cluster, node: str) -> str:
+    """Return what is wrong with a node, or an empty string if its kubelet is running."""
+    machine = cluster.machines.by_name.get(node)
+    return "no longer exists" if machine is None else "is unreachable" if machine.frozen else ""
 
 
 def mount_problem(cluster: Cluster, pod: Pod) -> str:
@@ -189,8 +200,8 @@ def mount_problem(cluster: Cluster, pod: Pod) -> str:
         return obstacle.message.rpartition("]: ")[2] or waiting
     claim, node, users = holder
     text = f"Multi-Attach error: the volume of PVC {claim} is still attached to {node}"
-    if cluster.machines.by_name[node].frozen:
-        return f"{text}, which is unreachable"
+    if lost := _lost(cluster, node):
+        return f"{text}, which {lost}"
     return f"{text}, where {users[0].metadata.name} is using it" if users else text
 
 
@@ -214,10 +225,10 @@ def _stranded(cluster: Cluster) -> Iterator[str]:
             )
         elif seen.started is None and (holder := _holder(cluster, seen.pod)):
             _, other, users = holder
-            if nodes[other].frozen and not users:
+            if other in nodes and nodes[other].frozen and not users:
                 yield (
                     f"the volumes on {other} are detached by force six minutes after their pods "
-                    f"were deleted; to skip the wait {_out_of_service(other)}"
+                    f"were deleted; to skip the wait, {_out_of_service(other)}"
                 )
 
 
