@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import logging
 from collections.abc import Iterable, Mapping, Sequence
@@ -129,7 +130,7 @@ class ApiHandler:
         if (page := self._discovery(path, form)) is not None:
             if request.method not in ("GET", "HEAD"):
                 raise MethodNotSupported(NOT_ALLOWED)
-            return page
+            return _with_etag(request, page) if path.startswith("/openapi/") else page
         version, parts = split_path(self.kinds, path)
         if not parts:
             if (listed := discovery.resource_list(self.kinds, version)) is None:
@@ -274,6 +275,16 @@ class ApiHandler:
         await stream(self.live, watch, call, show, response.write)
         await response.write_eof()
         return response
+
+
+def _with_etag(request: web.Request, response: web.Response) -> web.Response:
+    """Let a client that polls a large document skip it if it has not changed."""
+    assert isinstance(response.body, bytes)
+    etag = hashlib.sha256(response.body).hexdigest()
+    if any(known.value == etag for known in request.if_none_match or ()):
+        response = web.Response(status=304)
+    response.etag = etag
+    return response
 
 
 def _legacy_watch(call: Call) -> Call:
