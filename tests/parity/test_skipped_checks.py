@@ -6,37 +6,13 @@ from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
 from tests.support.manifests import config_map, manifest, secret
 from tests.support.serve import MERGE, collection_of
-
-ADMISSION = "admissionregistration.k8s.io/v1"
-SKIPPED = "kcm-lite serve skipped checks"
+from tests.support.webhooks import ADMISSION, SKIPPED, announced, rule, webhook
 
 pytestmark = pytest.mark.filterwarnings(f"ignore:{SKIPPED}")
 
 
-def rule(resources, operations="*", group="", version="*", **more):
-    lists = {"resources": resources.split(), "operations": operations.split()}
-    return {"apiGroups": [group], "apiVersions": [version], **lists, **more}
-
-
-def webhook(name, *rules, phase="Validating", **more):
-    """Return a webhook whose Service does not exist, so a real server fails without calling it."""
-    hook = {
-        "name": "check.example.com",
-        "admissionReviewVersions": ["v1"],
-        "sideEffects": "None",
-        "clientConfig": {"service": {"namespace": "default", "name": "absent"}},
-        "rules": list(rules),
-        **more,
-    }
-    return manifest(ADMISSION, f"{phase}WebhookConfiguration", name, webhooks=[hook])
-
-
 def labeled(obj, **labels):
     return {**obj, "metadata": {**obj["metadata"], "labels": labels}}
-
-
-def announced(response):
-    return [text for text in response.headers.get_all("Warning", ()) if "kcm-lite" in text]
 
 
 @pytest.fixture(scope="module")

@@ -8,8 +8,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from tests.parity.test_rbac import denial, grant, rule
 from tests.support.manifests import manifest, secret
+from tests.support.rbac import denial, grant, rule
 
 AUTHENTICATION = "/apis/authentication.k8s.io/v1"
 POD = manifest("v1", "Pod", spec={"containers": [{"name": "a", "image": "a"}]})

@@ -7,9 +7,9 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.parity.test_skipped_checks import SKIPPED, announced, rule, webhook
 from tests.support.manifests import config_map, manifest
 from tests.support.serve import collection_of
+from tests.support.webhooks import SKIPPED, announced, rule, webhook
 
 MAPS = collection_of(config_map())
 PODS = "/api/v1/namespaces/default/pods"
