@@ -54,7 +54,8 @@ def validate_rules(root: Schema, path: str) -> Causes:
         skip(warning)
         return []
     costs: dict[str, int] = {}
-    causes += _compile_all({**root, EMBEDDED: True}, path, 1, "", costs)
+    root = {**root, EMBEDDED: True}  # rules at the root see the object's type and name
+    causes += _compile_all(root, path, 1, "", costs)
     causes += _validate_total_cost(costs, path)
     return causes or list(_validate_defaults(root, path))
 
