@@ -275,3 +275,10 @@ def test_rules_are_announced_as_skipped_without_the_library(monkeypatch):
             cluster.apply(manifest)
     assert len(skipped_checks(schema)) == 1
     assert not skipped_checks(AB)
+
+
+def test_the_cost_of_a_computed_string_is_not_estimated(both, namespace):
+    rule = ruled(INTEGER, "true", messageExpression="'got ' + string(self)")
+    definition = crd(namespace, fields(f=rule))
+    path = f"{collection_of(definition)}?dryRun=All"
+    assert [client.request("POST", path, definition).status for client in both] == [201, 422]

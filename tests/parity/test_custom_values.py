@@ -194,3 +194,22 @@ def test_unknown_fields_in_metadata(both, namespace):
     assert try_create(both, namespace, obj).status == 201
     path = f"{collection_of(obj, namespace)}?fieldValidation=Strict"
     assert both.compare("POST", path, obj, view=outcome).status == 400
+
+
+def test_server_side_apply_rejects_undeclared_fields(both, namespace):
+    pod = ANYTHING | EMBEDDED
+    install(both, crd(namespace, fields(spec=AB, list=array(AB), free=ANYTHING, pod=pod)))
+    path = f"{collection_of(widget(namespace), namespace)}/a?fieldManager=test&dryRun=All"
+    headers = {"Content-Type": "application/apply-patch+yaml"}
+    for content, status in (
+        ({"spec": {"a": 1}, "free": {"z": 1}}, 201),
+        ({"z": 1}, 500),
+        ({"spec": {"z": 1}}, 500),
+        ({"list": [{"z": 1}]}, 500),
+        ({"metadata": {"name": "a", "z": 1}}, 500),
+        ({"pod": POD | {"metadata": {"z": 1}}}, 500),
+    ):
+        obj = widget(namespace, **content)
+        obj["metadata"]["namespace"] = namespace
+        for option in ("", "&fieldValidation=Strict"):
+            assert both.compare("PATCH", path + option, obj, headers, view=outcome).status == status
