@@ -95,7 +95,7 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
     """
     # Decoding has checked the fields of a kind with a class, but only the server knows a CRD.
     validation = "Strict" if isinstance(obj, OpenObject) else ""
-    options = {
+    options: dict[str, Any] = {
         "field_validation": validation,
         "api_version": (manifest or {}).get("apiVersion", ""),
     }
