@@ -48,3 +48,10 @@ def test_the_controller_manager_connects_and_creates_pods(kcm_served):
             wait_for_replicas(kcm_served)
         finally:
             manager.terminate()
+
+
+def test_cel_rules():
+    from kcm_lite.api._cel.program import Program
+
+    rule = Program("isIP(self)", {"type": "string"})
+    assert [rule.evaluate({"self": text}) for text in ("::1", "a")] == [True, False]

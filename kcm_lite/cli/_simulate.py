@@ -54,8 +54,9 @@ def main(args: argparse.Namespace) -> int:
     try:
         targets = check_outputs(args.json, args.html)
         page = _html_renderer() if args.html is not None else None
-        # The report has a note about skipped patterns.
+        # The report has a note about the patterns and rules that need a missing extra.
         with warnings.catch_warnings(action="ignore", category=PatternSkippedWarning):
+            warnings.filterwarnings("ignore", "kcm-lite skipped the CEL validation rules")
             run = simulate(read_input(options))
     except BadInput as error:
         return print_error(*error.lines())

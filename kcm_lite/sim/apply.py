@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
@@ -105,7 +105,9 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
     text = to_json(new) + "\n"
     meta = obj.metadata
     annotations = {**meta.annotations, LAST_APPLIED: text}
-    send_patch = partial(server.patch, type(obj), meta.namespace, meta.name, **options)
+    send_patch: Callable[..., O] = partial(
+        server.patch, type(obj), meta.namespace, meta.name, **options
+    )
     size = sum(len(key) + len(value.encode()) for key, value in annotations.items())
     if isinstance(obj, OpenObject) and size > TOTAL_ANNOTATION_SIZE:
         # Many charts have such CRDs. They install with Helm, which does not add the annotation.
