@@ -28,6 +28,7 @@ from kcm_lite.api.scheme import (
     tell_of_new_kinds,
 )
 from kcm_lite.api.serial import encode
+from kcm_lite.api.validation._immutable import validate_immutable_fields
 from kcm_lite.api.validation._storage import validate_storage_class_update, validate_volume_update
 from kcm_lite.api.validation.field import forbidden, invalid
 from kcm_lite.api.validation.meta import new, updated
@@ -251,7 +252,7 @@ def _rules(entry: APIResource) -> Rules[Any] | str:
         default=defaulting(DEFAULTS[kind]) if kind in DEFAULTS else None,
         prepare_for_create=_with_pending_phase if kind == "PersistentVolume" else None,
         validate=new(check, namespaced=entry.namespaced, rule=rule),
-        validate_update=updated(check, *_UPDATE_RULES.get(kind, ())),
+        validate_update=updated(check, validate_immutable_fields, *_UPDATE_RULES.get(kind, ())),
     )
 
 

@@ -49,6 +49,7 @@ from kcm_lite.api.validation import (
     policy,
     service,
 )
+from kcm_lite.api.validation._endpoints import check_endpoints
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.core import check_claim, check_limit_range, validate_claim_update
 from kcm_lite.api.validation.daemonset import (
@@ -188,9 +189,9 @@ SERVICE = Rules[Service](
     default=default_service,
     prepare_for_update=prepare_service_for_update,
     validate=new(service.check_service, rule=is_dns1123_label),
-    validate_update=updated(service.check_service),
+    validate_update=updated(service.check_service, service._same_balancer_class),
 )
-ENDPOINTS = Rules[Endpoints]()
+ENDPOINTS = Rules[Endpoints](check=check_endpoints)
 ENDPOINT_SLICE = Rules[EndpointSlice](
     prepare_for_update=prepare_slice_for_update,
     check=service.check_slice,

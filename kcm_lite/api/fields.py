@@ -5,6 +5,7 @@ This covers the kinds without a class, and the parts of other kinds that are kep
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple, NoReturn
@@ -72,7 +73,7 @@ def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[D
 def checks_of(name: str, reading: Reading) -> dict[str, Check]:
     """Return a check for each field of a type, given a type name such as ``core.v1.PodSpec``."""
     return {
-        field.name: _check_of(field.json_type, reading)
+        field.name: _check_of(field.kind if field.kind == "microtime" else field.json_type, reading)
         for field in manifest_fields(name)
         if field.releases.has(reading.release)
     }
@@ -251,6 +252,14 @@ def _plain(read: Decoder, *sure: type) -> Check:
     return check
 
 
+def _parse_micro_time(raw: Any) -> None:
+    """Check a timestamp that must have exactly six decimal places."""
+    parse_time(raw)
+    if not re.search(r"\.\d{6}\D", raw):
+        problem = f"expected a timestamp such as 2026-01-01T00:00:00.000000Z, got {quote(raw)}"
+        raise DecodeError(problem, expected="MicroTime", value=raw)
+
+
 _PLAIN: Mapping[str, Check] = {
     "string": _plain(scalar_decoder((str,)), str),
     "bool": _plain(scalar_decoder((bool,)), bool),
@@ -260,6 +269,7 @@ _PLAIN: Mapping[str, Check] = {
     "quantity": _plain(decode_quantity),
     "port": _plain(scalar_decoder((int, str))),
     "time": _plain(parse_time),
+    "microtime": _plain(_parse_micro_time),
     "bytes": _plain(decode_bytes),
     "object": lambda raw: () if isinstance(raw, Mapping) else (mismatch("map", raw),),
     "any": lambda raw: (),

@@ -127,6 +127,9 @@ def prepare_service_for_update(new: Service, old: Service) -> Service:
         nodes = spec.allocate_load_balancer_node_ports
         if nodes == was.allocate_load_balancer_node_ports:
             changes["allocate_load_balancer_node_ports"] = None
+        if spec.extra.get("loadBalancerClass") == was.extra.get("loadBalancerClass"):
+            extra = changes.get("extra", spec.extra)
+            changes["extra"] = {k: v for k, v in extra.items() if k != "loadBalancerClass"}
     return replace(new, spec=replace(spec, **changes), status=old.status)
 
 

@@ -1,7 +1,6 @@
 """Validate the containers in pods and pod templates.
 
-Resize policies, restart rules and most security context fields are not validated, because the
-simulator does not use them.
+Resize policies and restart rules are not validated, because the simulator does not use them.
 
 See: kubernetes ``pkg/apis/core/validation``.
 """
@@ -14,6 +13,7 @@ from typing import Any
 from kcm_lite.api.core import Container, ContainerPort, Parts, PodSpec
 from kcm_lite.api.scalars import DecodeError
 from kcm_lite.api.serial import convert
+from kcm_lite.api.validation._security import validate_container_security
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_valid_port_name,
@@ -82,7 +82,10 @@ def _validate_container(container: Container, parts: Parts, volumes: Volumes, pa
     causes += validate_mounts(parts, volumes, context.get("privileged") is True, path)
     causes += one_of(container.image_pull_policy, PULL_POLICIES, f"{path}.imagePullPolicy")
     causes += validate_requirements(container.resources, f"{path}.resources")
-    return causes + validate_ids(context, f"{path}.securityContext")
+    if context:
+        causes += validate_ids(context, f"{path}.securityContext")
+        causes += validate_container_security(context, f"{path}.securityContext")
+    return causes
 
 
 def _validate_restart_policy(container: Container, path: str) -> Causes:

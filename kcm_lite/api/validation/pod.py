@@ -23,6 +23,8 @@ from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.validation._addresses import validate_dns_config, validate_host_alias
+from kcm_lite.api.validation._security import validate_pod_security
 from kcm_lite.api.validation.container import (
     validate_containers,
     validate_ids,
@@ -84,7 +86,11 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
     causes += one_of(spec.restart_policy, POD_RESTART_POLICIES, f"{path}.restartPolicy")
     causes += one_of(spec.dns_policy, DNS_POLICIES, f"{path}.dnsPolicy")
     causes += validate_labels(spec.node_selector, f"{path}.nodeSelector")
-    causes += validate_ids(spec.security_context or {}, f"{path}.securityContext")
+    if context := spec.security_context:
+        causes += validate_ids(context, f"{path}.securityContext")
+        causes += validate_pod_security(context, f"{path}.securityContext")
+    if spec.extra or spec.dns_policy == "None":
+        causes += _validate_rare_fields(spec, path)
     causes += validate_affinity(spec.affinity or {}, f"{path}.affinity")
     for i, gate in enumerate(spec.readiness_gates):
         name = _text(gate, "conditionType")
@@ -114,6 +120,24 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
         causes += each(spec.containers, validate_image_of_pod, f"{path}.containers")
         causes += each(spec.init_containers, validate_image_of_pod, f"{path}.initContainers")
     return tuple(causes)
+
+
+def _validate_rare_fields(spec: PodSpec, path: str) -> Causes:
+    """Check the fields that `PodSpec` keeps as raw data, and that most pods omit."""
+    raw = spec.extra
+    causes = validate_dns_config(raw.get("dnsConfig"), spec.dns_policy, f"{path}.dnsConfig")
+    causes += each(raw.get("hostAliases") or (), validate_host_alias, f"{path}.hostAliases")
+    if raw.get("shareProcessNamespace") and raw.get("hostPID"):
+        detail = "ShareProcessNamespace and HostPID cannot both be enabled"
+        causes.append(invalid(f"{path}.securityContext.shareProcessNamespace", True, detail))
+    for field in ("priorityClassName", "runtimeClassName"):
+        if name := raw.get(field):
+            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
+    if (system := raw.get("os")) is not None:
+        name = _text(system, "name")
+        at = f"{path}.os" if name else f"{path}.os.name"
+        causes += one_of(name, ("linux", "windows"), at)
+    return causes
 
 
 def _text(raw: Mapping[str, Any], key: str) -> str:

@@ -6,11 +6,14 @@ See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from ipaddress import ip_address, ip_interface
+from ipaddress import ip_interface
 from typing import Any
 
 from kcm_lite.api.serial import encode
 from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service
+from kcm_lite.api.validation._addresses import NO_ADDRESS as NO_ADDRESS
+from kcm_lite.api.validation._addresses import is_endpoint_address, validate_address
+from kcm_lite.api.validation._endpoints import validate_slice_addresses, validate_slice_ports
 from kcm_lite.api.validation.container import PROTOCOLS
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 from kcm_lite.api.validation.field import (
@@ -34,7 +37,6 @@ DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 POLICIES = ("Cluster", "Local")
 SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 NODE_PORTS = range(30_000, 32_768)
-NO_ADDRESS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 NO_NETWORK = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 
 
@@ -53,7 +55,15 @@ def check_slice(found: EndpointSlice) -> Causes:
             causes.append(required(f"endpoints[{i}].addresses", "must contain at least 1 address"))
     if len(found.ports) > MAX_PORTS:
         causes.append(too_many("ports", len(found.ports), MAX_PORTS))
-    return causes
+    return causes or validate_slice_addresses(found) + validate_slice_ports(found)
+
+
+def _same_balancer_class(new: Service, old: Service) -> Causes:
+    """Check that a Service that remains a LoadBalancer keeps its ``loadBalancerClass``."""
+    now, was = (service.spec.extra.get("loadBalancerClass") for service in (new, old))
+    if now == was or not new.spec.type == old.spec.type == "LoadBalancer":
+        return []
+    return [invalid("spec.loadBalancerClass", now, "may not change once set")]
 
 
 def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
@@ -78,8 +88,13 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
     causes += validate_labels(spec.get("selector") or {}, f"{path}.selector")
     causes += one_of(spec.get("sessionAffinity") or "None", AFFINITIES, f"{path}.sessionAffinity")
     address = spec.get("clusterIP")
-    if address and address != "None" and kind != "ExternalName" and not _is_address(address):
-        causes.append(invalid(f"{path}.clusterIPs[0]", address, NO_ADDRESS))
+    if address and address != "None" and kind != "ExternalName":
+        causes += validate_address(address, f"{path}.clusterIPs[0]")
+    for i, text in enumerate(spec.get("externalIPs") or ()):
+        causes += all_invalid(f"{path}.externalIPs[{i}]", text, is_endpoint_address(text or ""))
+    if spec.get("loadBalancerClass") is not None and kind != "LoadBalancer":
+        detail = "may only be used when `type` is 'LoadBalancer'"
+        causes.append(forbidden(f"{path}.loadBalancerClass", detail))
     causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
     return causes + _validate_traffic(spec, path, kind)
 
@@ -145,14 +160,6 @@ def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
     if nearby := spec.get("trafficDistribution"):
         causes += one_of(nearby, DISTRIBUTIONS, f"{path}.trafficDistribution")
     return causes
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ip_address(text)
-    except ValueError:
-        return False
-    return True
 
 
 def validate_network(text: str, path: str) -> Causes:

@@ -7,15 +7,24 @@ See: kubernetes ``pkg/apis/*/validation``.
 
 from __future__ import annotations
 
+from base64 import b64decode
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._csr import validate_request_spec
 from kcm_lite.api._fields import kinds, normalize, type_of
+from kcm_lite.api._json import loads
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
 from kcm_lite.api.serial import DecodeError, convert
+from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation._crd import validate_crd_spec
+from kcm_lite.api.validation._extensions import (
+    validate_ingress_class_spec,
+    validate_runtime_class,
+    validate_storage_class,
+    validate_webhooks,
+)
 from kcm_lite.api.validation._storage import NO_SOURCE as NO_SOURCE
 from kcm_lite.api.validation._storage import validate_volume_spec
 from kcm_lite.api.validation.content import (
@@ -93,7 +102,9 @@ def _validate_ingress(spec: Raw, path: str) -> Causes:
         causes += _validate_backend(backend, f"{path}.defaultBackend")
     for i, rule in enumerate(spec.get("rules") or ()):
         at, host = f"{path}.rules[{i}]", rule.get("host") or ""
-        if host:
+        if parse_address(host):
+            causes.append(invalid(f"{at}.host", host, "must be a DNS name, not an IP address"))
+        elif host:
             name = host.removeprefix("*.")
             causes += all_invalid(f"{at}.host", host, is_dns1123_subdomain(name))
         for j, entry in enumerate((rule.get("http") or {}).get("paths") or ()):
@@ -142,6 +153,8 @@ def _validate_network_policy(spec: Raw, path: str) -> Causes:
     causes: Causes = []
     for direction, side in (("ingress", "from"), ("egress", "to")):
         for i, rule in enumerate(spec.get(direction) or ()):
+            ports = f"{path}.{direction}[{i}].ports"
+            causes += each(rule.get("ports") or (), _validate_policy_port, ports)
             for j, peer in enumerate(rule.get(side) or ()):
                 at = f"{path}.{direction}[{i}].{side}[{j}].ipBlock"
                 if not peer:
@@ -150,6 +163,22 @@ def _validate_network_policy(spec: Raw, path: str) -> Causes:
                     causes += validate_network(block.get("cidr") or "", f"{at}.cidr")
                     causes += each(block.get("except") or (), validate_network, f"{at}.except")
     return causes
+
+
+def _validate_policy_port(entry: Raw, path: str) -> Causes:
+    port, end = entry.get("port"), entry.get("endPort")
+    causes = [] if port is None else validate_port(port, f"{path}.port")
+    if end is None:
+        return causes
+    if port is None:
+        detail = "may not be specified when `port` is not specified"
+    elif isinstance(port, str):
+        detail = "may not be specified when `port` is non-numeric"
+    elif end < port:
+        detail = "must be greater than or equal to `port`"
+    else:
+        return causes + validate_port(end, f"{path}.endPort")
+    return [*causes, invalid(f"{path}.endPort", end, detail)]
 
 
 # --- Secrets, RBAC, priorities ------------------------------------------------------------------
@@ -162,14 +191,36 @@ SECRET_KEYS: dict[str, tuple[str, ...]] = {
 }
 """The required data keys for each Secret type."""
 
+_ACCOUNT_NAME = "kubernetes.io/service-account.name"
+
 
 def _validate_secret(raw: Raw, meta: ObjectMeta) -> Causes:
     data = {**(raw.get("data") or {}), **(raw.get("stringData") or {})}
     causes = [c for key in data for c in all_invalid(f"data[{key}]", key, is_config_map_key(key))]
     if sum(map(_decoded_size, data.values())) > MAX_DATA:
         causes.append(too_long("data", MAX_DATA))
-    needed = SECRET_KEYS.get(raw.get("type") or "", ())
-    return causes + [required(f"data[{key}]") for key in needed if key not in data]
+    kind = raw.get("type") or ""
+    needed = SECRET_KEYS.get(kind, ())
+    if kind == "kubernetes.io/basic-auth" and not data.keys() & {"username", "password"}:
+        needed = ("username", "password")
+    for key in needed:
+        if key not in data:
+            causes.append(required(f"data[{key}]"))
+        elif key.startswith(".docker") and not _is_json_object(raw, key):
+            detail = "must be a JSON object"
+            causes.append(invalid(f"data[{key}]", "<secret contents redacted>", detail))
+    if kind == "kubernetes.io/service-account-token" and not meta.annotations.get(_ACCOUNT_NAME):
+        causes.append(required(f"metadata.annotations[{_ACCOUNT_NAME}]"))
+    return causes
+
+
+def _is_json_object(secret: Raw, key: str) -> bool:
+    text = (secret.get("stringData") or {}).get(key)
+    try:
+        content = b64decode(secret["data"][key] or "") if text is None else text.encode()
+        return isinstance(loads(content), dict | None)
+    except (KeyError, ValueError):
+        return False
 
 
 def _decoded_size(text: Any) -> int:
@@ -178,8 +229,10 @@ def _decoded_size(text: Any) -> int:
 
 
 def _validate_binding(raw: Raw, meta: ObjectMeta) -> Causes:
-    """Check a role binding's subjects. Service accounts are namespaced, unlike users and groups."""
-    causes: Causes = []
+    """Check a binding's role and subjects. Only service accounts are namespaced subjects."""
+    role = (raw.get("roleRef") or {}).get("kind") or ""
+    roles = ("Role", "ClusterRole") if raw["kind"] == "RoleBinding" else ("ClusterRole",)
+    causes = [] if role in roles else [not_supported("roleRef.kind", role, roles)]
     for i, subject in enumerate(raw.get("subjects") or ()):
         at, kind, group = f"subjects[{i}]", subject.get("kind") or "", subject.get("apiGroup")
         of = "" if kind == "ServiceAccount" else RBAC.partition("/")[0]
@@ -226,6 +279,7 @@ RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
     ("certificates.k8s.io/v1", "CertificateSigningRequest"): validate_request_spec,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress,
+    ("networking.k8s.io/v1", "IngressClass"): validate_ingress_class_spec,
     ("networking.k8s.io/v1", "NetworkPolicy"): _validate_network_policy,
     ("v1", "PersistentVolume"): validate_volume_spec,
     ("v1", "Service"): validate_service_spec,
@@ -233,7 +287,11 @@ RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
 """Spec validators, by API version and kind."""
 
 WHOLE: dict[tuple[str, str], Callable[[Raw, ObjectMeta], Causes]] = {
+    ("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration"): validate_webhooks,
+    ("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration"): validate_webhooks,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress_class,
+    ("node.k8s.io/v1", "RuntimeClass"): validate_runtime_class,
+    ("storage.k8s.io/v1", "StorageClass"): validate_storage_class,
     (RBAC, "ClusterRole"): _validate_role,
     (RBAC, "ClusterRoleBinding"): _validate_binding,
     (RBAC, "Role"): _validate_role,

@@ -1,0 +1,85 @@
+"""Validate the security contexts of pods and containers.
+
+See: kubernetes ``pkg/apis/core/validation``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from kcm_lite.api.validation.field import Causes, duplicate, invalid, one_of, required
+from kcm_lite.api.validation.paths import descending
+
+_Raw = Mapping[str, Any]
+
+_PROFILE_TYPES = ("Localhost", "RuntimeDefault", "Unconfined")
+_POD_ENUMS = {
+    "fsGroupChangePolicy": ("Always", "OnRootMismatch"),
+    "supplementalGroupsPolicy": ("Merge", "Strict"),
+    "seLinuxChangePolicy": ("MountOption", "Recursive"),
+}
+_SEGMENT = "[a-z0-9]([-_a-z0-9]*[a-z0-9])?"
+_SYSCTL = rf"^({_SEGMENT}[\./])*{_SEGMENT}$"
+_MAX_SYSCTL = 253
+
+
+def validate_container_security(context: _Raw, path: str) -> Causes:
+    """Check a container's security context, apart from its user and group IDs."""
+    causes = _validate_profiles(context, path)
+    if (mount := context.get("procMount")) is not None:
+        causes += one_of(mount, ("Default", "Unmasked"), f"{path}.procMount")
+    if context.get("allowPrivilegeEscalation") is False:
+        cannot = "cannot set `allowPrivilegeEscalation` to false and"
+        if context.get("privileged"):
+            causes.append(invalid(path, context, f"{cannot} `privileged` to true"))
+        if "CAP_SYS_ADMIN" in ((context.get("capabilities") or {}).get("add") or ()):
+            causes.append(invalid(path, context, f"{cannot} `capabilities.Add` CAP_SYS_ADMIN"))
+    return causes
+
+
+def validate_pod_security(context: _Raw, path: str) -> Causes:
+    """Check a pod's security context, apart from its user and group IDs."""
+    causes = _validate_sysctls(context.get("sysctls") or (), f"{path}.sysctls")
+    for field, allowed in _POD_ENUMS.items():
+        if (value := context.get(field)) is not None:
+            causes += one_of(value, allowed, f"{path}.{field}")
+    return causes + _validate_profiles(context, path)
+
+
+def _validate_profiles(context: _Raw, path: str) -> Causes:
+    causes: Causes = []
+    for field, name in (("seccompProfile", "seccomp"), ("appArmorProfile", "AppArmor")):
+        if (profile := context.get(field)) is None:
+            continue
+        kind, file = profile.get("type") or "", profile.get("localhostProfile")
+        missing = f"type is required when {field} is set"
+        causes += one_of(kind, _PROFILE_TYPES, f"{path}.{field}.type", missing)
+        at, when = f"{path}.{field}.localhostProfile", f"be set when {name} type is Localhost"
+        if kind != "Localhost":
+            if file is not None:
+                causes.append(invalid(at, file, f"can only {when}"))
+        elif file is None or (name == "AppArmor" and not file):
+            causes.append(required(at, f"must {when}"))
+        elif name == "seccomp":
+            causes += descending(file, at)
+        elif file != file.strip():
+            causes.append(invalid(at, file, "must not be padded with whitespace"))
+    return causes
+
+
+def _validate_sysctls(sysctls: Sequence[_Raw | None], path: str) -> Causes:
+    causes: Causes = []
+    seen: set[str] = set()
+    for i, sysctl in enumerate(sysctls):
+        at, name = f"{path}[{i}].name", (sysctl or {}).get("name") or ""
+        if not name:
+            causes.append(required(at))
+        elif len(name) > _MAX_SYSCTL or not re.fullmatch(_SYSCTL, name):
+            detail = f"must have at most {_MAX_SYSCTL} characters and match regex {_SYSCTL}"
+            causes.append(invalid(at, name, detail))
+        elif name in seen:
+            causes.append(duplicate(at, name))
+        seen.add(name)
+    return causes
