@@ -8,6 +8,7 @@ leading as pc_kcm-lite_0e6f..., with deployment-controller, job-controller, ...
 from __future__ import annotations
 
 import asyncio
+import gc
 import random
 import threading
 from collections.abc import Callable
@@ -19,11 +20,13 @@ from typing import Any
 
 from kcm_lite.api.coordination import LeaseSpec
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import Object
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client._log import logger
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
 from kcm_lite.controllers.registry import CONTROLLERS, agent_of
+from kcm_lite.eventloop import YOUNG
 from kcm_lite.manager._process import ManagerRunner
 from kcm_lite.manager._startup_report import effective_flags, log_omissions
 from kcm_lite.manager.config import CompletedConfig
@@ -38,6 +41,18 @@ from kcm_lite.remote._standby import find_conflict, own_identity, read_lease
 from kcm_lite.remote._version import follow_server
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
+
+
+class _ManagerTransport(LoggingTransport):
+    """Drops ``managedFields``, as upstream's informers do, because no controller reads them.
+
+    They are half of a cached pod. The server keeps them if an update leaves them out.
+    """
+
+    def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
+        if isinstance(metadata := raw.get("metadata"), dict):
+            metadata.pop("managedFields", None)
+        return super()._decode(raw, kind)
 
 
 @dataclass
@@ -124,7 +139,13 @@ def run_manager(
             started.
         SystemExit: A controller raised an unexpected exception, which was logged.
     """
-    return asyncio.run(_run(completed, say, token, seconds))
+    # Decoding allocates many objects and few cycles, so frequent collections only cost time.
+    young, *older = gc.get_threshold()
+    gc.set_threshold(young and max(young, YOUNG), *older)
+    try:
+        return asyncio.run(_run(completed, say, token, seconds))
+    finally:
+        gc.set_threshold(young, *older)
 
 
 async def _run(
@@ -144,7 +165,7 @@ async def _run(
         runner.on_built(name)
 
     async with (
-        LoggingTransport(access, accounts_of(completed)) as transport,
+        _ManagerTransport(access, accounts_of(completed)) as transport,
         AsyncExitStack() as stack,
     ):
         client = Client(transport, clock, agent="leader-election", qps=0)

@@ -154,7 +154,7 @@ class HttpTransport:
             raise _unexpected_response(msgspec.json.encode(raw))
         if request.verb in ("delete", "deletecollection") or raw.get("kind") == "Status":
             return None
-        return _decode_object(raw, Scale if request.subresource == "scale" else request.type)
+        return self._decode(raw, Scale if request.subresource == "scale" else request.type)
 
     def watch(
         self,
@@ -180,7 +180,10 @@ class HttpTransport:
             query |= {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan"}
         call = Call("GET", path_of(type, namespace), query, accept=_accept(type))
         patience = aiohttp.ClientTimeout(total=seconds + 30.0, sock_connect=10.0)
-        return HttpWatch(type, lambda: self.open(call, client, patience), broken)
+        return HttpWatch(type, lambda: self.open(call, client, patience), broken, self._decode)
+
+    def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
+        return _decode_object(raw, kind)
 
     # ---- HTTP
 
@@ -317,7 +320,7 @@ class HttpTransport:
                 continue
             if not isinstance(raw.get("metadata"), dict):  # do not mistake it for an empty list
                 raise _unexpected_response(msgspec.json.encode(raw))
-            items += [_decode_object({**item, **head}, kind) for item in raw.get("items") or ()]
+            items += [self._decode({**item, **head}, kind) for item in raw.get("items") or ()]
             more = raw["metadata"].get("continue", "")
             if single or not more:
                 meta = raw["metadata"]

@@ -52,6 +52,7 @@ class HttpWatch:
         kind: The type of the watched objects.
         begin: Sends the request and returns the streaming response.
         broken: Translates HTTP client exceptions into the errors that a ``Watch`` may raise.
+        decode: Converts an object from wire format.
     """
 
     def __init__(
@@ -59,8 +60,9 @@ class HttpWatch:
         kind: type[Object],
         begin: Callable[[], Awaitable[aiohttp.ClientResponse]],
         broken: Callable[[], AbstractContextManager[None]],
+        decode: Callable[[dict[str, Any], type[Object]], Object] = _decode_object,
     ) -> None:
-        self.kind, self._begin, self._broken = kind, begin, broken
+        self.kind, self._begin, self._broken, self._decode = kind, begin, broken, decode
         self._response: aiohttp.ClientResponse | None = None
         self._rest = b""
         self._error: Exception | None = None
@@ -84,7 +86,7 @@ class HttpWatch:
                 if raw.type == "ERROR":
                     self._error = error_of(raw.object.get("code") or 500, raw.object)
                     break
-                obj = _decode_object(raw.object, self.kind)
+                obj = self._decode(raw.object, self.kind)
                 events.append(WatchEvent(raw.type, obj, obj.metadata.resource_version))
         return events
 
