@@ -164,7 +164,8 @@ def test_rejected_options(server, namespace, options, error, message):
     assert server.get(ConfigMap, namespace, "a") == stored
 
 
-FIELDS = Request.__struct_fields__
+# Over HTTP, the API version is part of the URL, and always that of the object's class.
+FIELDS = [field for field in Request.__struct_fields__ if field != "api_version"]
 
 
 @pytest.mark.parametrize("option", FIELDS[FIELDS.index("agent") + 1 :])
