@@ -19,7 +19,7 @@ from typing import Any, NoReturn, TypeVar, Union
 import msgspec
 from msgspec.structs import force_setattr, replace
 
-from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.memo import _CACHES, MOST_KNOWN
 from kcm_lite.api.services import Endpoints, EndpointSubset
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -167,6 +167,7 @@ def _value(value: Any, empty: FrozenDict, old: Any = None) -> Any:
 
 
 _known: dict[int, tuple[msgspec.Struct, msgspec.Struct]] = {}
+_CACHES.append(_known)
 _plans: dict[type, Plan] = {}
 
 

@@ -16,6 +16,14 @@ R = TypeVar("R")
 
 MOST_KNOWN = 16_384  # enough for one pod spec per node in a 5,000-node cluster
 
+_CACHES: list[dict[Any, Any]] = []
+"""The caches that keep parts of objects alive, even after the objects have been deleted."""
+
+
+def _clear_caches() -> None:
+    for cache in _CACHES:
+        cache.clear()
+
 
 def by_identity(function: Callable[P, R]) -> Callable[P, R]:
     """Cache a pure function by the identity of its first argument and the value of the others.
@@ -24,6 +32,7 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
     full, it is cleared.
     """
     known: dict[Any, tuple[Any, Any, R]] = {}  # the first argument, the others, the result
+    _CACHES.append(known)
     last: tuple[Any, Any, Any] = object(), (), None  # most calls repeat the previous one
 
     def learn(key: Any, obj: Any, rest: Any) -> tuple[Any, Any, R]:

@@ -13,7 +13,7 @@ from typing import Any
 
 from kcm_lite.api._kinds import Kinds, PartialObject
 from kcm_lite.api.meta import Object
-from kcm_lite.api.scheme import Resource, resource_of
+from kcm_lite.api.scheme import BY_TYPE, Resource, resource_of
 from kcm_lite.client._log import logger
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
 from kcm_lite.client.resourcelock import timeout
@@ -37,20 +37,30 @@ def monitored_type(
 def stop_unserved(
     informers: SharedInformerFactory, kinds: Kinds, watched: set[type[Object]]
 ) -> list[type[Object]]:
-    """Stop the metadata informers of kinds that are no longer served, and return their classes.
+    """Stop the informers of kinds that are no longer served, and remove them from ``watched``.
 
-    The classes are also removed from ``watched``.
+    Returns:
+        The classes of the stopped metadata informers, whose objects may still exist.
     """
-    served = {kinds.metadata_type(resource) for resource in kinds}
-    gone: list[type[Object]] = [
-        kind for kind in watched - served if issubclass(kind, PartialObject)
+    unserved = watched - {kinds.metadata_type(resource) for resource in kinds}
+    gone: list[type[Object]] = [kind for kind in unserved if issubclass(kind, PartialObject)]
+    # An in-process server deletes a CRD's objects first, but an informer may not have seen that.
+    deleted = [
+        kind
+        for kind, informer in informers.informers.items()
+        if kinds.in_process and kind in unserved and _is_custom(kind) and not len(informer.indexer)
     ]
-    for kind in gone:
-        watched.remove(kind)
+    watched -= unserved - informers.informers.keys()  # another controller has stopped these
+    for kind in (*gone, *deleted):
+        watched.discard(kind)
         if (informer := informers.informers.pop(kind, None)) is not None:
             for task in informer.tasks:
                 task.cancel()
     return gone
+
+
+def _is_custom(kind: type[Object]) -> bool:
+    return kind in BY_TYPE and BY_TYPE[kind]._served is not None
 
 
 def unreliable(informers: SharedInformerFactory, watched: Iterable[type[Object]]) -> list[str]:

@@ -99,6 +99,8 @@ class PodTally:
             left = counts[before[1]] = counts[before[1]] - 1
             if not left:
                 del counts[before[1]]
+            if not counts:
+                del self._counts[before[0]]
 
     def of(self, namespace: str, ref: OwnerReference | None) -> Mapping[PodState, int]:
         """Return the counts of one owner's pods, or of a namespace's orphans."""

@@ -148,10 +148,13 @@ class Live:
     async def run(self) -> None:
         """Run the cluster until the task is cancelled."""
         while self.crashed is None:
-            self.catch_up()
-            if not self.speed and not self.unsent and not self._behind:
-                self.run_ahead()
+            self._tick()
             await asyncio.sleep(TICK if self.speed and not self._behind else TICK / 10)
+
+    def _tick(self) -> None:
+        self.catch_up()
+        if not self.speed and not self.unsent and not self._behind:
+            self.run_ahead()
 
     async def call(self, request: Request, answer: Answer | None = None) -> Any:
         """Send a request to the API server; the cluster's injected faults apply to it.
@@ -159,6 +162,8 @@ class Live:
         Raises:
             StatusError: The server rejected the request, or failed while handling it.
         """
+        if not self._behind:
+            self.catch_up()  # so that the request's timestamps are not those of the last tick
         handler = partial(self._handle, answer or self.server.handle)
         task = asyncio.ensure_future(self.wire.call(request, handler))
         await asyncio.sleep(0)  # lets the task schedule the request on the cluster's clock
@@ -195,6 +200,23 @@ class GuardedLive(Live):
         super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, _skipped=skipped)
         self._manager, self._restart_pending = cluster.manager, False
         limit_pods(cluster.server, MAX_PODS)
+        self._epoch = self.clock.now().timestamp() - time.monotonic()
+        """The wall clock's reading at monotonic time 0, according to the simulated clock."""
+
+    def _tick(self) -> None:
+        if self.speed == 1:
+            self._follow_wall_clock()
+        super()._tick()
+
+    def _follow_wall_clock(self) -> None:
+        """Make up for the time that startup took, and for changes to the system's clock.
+
+        The pacer uses the monotonic clock, which stops while the machine is suspended. Simulated
+        time cannot go back, so it runs at half speed or more until it is no longer ahead.
+        """
+        correction = max(time.time() - time.monotonic() - self._epoch, -TICK / 2)
+        self._epoch += correction
+        self._pacer.skip(correction)
 
     def _recover(self, error: Exception) -> None:
         # The exception may have ended a worker or an informer. The others keep running until the

@@ -28,6 +28,7 @@ from kcm_lite.reconcile.loop import Sign
 from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
+from kcm_lite.serve._retention import Compactor, expire_events
 from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.cluster import Cluster
@@ -103,6 +104,7 @@ def begin(
         cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
     cluster.kubelets.events.begin()
+    expire_events(cluster.server, cluster.clock)
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)
     return cluster
@@ -179,18 +181,11 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
             write_private(path, text)
         say(f"Serving a simulated cluster on https://{face.address}; stop it with Ctrl-C.")
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
-        cleanup.callback(asyncio.create_task(_trim_trace(cluster)).cancel)
+        compactor = Compactor(cluster, _MAX_TRACE_RECORDS)
+        cleanup.callback(asyncio.create_task(compactor.run()).cancel)
         simulation = asyncio.create_task(live.run())
         simulation.add_done_callback(lambda _: process.stop())
         cleanup.callback(simulation.cancel)
         await process.wait()
         if live.crashed is not None:
             raise live.crashed
-
-
-async def _trim_trace(cluster: Cluster) -> None:
-    """Periodically discard old trace records."""
-    records = cluster.trace.records
-    while True:
-        await asyncio.sleep(60)
-        del records[:-_MAX_TRACE_RECORDS]

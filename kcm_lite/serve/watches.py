@@ -8,6 +8,7 @@ import math
 import random
 import time
 from collections.abc import Awaitable, Callable, Mapping
+from operator import length_hint
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
@@ -23,11 +24,20 @@ SHORTEST = 1800.0
 BOOKMARKS = 60.0
 """Seconds between bookmarks, measured from the start of each watch."""
 
+_MAX_BACKLOG = 1000
+"""The number of events that can wait for a client, as in upstream's largest watch buffer."""
+
+_PATIENCE = 5.0
+"""Seconds in which a client with a longer backlog must reduce it."""
+
+_STALLED = 30.0
+"""Seconds after which a client that accepts no data is disconnected, whatever its backlog."""
+
 Show = Callable[[WatchEvent], bytes]
 
 
 class Broken(Exception):
-    """An injected fault requires the connection to be aborted."""
+    """The connection must be aborted, because of an injected fault or a stalled client."""
 
 
 def begin(live: Live, call: Call) -> Watch:
@@ -64,7 +74,7 @@ async def stream(
     """Stream watch events until the watch times out.
 
     Raises:
-        Broken: The connection breaks.
+        Broken: The connection breaks, or the client does not keep up.
     """
     bookmarks = boolean(call.query, "allowWatchBookmarks")
     now = time.monotonic()
@@ -75,8 +85,7 @@ async def stream(
             if watch.ready:
                 live.unsent += 1
                 try:
-                    for event in watch.ready.popleft():
-                        await send(show(event))
+                    await _send_ready(watch, show, send, end)
                 finally:
                     live.unsent -= 1
             elif watch.ended is not None:
@@ -87,8 +96,10 @@ async def stream(
             else:
                 watch.waiter = loop.create_future()
                 timer = loop.call_later(min(end, due) - now, _wake, watch.waiter)
-                await watch.waiter
-                timer.cancel()
+                try:
+                    await watch.waiter
+                finally:
+                    timer.cancel()
     except WatchClosed:
         pass
     except StatusError as error:
@@ -97,6 +108,39 @@ async def stream(
         raise Broken(str(error)) from error
     finally:
         watch.stop()
+
+
+async def _send_ready(
+    watch: Watch, show: Show, send: Callable[[bytes], Awaitable[None]], end: float
+) -> None:
+    """Send the buffered events until there are none, or the watch times out at ``end``.
+
+    Raises:
+        TimeoutError: The client does not keep up. It can resume from the last event that it read.
+    """
+    loop, last_sent = asyncio.get_running_loop(), time.monotonic()
+    batch = iter(list[WatchEvent]())
+
+    def check(before: float) -> None:
+        nonlocal timer
+        queued = sum(map(len, watch.ready))  # the current batch may be a long initial list
+        backlog = queued + length_hint(batch)
+        falling_behind = queued > _MAX_BACKLOG and backlog >= before
+        if falling_behind or time.monotonic() - last_sent > _STALLED:
+            limit.reschedule(loop.time())
+        else:
+            timer = loop.call_later(_PATIENCE, check, backlog)
+
+    async with asyncio.timeout(None) as limit:
+        timer = loop.call_later(_PATIENCE, check, math.inf)
+        try:
+            while watch.ready and last_sent < end:
+                batch = iter(watch.ready.popleft())
+                for event in batch:
+                    await send(show(event))
+                    last_sent = time.monotonic()
+        finally:
+            timer.cancel()
 
 
 def _wake(waiter: asyncio.Future[None]) -> None:

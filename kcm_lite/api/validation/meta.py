@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Any, TypeVar
 
 from kcm_lite.api.golang import quote
-from kcm_lite.api.memo import MOST_KNOWN
+from kcm_lite.api.memo import _CACHES, MOST_KNOWN
 from kcm_lite.api.meta import (
     LabelSelector,
     LabelSelectorRequirement,
@@ -162,6 +162,7 @@ def _wrong_with_prefix(prefix: str, rule: NameRule) -> list[str]:
 
 
 _shared: dict[tuple[int, ...], tuple[Any, Causes]] = {}
+_CACHES.append(_shared)
 
 
 def _validate_shared(meta: ObjectMeta) -> Causes:

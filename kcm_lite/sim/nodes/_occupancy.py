@@ -142,6 +142,8 @@ class Occupancy:
         namespace = event.object
         assert isinstance(namespace, Namespace)
         self.namespaces[namespace.metadata.name] = namespace.metadata.labels
+        if event.type == "DELETED":
+            del self.namespaces[namespace.metadata.name]
         self._version, self._last_match = -1, None
 
     def place(self, node: str) -> Usage:

@@ -46,6 +46,9 @@ from kcm_lite.sim.nodes._siblings import Siblings
 from kcm_lite.sim.nodes.demands import Demands, demands_of
 from kcm_lite.sim.nodes.machines import Machine, Machines
 
+MAX_TEMPLATES = 4096
+"""The number of pod templates whose feasible nodes are cached. The oldest is dropped."""
+
 MOST_RANKINGS = 128
 """The number of kinds of pods for which nodes stay grouped. The least recently used is dropped."""
 
@@ -180,6 +183,8 @@ class Scheduler:
             self._rankings.clear()
         found = self._fit.get(demands.group)
         if found is None:
+            if len(self._fit) >= MAX_TEMPLATES:
+                del self._fit[next(iter(self._fit))]
             nodes = self.machines.by_name.values()
             found = self._fit[demands.group] = [m for m in nodes if not filter_by_node(m, demands)]
         return found
