@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import math
 import re
+from collections.abc import Iterator
 from typing import Any
 
+from kcm_lite.api.golang import quote
 from kcm_lite.api.yamlreader import DEEPEST, TOO_DEEP
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
@@ -44,3 +46,31 @@ def sanitize(value: Any, depth: int = 0) -> Any:
     except OverflowError:
         pass
     raise ValueError(f"the number {str(value)[:40]} does not fit a 64-bit float")
+
+
+def duplicate_fields(body: bytes) -> list[str]:
+    """Return a message for each key that an object repeats. The body must have passed `loads`."""
+    repeats = False
+
+    def keep(pairs: list[tuple[str, Any]]) -> tuple[tuple[str, Any], ...]:
+        nonlocal repeats
+        repeats = repeats or len(dict(pairs)) < len(pairs)
+        return tuple(pairs)
+
+    parsed = json.loads(body.decode(errors="replace"), object_pairs_hook=keep)
+    paths = dict.fromkeys(_repeated(parsed, "")) if repeats else ()
+    return [f"duplicate field {quote(sanitize(path[1:]))}" for path in paths]
+
+
+def _repeated(value: Any, at: str) -> Iterator[str]:
+    """Yield the paths of repeated keys. An object is a tuple of its pairs."""
+    if isinstance(value, list):
+        for i, item in enumerate(value):
+            yield from _repeated(item, f"{at}[{i}]")
+    elif isinstance(value, tuple):
+        seen = set()
+        for key, item in value:
+            if key in seen:
+                yield f"{at}.{key}"
+            seen.add(key)
+            yield from _repeated(item, f"{at}.{key}")

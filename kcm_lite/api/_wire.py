@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api._custom.versions import in_version
@@ -61,7 +61,11 @@ def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:
 
 
 def read_object(
-    raw: Any, kind: type[Object], validation: str, api_version: str = ""
+    raw: Any,
+    kind: type[Object],
+    validation: str,
+    api_version: str = "",
+    duplicates: Sequence[str] = (),
 ) -> tuple[Object, list[str]]:
     """Decode a request body into an object.
 
@@ -70,6 +74,7 @@ def read_object(
         kind: The expected object type.
         validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
         api_version: The version whose schema declares the fields of a custom resource.
+        duplicates: Messages about repeated keys in the body, which count as unknown fields do.
 
     Returns:
         The object and any warnings for the client.
@@ -94,6 +99,7 @@ def read_object(
     wrong, unknown = field_errors(full, schema)
     if wrong:
         raise BadRequest(cannot + unmarshal_error(wrong[0], kind))
+    unknown += duplicates
     if unknown and validation == "Strict":
         raise BadRequest(f"{cannot}strict decoding error: {', '.join(unknown)}")
     try:
@@ -138,6 +144,9 @@ def check_body(raw: Any, type_name: str) -> None:
 def unmarshal_error(error: DecodeError, kind: type[Object]) -> str:
     """Format a decoding error in the same way as ``encoding/json``."""
     value = error.value
+    if error.expected == "MicroTime":
+        layout = quote("2006-01-02T15:04:05.000000Z07:00")
+        return f"parsing time {quote(value)} as {layout}: {error.path} needs six decimal places"
     found = "object" if isinstance(value, Mapping) else JSON_TYPES.get(type(value), "value")
     path = re.sub(r"\[[^]]*\]", "", error.path)
     expected = error.expected

@@ -15,6 +15,7 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from kcm_lite.api._fields import fields_of, is_atomic, type_of
+from kcm_lite.api._paths import value_at
 from kcm_lite.api._wire import read_object
 from kcm_lite.api.errors import Cause, Conflict
 from kcm_lite.api.golang import quote
@@ -82,10 +83,12 @@ class FieldManager:
         """Return ``new`` with the manager as the owner of every field that changed."""
         # A client that does not know about managedFields must not erase them.
         entries = new.metadata.managed_fields or (old.metadata.managed_fields if old else ())
-        owners = owners_of(entry for entry in entries if entry)
+        if old is not None and self.request.subresource:
+            entries = old.metadata.managed_fields
+        was = owners_of(entry for entry in entries if entry)
         before = ABSENT if old is None else self._writable(old)
-        owners = owners_after_update(owners, self.manager, before, self._writable(new), self.root)
-        entries = entries_of(owners, entries, self.now)
+        owners = owners_after_update(was, self.manager, before, self._writable(new), self.root)
+        entries = entries_of(self._with_unwritable(owners, was), entries, self.now)
         return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
     def apply(self, live: Object | None) -> Object:
@@ -106,6 +109,7 @@ class FieldManager:
         if live is not None and before is not None:
             merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
         new = decode(merged, request.type)
+        owners = self._with_unwritable(owners, owners_of(entries))
         if owners != owners_of(entries):
             entries = entries_of(owners, entries, self.now)
         name = new.metadata.name or request.name
@@ -114,11 +118,49 @@ class FieldManager:
     def _writable(self, obj: Object) -> JSON:
         """Return the part of an object that the request's endpoint can change."""
         wire = encode(obj)
-        if self.request.subresource:
+        if self.request.subresource not in ("", "scale"):
             return {k: wire[k] for k in ("apiVersion", "kind", "metadata", "status") if k in wire}
         if resource_of(obj).has_status:
             wire.pop("status", None)
         return wire
+
+    def _with_unwritable(self, owners: Owners, before: Owners) -> Owners:
+        """Restore the owners of the fields that the request's endpoint cannot change."""
+        out = dict(owners)
+        for who, paths in before.items():
+            if self.request.subresource not in ("", "scale"):
+                kept = {path for path in paths if path[:1] not in (("f:metadata",), ("f:status",))}
+            elif resource_of(self.request.type).has_status:
+                kept = {path for path in paths if path[:1] == ("f:status",)}
+            else:
+                break
+            out[who] = out.get(who, frozenset()) | kept
+        return out
+
+
+def record_scaling(request: Request, old: Object, new: Object, now: datetime) -> Object:
+    """Return ``new`` with the client of the scale subresource as an owner of the replica count.
+
+    Raises:
+        Conflict: The request applies a count that differs from another manager's.
+    """
+    # The built-in HPA controller names no manager, but a later apply must conflict with it.
+    default = "kubectl" if request.agent == "user" else "kube-controller-manager"
+    writer = FieldManager(replace(request, field_manager=request.field_manager or default), now)
+    if request.patch_type != "apply":
+        return writer.update(old, new)
+    scaling = resource_of(old).scaling
+    config: Any = {}
+    if (replicas := value_at(request.body, "spec.replicas")) is not None:
+        config = replicas
+        for name in reversed((scaling.wanted if scaling else "spec.replicas").split(".")):
+            config = {name: config}
+    entries, force = old.metadata.managed_fields, bool(request.force)
+    _, owners = apply(
+        encode(old), config, owners_of(entries), writer.manager, writer.root, force=force
+    )
+    entries = entries_of(owners, entries, writer.now)
+    return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
 
 def specified_fields(wire: Any, manifest: Any) -> Any:

@@ -16,7 +16,6 @@ from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.schemas import unknown as unknown_fields
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.validation.field import aggregate, invalid
@@ -41,21 +40,12 @@ def validate_fields(request: Request, old: Object | None) -> list[str]:
     return unknown_fields_in_patch(old, patch_type, body, mode, request.api_version)
 
 
-def reject_undeclared_fields(request: Request) -> None:
-    """Reject a server-side apply of a custom resource that has an unknown field.
-
-    No manager can own such a field, so ``field_validation`` makes no difference.
-    """
-    resource, body = resource_of(request.type), request.body
-    schema = in_version(resource, request.api_version).schema
-    if not schema or not isinstance(body, Mapping):
-        return
-    if (path := next(unknown_fields(body, schema), None)) is not None:
-        version = request.api_version or resource.api_version
-        about = f"{request.namespace}/{request.name}; {version}, Kind={resource.kind}"
-        raise StatusError(
-            f"failed to create typed patch object ({about}): .{path}: field not declared in schema"
-        )
+def duplicate_fields_in_patch(request: Request, duplicates: list[str]) -> list[str]:
+    """Return the warnings about a patch's duplicate keys, or raise if validation is Strict."""
+    if duplicates and request.field_validation == "Strict":
+        problem = f"strict decoding error: {', '.join(duplicates)}"
+        raise _invalid_patch(request.patch_type, request.body, request.body, problem)
+    return duplicates
 
 
 def unknown_fields_in_patch(

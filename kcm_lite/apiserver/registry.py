@@ -398,6 +398,8 @@ def before_update(
         new = replace(new, extra=old.extra)  # a CertificateSigningRequest's spec never changes
     if request.subresource == "status":
         new = strategy.prepare_for_status_update(new, old)
+        if request.field_manager and old.metadata.managed_fields:
+            new = FieldManager(request, reg.clock.timestamp()).update(old, new)
         return new, strategy.validate_status_update(new, old)
     if isinstance(old, Namespace) and request.subresource == "finalize":
         return strategy.default(replace(new, status=old.status)), ()

@@ -30,7 +30,8 @@ from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
 from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._accessreview import ACCESS_REVIEW, review_access
-from kcm_lite.apiserver._fieldvalidation import reject_undeclared_fields, validate_fields
+from kcm_lite.apiserver._applycheck import check_manifest
+from kcm_lite.apiserver._fieldvalidation import validate_fields
 from kcm_lite.apiserver._paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
 from kcm_lite.apiserver.deletion import delete, delete_collection
@@ -133,7 +134,7 @@ def serve(reg: Registry, request: Request) -> Any:
         if request.resource_version and request.verb == "get":
             check_resource_version(reg.store, request.resource_version)
         if request.patch_type == "apply":
-            reject_undeclared_fields(request)
+            check_manifest(request)
         if request.field_validation == "Strict":
             validate_fields(request, table.objects.get(key_of(request.namespace, request.name)))
         return verb(reg, table, request)

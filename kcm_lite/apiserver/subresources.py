@@ -32,6 +32,7 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
+from kcm_lite.apiserver._fieldmanager import record_scaling
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patched
@@ -105,10 +106,9 @@ def _scale_paths(obj: OpenObject) -> Scaling:
 def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Set an object's replica count by updating or patching its scale subresource."""
     old: Any = find(table, request.namespace, request.name)
-    if request.patch_type == "apply":
-        raise BadRequest("kcm-lite does not support server-side apply to the scale subresource")
     if request.verb == "patch":
-        scale = patched(scale_of(old), request.patch_type, request.body)
+        how = "merge" if request.patch_type == "apply" else request.patch_type
+        scale = patched(scale_of(old), how, request.body)
     else:
         scale = request.body
     meta, replicas = scale.metadata, scale.spec.replicas
@@ -124,6 +124,8 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
         )
     metadata = replace(old.metadata, resource_version=meta.resource_version)
     new = replace(with_replicas(old, replicas), metadata=metadata)
+    if old.metadata.managed_fields:
+        new = record_scaling(request, old, new, reg.clock.timestamp())
     return scale_of(write(reg, table, request, old, new))
 
 

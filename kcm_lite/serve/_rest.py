@@ -11,6 +11,7 @@ from typing import Any
 
 from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api._conversion import to_storage_version
+from kcm_lite.api._json import duplicate_fields
 from kcm_lite.api._kinds import Kinds, entry_of
 from kcm_lite.api._wire import check_body, check_type_meta, read_object
 from kcm_lite.api.autoscaling import Scale
@@ -29,8 +30,9 @@ from kcm_lite.apiserver._auth.reviews import is_review, review
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User
 from kcm_lite.apiserver._auth.writes import admit_write
 from kcm_lite.apiserver._external import Response
+from kcm_lite.apiserver._fieldvalidation import duplicate_fields_in_patch
 from kcm_lite.apiserver._skipped import skipped_conversion
-from kcm_lite.serve._codecs import PATCH_TYPES, media_of, read_body, read_patch, success
+from kcm_lite.serve._codecs import JSON, PATCH_TYPES, media_of, read_body, read_patch, success
 from kcm_lite.serve._live import Live
 
 NOT_FOUND = "the server could not find the requested resource"
@@ -162,7 +164,8 @@ def _parse(call: Call) -> tuple[Request, list[str]]:
             request = with_write_options(replace(request, patch_type=patch_type), query)
             raw = read_patch(call.body, patch_type, info.resource)
             body = to_storage_version(info.resource, info.api_version, raw)
-            return replace(request, body=body), []
+            request = replace(request, body=body)
+            return request, duplicate_fields_in_patch(request, _duplicates(request, call))
         case _:
             return _parse_object(with_write_options(request, query), call)
 
@@ -179,10 +182,21 @@ def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
         check_body(raw, "policy.v1.Eviction")
         return _with_delete_options(request, raw.get("deleteOptions") or {}), []
     # Decoding drops unknown fields, so they are reported here instead of by the server.
-    obj, warnings = read_object(raw, kind, request.field_validation, info.api_version)
+    obj, warnings = read_object(
+        raw, kind, request.field_validation, info.api_version, _duplicates(request, call)
+    )
     if request.verb == "create" and info.resource.namespaced and not info.namespace:
         raise MethodNotSupported(NOT_ALLOWED)
     return replace(request, body=obj, field_validation=""), warnings
+
+
+def _duplicates(request: Request, call: Call) -> list[str]:
+    """Return messages about the repeated keys in a JSON object. The YAML parser rejects them."""
+    is_json = request.patch_type in ("merge", "strategic") or media_of(call.content_type) in (
+        "",
+        JSON,
+    )
+    return duplicate_fields(call.body) if is_json and request.field_validation != "Ignore" else []
 
 
 def _parse_delete(request: Request, call: Call) -> tuple[Request, list[str]]:

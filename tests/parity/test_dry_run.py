@@ -111,12 +111,12 @@ def test_status_and_scale(api, namespace, kind):
     check_updates(api, path, "/scale", "spec", "replicas", 7)
 
 
-def test_apply_to_scale_is_rejected(simulated_server):
-    path = simulated_server.create(workload("Deployment"))
+def test_apply_to_scale(api, namespace):
+    path = api.create(workload("Deployment"), namespace)
     scale = manifest("autoscaling/v1", "Scale", spec={"replicas": 7})
-    url = f"{path}/scale?dryRun=All&fieldManager=test"
-    assert simulated_server.request("PATCH", url, scale, APPLY).status == 400
-    assert simulated_server.request("GET", path).json()["spec"]["replicas"] == 1
+    url = f"{path}/scale?dryRun=All&fieldManager=test&force=true"
+    assert api.request("PATCH", url, scale, APPLY).json()["spec"]["replicas"] == 7
+    assert api.request("GET", path).json()["spec"]["replicas"] == 1
 
 
 def test_approval(api, namespace):
