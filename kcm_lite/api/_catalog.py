@@ -116,6 +116,7 @@ batch/v1
   Job jobs category=all /status generation field=status.successful
 certificates.k8s.io/v1
   CertificateSigningRequest certificatesigningrequests cluster short=csr /approval /status
+    field=spec.signerName
 networking.k8s.io/v1
   IngressClass ingressclasses cluster generation
   Ingress ingresses short=ing /status generation

@@ -12,6 +12,8 @@ from typing import Any
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import canonical, type_of
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.errors import BadRequest
+from kcm_lite.api.fieldselectors import FieldSelector
 from kcm_lite.api.schemas import pruned
 from kcm_lite.api.scheme import Resource, resource_of
 
@@ -52,6 +54,24 @@ def to_storage_version(resource: Resource, api_version: str, raw: Any) -> Any:
             spec["metrics"] = [{"type": "Resource", "resource": cpu}]
         out["spec"] = spec
     return out
+
+
+def to_storage_selector(selector: FieldSelector, api_version: str) -> FieldSelector:
+    """Rename the fields in a selector from ``api_version`` to the storage version.
+
+    Raises:
+        BadRequest: A field exists only in the storage version.
+    """
+    if api_version != "events.k8s.io/v1":
+        return selector
+    back = {new: old for old, new in EVENT_FIELDS.items() if old != "source"}
+    terms = []
+    for name, equal, value in selector.terms:
+        head, dot, rest = name.partition(".")
+        if head in EVENT_FIELDS:
+            raise BadRequest(f"field label not supported: {name}")
+        terms.append((back.get(head, head) + dot + rest, equal, value))
+    return FieldSelector(terms=tuple(terms))
 
 
 def from_storage_version(

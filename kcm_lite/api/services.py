@@ -53,7 +53,7 @@ class ServiceSpec(OpenStruct, frozen=True, kw_only=True):
 
 
 class ServiceStatus(Struct, frozen=True, kw_only=True):
-    """A Service's load balancer status. The simulator does not provision load balancers."""
+    """A Service's load balancer status. Only ``kcm-lite serve`` assigns addresses."""
 
     KEPT: ClassVar[tuple[str, ...]] = ("load_balancer",)
 
@@ -130,7 +130,10 @@ def prepare_service_for_update(new: Service, old: Service) -> Service:
         if spec.extra.get("loadBalancerClass") == was.extra.get("loadBalancerClass"):
             extra = changes.get("extra", spec.extra)
             changes["extra"] = {k: v for k, v in extra.items() if k != "loadBalancerClass"}
-    return replace(new, spec=replace(spec, **changes), status=old.status)
+    status = old.status
+    if spec.type != "LoadBalancer" and status.load_balancer:
+        status = replace(status, load_balancer={})
+    return replace(new, spec=replace(spec, **changes), status=status)
 
 
 # --- endpoints ----------------------------------------------------------------------------------

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api._conversion import to_storage_version
+from kcm_lite.api._conversion import to_storage_selector, to_storage_version
 from kcm_lite.api._json import duplicate_fields
 from kcm_lite.api._kinds import Kinds, entry_of
 from kcm_lite.api._wire import check_body, check_type_meta, read_object
@@ -158,7 +158,7 @@ def _parse(call: Call) -> tuple[Request, list[str]]:
         case "delete":
             return _parse_delete(request, call)
         case "deletecollection":
-            return _parse_delete(replace(request, **selectors(query)), call)
+            return _parse_delete(replace(request, **selectors(query, request.api_version)), call)
         case "patch":
             patch_type = PATCH_TYPES.get(media_of(call.content_type), "")
             request = with_write_options(replace(request, patch_type=patch_type), query)
@@ -304,7 +304,7 @@ def with_list_options(request: Request, query: Mapping[str, str]) -> Request:
         continue_token=query.get("continue", ""),
         resource_version=query.get("resourceVersion", ""),
         resource_version_match=match,
-        **selectors(query),
+        **selectors(query, request.api_version),
     )
 
 
@@ -337,7 +337,7 @@ def _is_dry_run(verb: str, values: list[str]) -> bool:
     return bool(values)
 
 
-def selectors(query: Mapping[str, str]) -> dict[str, Any]:
+def selectors(query: Mapping[str, str], api_version: str = "") -> dict[str, Any]:
     """Return the selectors of a request.
 
     Raises:
@@ -348,7 +348,7 @@ def selectors(query: Mapping[str, str]) -> dict[str, Any]:
         if text := query.get("labelSelector"):
             out["label_selector"] = parse_selector(text)
         if text := query.get("fieldSelector"):
-            out["field_selector"] = parse_field_selector(text)
+            out["field_selector"] = to_storage_selector(parse_field_selector(text), api_version)
     except SelectorError as error:
         raise BadRequest(str(error)) from None
     return out

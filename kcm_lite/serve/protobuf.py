@@ -129,5 +129,5 @@ def time(parts: dict[int, Any], *, micro: bool) -> str | None:
     seconds, nanos = scalar(parts.get(1, 0), "int64"), parts.get(2, 0)
     if not seconds and not nanos:
         return None
-    text = datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S")
+    text = datetime.fromtimestamp(seconds, UTC).isoformat()[:19]  # %Y omits leading zeros
     return f"{text}.{nanos // 1000:06d}Z" if micro else f"{text}Z"

@@ -66,6 +66,9 @@ JOBS_SUCCEED = Override(
     match=Match(owner="Job"), changes={"default_exit": Exit(after=JOB_DURATION)}
 )
 
+ONE_OFF_PODS_SUCCEED = Override(match=Match(_one_off=True), changes=JOBS_SUCCEED.changes)
+"""Lets ``helm test`` and ``kubectl run --restart=Never`` finish in a served cluster."""
+
 ACTION_TIME = 30.0
 """Default time at which actions run, in seconds, if the first rollout has finished by then."""
 

@@ -93,6 +93,7 @@ class Match(Struct, frozen=True, kw_only=True):
     job_index: tuple[int, ...] | None = None
     owner: str | None = None
     share: Fraction | None = None
+    _one_off: bool = False
 
 
 class Override(Struct, frozen=True, kw_only=True):
@@ -157,6 +158,7 @@ def matches(match: Match, pod: Pod, index: int) -> bool:
         and (match.namespace is None or meta.namespace == match.namespace)
         and (match.image is None or pod.spec.containers[0].image == match.image)
         and (match.images is None or match.images.items() <= _images(pod).items())
+        and (not match._one_off or _is_one_off(pod))
         and (match.owner is None or _owned_by(pod, match.owner))
         and (
             match.job_index is None
@@ -167,6 +169,18 @@ def matches(match: Match, pod: Pod, index: int) -> bool:
 
 def _images(pod: Pod) -> dict[str, str]:
     return {c.name: c.image for c in (*pod.spec.init_containers, *pod.spec.containers)}
+
+
+def _is_one_off(pod: Pod) -> bool:
+    """Return whether a pod has no controller, and is a Helm hook or runs its own command once.
+
+    A pod that only names an image is usually a server, whatever its restart policy.
+    """
+    if pod.spec.restart_policy == "Always" or controller_of(pod) is not None:
+        return False
+    return "helm.sh/hook" in pod.metadata.annotations or all(
+        c.extra.get("command") or c.extra.get("args") for c in pod.spec.containers
+    )
 
 
 def _owned_by(pod: Pod, owner: str) -> bool:
