@@ -174,3 +174,13 @@ def daemon_set_surges(cluster):
     cluster.kubelets.set_ready(pods[images(pods).index("unready:2")], True)
     rolled_out(cluster, "DaemonSet", "agent", 1)
     return surging["status"], images(cluster.list("Pod")), pod_writes(cluster)
+
+
+@story("deployment-controller")
+def updates_keep_field_ownership(cluster):
+    """A controller's update keeps the field ownership that server-side apply recorded."""
+    path = cluster.path("Deployment", "web") + "?fieldManager=pipeline"
+    cluster.call("PATCH", path, deployment(1), [("Content-Type", "application/apply-patch+yaml")])
+    meta = rolled_out(cluster, "Deployment", "web", 1)["metadata"]
+    (applied,) = (entry for entry in meta["managedFields"] if entry["manager"] == "pipeline")
+    return meta["annotations"], applied["fieldsV1"]
