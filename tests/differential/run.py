@@ -12,7 +12,7 @@ from tests.differential.cluster import Cluster
 from tests.differential.managers import OURS, SHORT_PERIODS, UPSTREAM
 from tests.differential.plane import plane
 
-CONCURRENT_STORIES = 16
+CONCURRENT_STORIES = 32
 
 
 class Result(NamedTuple):

@@ -46,11 +46,11 @@ def install(cluster):
     for workload in (deployment(2), stateful_set(2), daemon_set(), job()):
         cluster.create(with_pod_spec(workload, CONTAINER, **cluster.on_own_nodes))
     cluster.create(cron_job(suspend=True))
-    cluster.create(service(ports=PORTS))
     all_rolled_out(cluster)
     for kind, name in WORKLOADS.items():
         set_image(cluster, kind, name, "app:2")
     all_rolled_out(cluster)
+    cluster.create(service(ports=PORTS))
     budget = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     cluster.create(manifest("policy/v1", "PodDisruptionBudget", "web", spec=budget))
     hard = {"pods": "50", "count/roles.rbac.authorization.k8s.io": "5"}
@@ -58,10 +58,14 @@ def install(cluster):
     cluster.wait_for("PodDisruptionBudget", "web", status_is(disruptionsAllowed=1))
     cluster.wait_for("ResourceQuota", "quota", lambda q: q["status"]["used"].keys() == hard.keys())
     cluster.wait_for("Job", "batch", status_is(ready=1))
+    cluster.wait_for("Endpoints", "web", lambda found: len(found["subsets"][0]["addresses"]) == 2)
+    cluster.wait_for_list(
+        "EndpointSlice", lambda all: [len(s["endpoints"] or ()) for s in all] == [2]
+    )
 
 
-def settled_writes(cluster, probe):
-    """Return the manager's writes, after its controllers have synced and then become idle.
+def wait_until_idle(cluster, probe):
+    """Wait until the controllers have synced and then stopped writing.
 
     A work queue is first in, first out. So a controller that has handled a new object has also
     started on every older one.
@@ -85,19 +89,20 @@ def settled_writes(cluster, probe):
         return cluster.writes() == before
 
     cluster.wait(quiet, "the manager to stop writing")
-    return [write for write in cluster.writes() if write[1] != "events"]
 
 
 def pod_uids(cluster):
     return {pod["metadata"]["uid"] for pod in cluster.list("Pod")}
 
 
-def hand_over(cluster, replace_manager):
+def hand_over(cluster, successor=None):
     install(cluster)
-    before = len(settled_writes(cluster, "before"))
-    pods, history = pod_uids(cluster), revisions(cluster)
-    replace_manager()
-    writes = sorted({write[:2] for write in settled_writes(cluster, "after")[before:]})
+    wait_until_idle(cluster, "before")
+    cluster.managers.stop()
+    pods, history, before = pod_uids(cluster), revisions(cluster), len(cluster.writes())
+    cluster.managers.restart(implementation=successor)
+    wait_until_idle(cluster, "after")
+    writes = sorted({write[:2] for write in cluster.writes()[before:] if write[1] != "events"})
     assert pod_uids(cluster) == pods, "pods were replaced"
     assert revisions(cluster) == history, f"revisions changed: {history}, {revisions(cluster)}"
     for kind, name in WORKLOADS.items():
@@ -114,13 +119,13 @@ def hand_over(cluster, replace_manager):
 def handover_from_upstream(cluster):
     """Taking over from upstream restarts no pod and adds no writes, and rollbacks work."""
     cluster.managers.restart(implementation=UPSTREAM)
-    return hand_over(cluster, cluster.managers.restart)
+    return hand_over(cluster)
 
 
 @story(*CONTROLLERS, exclusive=True)
 def handover_to_upstream(cluster):
     """Handing back to upstream restarts no pod and adds no writes, and rollbacks work."""
-    return hand_over(cluster, lambda: cluster.managers.restart(implementation=UPSTREAM))
+    return hand_over(cluster, UPSTREAM)
 
 
 @story("replicaset-controller", exclusive=True)
