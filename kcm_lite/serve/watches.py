@@ -120,6 +120,7 @@ async def _send_ready(
     """
     loop, last_sent = asyncio.get_running_loop(), time.monotonic()
     batch = iter(list[WatchEvent]())
+    timer: asyncio.TimerHandle
 
     def check(before: float) -> None:
         nonlocal timer

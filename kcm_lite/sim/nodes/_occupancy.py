@@ -317,8 +317,10 @@ class Occupancy:
         for cache in (self._tallies, self._domains, self._unindexed, self.repelled, self._weighted):
             cache.clear()
         for buckets in self._buckets.values():
-            for bucket in buckets.values():
+            for value, bucket in list(buckets.items()):
                 bucket.tallies.clear()
+                if not bucket.pods:
+                    del buckets[value]
         for seen in self._declaring:
             self._declare(seen.pod.spec.node_name, seen.pod, 1)
 
