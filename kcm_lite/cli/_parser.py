@@ -29,6 +29,8 @@ try:
 Run "kcm-lite COMMAND --help" for more information about a command.
 """
 
+_RELEASE_HELP = "Kubernetes version to emulate, 1.20 or later (default: the latest supported)"
+
 SIMULATE_EPILOG = """\
 examples:
   # Simulate a manifest until its workloads settle
@@ -330,8 +332,7 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         whole_number,
     )
     _add(sim, "--nodes", "N", "number of nodes (default: 3)", node_count)
-    rules = "Kubernetes version to emulate, 1.20 or later (default: the latest supported)"
-    _add(sim, "--release", "X.Y", rules, release)
+    _add(sim, "--release", "X.Y", _RELEASE_HELP, release)
     qps = (
         "maximum API requests per second for each controller; 0 disables rate limiting "
         "(default: 20, as in Kubernetes). With a scenario, the default is 1000 unless the "
@@ -556,6 +557,7 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "request (default: warn)",
     )
     add("--nodes", metavar="N", type=_serve_node_count, help="number of nodes (default: 3)")
+    _add(command, "--release", "X.Y", _RELEASE_HELP, release)
     add("--seed", metavar="N", type=_number_between(int, 0, 2**63), help="random seed (default: 0)")
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
+import os
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -26,7 +28,9 @@ from kcm_lite.manager.registry import (
 from kcm_lite.serve._kubeconfigfile import check_path
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import JOBS_SUCCEED
+from kcm_lite.sim.faults._plans import STARTUP_PLAN, read_plan
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
+from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
 from kcm_lite.sim.scenario.parse import DEFAULT, VERSION, Scenario
 
@@ -45,9 +49,13 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
     """
     nodes = 3 if args.nodes is None else args.nodes
     found = Scenario("default", nodes=nodes, seed=args.seed or 0, qps=DEFAULT[0], burst=DEFAULT[1])
+    found = replace(found, release=args.release or found.release)
     if args.paths or args.scenario:
         options = Options(tuple(args.paths), args.scenario, seed=args.seed, nodes=args.nodes)
-        found = read_input(options)
+        found = read_input(replace(options, release=args.release))
+    found = replace(
+        found, faults=(*found.faults, *read_plan(json.loads(os.getenv(STARTUP_PLAN, "[]"))))
+    )
     profile = found.profile
     written = args.scenario or found.id != "default"
     if written and profile != Profile(version=profile.version):
@@ -96,7 +104,7 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         if args.kubeconfig is not None:
             check_path(args.kubeconfig)
         scenario, controllers = scenario_of(args), controllers_of(args.controllers)
-        for note in scenario.notes:
+        for note in (*scenario.notes, *api_note(scenario.release)):
             sys.stderr.write(f"kcm-lite: {escape(note)}\n")
         settings = Settings(
             args.port, args.speed, args.kubeconfig, controllers, args.disable, args.skipped_checks

@@ -11,7 +11,7 @@ from typing import Any
 
 from aiohttp import web
 
-from kcm_lite.api._catalog import DEPRECATED
+from kcm_lite.api._catalog import DEPRECATED, LATEST
 from kcm_lite.api._conversion import from_storage_version
 from kcm_lite.api._custom.versions import deprecation_warning
 from kcm_lite.api._json import sanitize
@@ -38,6 +38,7 @@ from kcm_lite.serve._codecs import (
     table_of,
     warning_header,
 )
+from kcm_lite.serve._control import CONTROL_PREFIX, handle_control
 from kcm_lite.serve._live import Live
 from kcm_lite.serve._notices import Notices
 from kcm_lite.serve._rest import (
@@ -54,6 +55,7 @@ from kcm_lite.serve._rest import (
     verb_of,
 )
 from kcm_lite.serve.watches import Broken, begin, stream
+from kcm_lite.sim.cluster import Cluster
 
 MAX_BODY_BYTES = 3 << 20
 """The maximum size of a request body, in bytes."""
@@ -75,7 +77,10 @@ class ApiHandler:
         address: The server's host and port.
     """
 
-    def __init__(self, live: Live, token: str, address: str = "") -> None:
+    def __init__(
+        self, live: Live, token: str, address: str = "", *, _cluster: Cluster | None = None
+    ) -> None:
+        self._cluster = _cluster
         self.live, self.token, self.address = live, token, address
         self.kinds = live.server.kinds
         self._denied = Notices("denied")
@@ -120,8 +125,9 @@ class ApiHandler:
         if path in HEALTH:
             return web.Response(text="ok")
         user = authorized_user(self.live.server.registry, self.token, request)
-        if path == "/kcm-lite/denied":  # for the pytest plugin
-            return _json_response(self._denied.messages())
+        if path.startswith(CONTROL_PREFIX):
+            body = await handle_control(request, user, self.live, self._cluster, self._denied)
+            return _json_response(body)
         accept = request.headers.get("Accept", "")
         if path == "/openapi/v2" and "proto-openapi.spec.v2" in accept.partition(",")[0]:
             document = openapi.protobuf_two()
@@ -155,7 +161,9 @@ class ApiHandler:
         """Serve the version, discovery and OpenAPI endpoints. Return None for other paths."""
         trimmed = path.rstrip("/")
         if trimmed == "/version":
-            return _json_response(discovery.VERSION)
+            return _json_response(
+                discovery._version(self._cluster.release if self._cluster else LATEST)
+            )
         if trimmed in ("/api", "/apis"):
             core = trimmed == "/api"
             if form.shape == "APIGroupDiscoveryList" and form.params.get("v") == "v2":
@@ -254,7 +262,11 @@ class ApiHandler:
         watch = begin(self.live, call)
         include = call.query.get("includeObject", "Metadata")
         response = web.StreamResponse(headers=[("Content-Type", JSON), *warnings])
-        await response.prepare(request)
+        try:
+            await response.prepare(request)
+        except BaseException:  # the client is gone, and the watch would buffer events forever
+            watch.stop()
+            raise
 
         def show(event: WatchEvent) -> bytes:
             key = event.type, id(event.object), form.shape, call.place.api_version, include

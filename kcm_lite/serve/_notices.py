@@ -26,6 +26,11 @@ class Notices:
         line = "".join(char if char.isprintable() else " " for char in message[:2000])
         log.warning("kcm-lite: %s: %s", self._category, line)
 
+    def take(self) -> list[str]:
+        """Return the messages and forget them, so that each is logged again if it recurs."""
+        messages, self._messages = self.messages(), {}
+        return messages
+
     def messages(self) -> list[str]:
         """Return the messages, oldest first."""
         return list(self._messages)

@@ -159,7 +159,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed, skipped)
-        face = ApiHandler(live, token)
+        face = ApiHandler(live, token, _cluster=cluster)
         runner = web.AppRunner(
             face.application(),
             access_log=None,

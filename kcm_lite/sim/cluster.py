@@ -42,6 +42,7 @@ from kcm_lite.reconcile.loop import Idle, Sign
 from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
+from kcm_lite.sim.faults._plans import Plan, read_plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.faults.wire import FaultyWire
@@ -262,13 +263,17 @@ class Cluster:
         for name in self._controllers:
             clock.spawn(runs[name](), name=name)
 
-    def inject(self, fault: Fault) -> None:
-        """Inject a fault, either immediately or at its scheduled time.
+    def inject(self, fault: Plan) -> None:
+        """Inject a fault or a list of faults, either immediately or at their scheduled times.
+
+        A fault is a `Fault`, or a dictionary with the same keys as in a scenario file. A dictionary
+        can name a custom kind whose CRD has been applied.
 
         Raises:
-            BadInput: The fault's end time has already passed.
+            BadInput: A fault is invalid, or its end time has already passed.
         """
-        self.faults.add(fault)
+        for each in read_plan(fault, self.server.kinds):
+            self.faults.add(each)
 
     # ---- time
 

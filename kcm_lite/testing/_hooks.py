@@ -1,4 +1,4 @@
-"""The pytest hooks that extend the isolation of ``kcm_served`` to a test's other fixtures.
+"""The pytest hooks that extend the isolation of a served cluster to a test's other fixtures.
 
 The fixture cannot do this alone: pytest sets up wider-scoped fixtures, autouse fixtures and earlier
 arguments before it, and tears them down after it.
@@ -6,41 +6,75 @@ arguments before it, and tears them down after it.
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, nullcontext
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-if TYPE_CHECKING:  # imported on first use, so that other projects do not pay for it
+if TYPE_CHECKING:  # imported on first use, so that other projects do not pay for them
+    from kcm_lite.testing._isolatedtest import IsolatedTest
     from kcm_lite.testing._servedtest import ServedTest
+    from kcm_lite.testing._sharedtest import SharedCluster, SharedTest
 
-_FIXTURE = "kcm_served"
+_BOTH = "a test cannot use kcm_served together with kcm_shared or kcm_namespace; choose one cluster"
 
 
 class ServedHooks:
     """Tracks the current test and the active fixtures of one pytest run."""
 
     def __init__(self) -> None:
-        self._pending: pytest.Item | None = None
-        self._test: ServedTest | None = None
+        self._item: pytest.Item
+        self._pending: Callable[[pytest.FixtureRequest], object] | None = None
+        self._test: IsolatedTest | None = None
+        self._shared: SharedCluster | None = None
         # For each active FixtureDef, what to exit after its teardown.
         self._fixtures: dict[Any, ExitStack] = {}
         self._isolated_fixtures: set[Any] = set()
+
+    def pytest_addoption(self, parser: pytest.Parser) -> None:
+        """Register the ini setting."""
+        text = "arguments of kcm-lite serve for the kcm_shared fixture, e.g. crds/ --speed=10"
+        parser.addini("kcm_shared", text, type="args")
 
     def begin(self, item: pytest.Item, request: pytest.FixtureRequest) -> ServedTest:
         """Start the cluster of the current test, unless it has been started already."""
         from kcm_lite.testing._servedtest import ServedTest
 
-        if self._test is None:
-            self._pending, self._test = None, ServedTest(item)
-            item.addfinalizer(partial(self._end, self._test, request))  # the first added runs last
-        return self._test
+        test = self._test or self._track(ServedTest(item), item, request)
+        if not isinstance(test, ServedTest):
+            raise RuntimeError(_BOTH)
+        return test
 
-    def _end(self, test: ServedTest, request: pytest.FixtureRequest) -> None:
-        from kcm_lite.testing._isolation import isolated_teardown
+    def begin_shared(self, request: pytest.FixtureRequest) -> SharedTest:
+        """Point the current test to the shared cluster, which is started if necessary."""
+        from kcm_lite.testing._sharedtest import SharedCluster, SharedTest
 
+        test = self._test
+        if test is None:
+            if self._shared is None:
+                self._shared = SharedCluster(request.config)
+                request.config.add_cleanup(self.stop_shared)  # if kcm_shared is never set up
+            test = self._track(SharedTest(self._item, self._shared), self._item, request)
+        if not isinstance(test, SharedTest):
+            raise RuntimeError(_BOTH)
+        return test
+
+    def stop_shared(self) -> None:
+        """Stop the shared cluster, if it is running."""
+        shared, self._shared = self._shared, None
+        if shared is not None:
+            shared.close()
+
+    def _track(
+        self, test: IsolatedTest, item: pytest.Item, request: pytest.FixtureRequest
+    ) -> IsolatedTest:
+        self._pending, self._test = None, test
+        item.addfinalizer(partial(self._end, test, request))  # the first added runs last
+        return test
+
+    def _end(self, test: IsolatedTest, request: pytest.FixtureRequest) -> None:
         try:
             test.close()
         finally:
@@ -48,7 +82,7 @@ class ServedHooks:
             for fixture, teardown in self._fixtures.items():
                 if fixture.argname in used and fixture not in self._isolated_fixtures:
                     self._isolated_fixtures.add(fixture)
-                    fixture.addfinalizer(partial(teardown.enter_context, isolated_teardown()))
+                    fixture.addfinalizer(partial(teardown.enter_context, test.teardown_of(fixture)))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
@@ -56,7 +90,11 @@ class ServedHooks:
 
         The cluster is not started yet, because the test may still be skipped.
         """
-        self._pending = item if _uses_our_fixture(item) else None
+        self._item, self._pending = item, None
+        if _uses_our_fixture(item, "kcm_shared"):
+            self._pending = self.begin_shared
+        elif _uses_our_fixture(item, "kcm_served"):
+            self._pending = partial(self.begin, item)
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(
@@ -64,7 +102,7 @@ class ServedHooks:
     ) -> Generator[None, object, None]:
         """Start the cluster before the test's first fixture."""
         if self._pending is not None:
-            self.begin(self._pending, request)
+            self._pending(request)
         self._fixtures[fixturedef] = ExitStack()
         with self._test.setting_up(fixturedef, request) if self._test else nullcontext():
             yield
@@ -77,6 +115,13 @@ class ServedHooks:
         if self._test is not None:
             self._test.torn_down(fixturedef)
 
+    @pytest.hookimpl(hookwrapper=True, specname="pytest_runtest_call")
+    def pytest_runtest_call_begin(self, item: pytest.Item) -> Generator[None, object, None]:
+        """Isolate a test whose fixtures were all cached, as ``kcm_shared`` may be."""
+        if self._pending is not None:
+            self._pending(item._request)  # type: ignore[attr-defined]
+        yield
+
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_call(self) -> None:
         """Fail a test if its server died, even if the test itself passed."""
@@ -84,13 +129,13 @@ class ServedHooks:
             self._test.raise_if_died()
 
 
-def _uses_our_fixture(item: pytest.Item) -> bool:
+def _uses_our_fixture(item: pytest.Item, name: str) -> bool:
     """Return whether a test requests our fixture, rather than a project's own of that name."""
-    if _FIXTURE not in getattr(item, "fixturenames", ()):
+    if name not in getattr(item, "fixturenames", ()):
         return False
     # pytest has no public way to list the definitions that override each other.
     definitions = item._fixtureinfo.name2fixturedefs  # type: ignore[attr-defined]
-    for definition in reversed(definitions.get(_FIXTURE, ())):
-        if _FIXTURE not in definition.argnames:
+    for definition in reversed(definitions.get(name, ())):
+        if name not in definition.argnames:
             return bool(definition.func.__module__ == "kcm_lite.testing.plugin")
     return False

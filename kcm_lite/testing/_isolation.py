@@ -52,12 +52,15 @@ def set_cluster_variables(variables: Mapping[str, str]) -> None:
 
 
 @contextmanager
-def isolated(kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None) -> Iterator[None]:
+def isolated(
+    kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None, ca_file: Path | None = None
+) -> Iterator[None]:
     """Keep clients away from the user's clusters until the block ends.
 
     Args:
         kubeconfig: The served cluster's kubeconfig. If None, clients fail before sending anything.
         on_use: Called whenever the official Python client is used.
+        ca_file: Where to write the CA bundle, if clients need it after the block.
     """
     saved = cluster_variables()
     own = saved.get("KUBECONFIG", os.path.expanduser("~/.kube/config"))
@@ -65,13 +68,14 @@ def isolated(kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None)
         tempfile.TemporaryDirectory(prefix="kcm-lite-") as directory,
         pytest.MonkeyPatch.context() as patch,
     ):
-        ca_file, access = Path(directory, "ca.crt"), None
+        ca_file, access = ca_file or Path(directory, "ca.crt"), None
         if kubeconfig is None:
             kubeconfig = Path(directory, "kubeconfig")
             kubeconfig.write_text(_NO_CLUSTER, encoding="utf-8")
         else:
             access = read_access(kubeconfig)
-            ca_file.write_bytes(access.authority)
+            if not ca_file.exists():  # a client in another thread may be reading it
+                ca_file.write_bytes(access.authority)
         _our_kubeconfigs.add(path := str(kubeconfig))
         block_configured_servers(patch)
         set_cluster_variables({"KUBECONFIG": path})
@@ -83,13 +87,15 @@ def isolated(kubeconfig: Path | None, on_use: Callable[[], None] = lambda: None)
 
 
 @contextmanager
-def isolated_teardown() -> Iterator[None]:
-    """Isolate the teardown of a fixture that outlives the served cluster.
+def isolated_teardown(
+    kubeconfig: Path | None = None, ca_file: Path | None = None
+) -> Iterator[None]:
+    """Isolate the teardown of a fixture that outlives its test. See `isolated`.
 
     Its changes to the environment are kept, because they usually undo those of its setup.
     """
     saved = cluster_variables()
-    with isolated(None):
+    with isolated(kubeconfig, ca_file=ca_file):
         # Emptied instead of removed, so that the fixture can still delete them.
         os.environ.update(dict.fromkeys(saved.keys() - {"KUBECONFIG"}, ""))
         yield

@@ -10,8 +10,10 @@ import sys
 import threading
 import warnings
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from itertools import pairwise
+from pathlib import Path
 
 _KEPT_LINES = 500
 _MAX_LINE_LENGTH = 4096
@@ -27,18 +29,24 @@ class ServerProcess(subprocess.Popen[str]):
         notices: The messages that the server has logged about denied requests and skipped checks.
     """
 
-    def __init__(self, arguments: Sequence[str]) -> None:
+    def __init__(
+        self, arguments: Sequence[str], variables: Mapping[str, str], cwd: Path | None
+    ) -> None:
         super().__init__(
             [sys.executable, "-m", "kcm_lite", "serve", *arguments],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            env={**os.environ, "PYTHONIOENCODING": "utf-8"},
+            cwd=cwd,
+            env={**os.environ, **variables, "PYTHONIOENCODING": "utf-8"},
             encoding="utf-8",
             errors="replace",
         )
         self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
         self.notices: dict[str, list[str]] = {"denied": [], "skipped": []}
+        self._reported = set[str]()
+        pairs = [f"{a}={b}" for a, b in pairwise(arguments)]
+        self._strict = "--skipped-checks=error" in (*arguments, *pairs)
         self._port = 0
         self._internal_errors = 0
         self._exit_expected = False
@@ -94,15 +102,24 @@ class ServerProcess(subprocess.Popen[str]):
 
     def warn_of_internal_errors(self) -> None:
         """Warn if the server logged internal errors, because they may have affected the test."""
-        if self._internal_errors:
-            message = f"kcm-lite serve had {self._internal_errors} internal error(s)."
-            warnings.warn(f"{message} Its last output:\n{self._final_output()}", stacklevel=1)
+        count, self._internal_errors = self._internal_errors, 0
+        if count:
+            output = "".join(self._lines.copy()).strip()
+            message = f"kcm-lite serve had {count} internal error(s). Its last output:\n{output}"
+            warnings.warn(message, stacklevel=1)
 
-    def report_skipped_checks(self, *, fail: bool) -> None:
-        """Warn if the server skipped checks, or raise `RuntimeError` if ``fail`` is set."""
-        if skipped := self.notices["skipped"]:
+    def report_skipped_checks(self, skipped: Sequence[str] | None = None) -> None:
+        """Warn of skipped checks, by default those that were logged but not reported yet.
+
+        Raises:
+            RuntimeError: The server was started with ``--skipped-checks=error``.
+        """
+        if skipped is None:
+            skipped = [line for line in self.notices["skipped"] if line not in self._reported]
+        self._reported.update(skipped)
+        if skipped:
             message = "\n".join(["kcm-lite serve skipped checks of a real cluster:", *skipped])
-            if fail:
+            if self._strict:
                 raise RuntimeError(message)
             warnings.warn(message, stacklevel=1)
 

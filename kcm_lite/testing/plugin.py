@@ -15,18 +15,24 @@ Fixtures:
 
 ``kcm_cluster``
     A cluster in virtual time: a `kcm_lite.sim.cluster.Cluster`. The marker of the same name sets
-    its constructor arguments.
+    its constructor arguments, or ``release``.
 ``kcm_faults``
-    The faults to inject into ``kcm_cluster``. The marker of the same name runs the test once for
-    each fault plan. A plan is a fault or a list of faults, written with the same keys as in a
-    scenario file (`kcm_lite.sim.faults.types`).
+    The faults to inject into ``kcm_cluster``, ``kcm_served`` or ``kcm_namespace``. The marker of
+    the same name runs the test once for each fault plan. A plan is a fault or a list of faults,
+    written with the same keys as in a scenario file (`kcm_lite.sim.faults.types`). A fault that
+    never fires appears in the warnings summary.
 ``kcm_served``
     A cluster that serves the Kubernetes API to kubectl and operators (`kcm_lite.testing.served`).
     The marker of the same name takes manifests and options: ``kcm_served("deploy/", speed=10)``.
     If the server dies, the test fails and shows the server's output. A failed test also shows the
     requests that RBAC denied, and skipped webhooks and policies appear in the warnings summary.
+``kcm_shared``
+    One served cluster for the whole pytest run, which fixtures of any scope can request. The ini
+    setting of the same name holds its arguments: ``kcm_shared = crds/ --speed=10``.
+``kcm_namespace``
+    The shared cluster, with a kubeconfig that defaults to a new namespace for this test.
 
-A test that uses ``kcm_served`` is isolated from your own clusters, starting with its first fixture:
+A test that uses a served cluster is isolated from your own, starting with its first fixture:
 
 - ``KUBECONFIG`` points to the served cluster. ``KUBERNETES_SERVICE_HOST``,
   ``KUBERNETES_SERVICE_PORT``, ``KUBERNETES_MASTER`` and ``HELM_KUBE*`` are unset.
@@ -38,11 +44,14 @@ A test that uses ``kcm_served`` is isolated from your own clusters, starting wit
   wider-scoped fixtures stay cached, and their teardown cannot reach any cluster. If such a fixture
   runs kubectl or reads ``KUBECONFIG``, it sees only the first test's cluster, so do not share it
   with tests that need a real one.
+- A fixture that depends on ``kcm_shared`` stays cached instead, and its teardown reaches that
+  cluster.
 
 The plugin cannot guard against:
 
 - requests sent before or after the test: at import time, by a fixture that another test set up,
   before a call to ``request.getfixturevalue("kcm_served")``, or by a thread that outlives the test;
+- a test that gets ``kcm_shared`` only through ``request.getfixturevalue``;
 - a subprocess that was started earlier, or that is given another cluster explicitly:
   ``--kubeconfig``, ``--server``, an ``env`` without our ``KUBECONFIG``, or a ``KUBECONFIG`` that
   you set or unset yourself;
@@ -53,8 +62,8 @@ The plugin cannot guard against:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -68,7 +77,7 @@ if TYPE_CHECKING:
 MARKERS = (
     "kcm_cluster(**arguments): arguments for the simulated Cluster, such as nodes=5 or seed=1",
     "kcm_served(*paths, **options): manifests and options for kcm-lite serve, such as speed=10",
-    "kcm_faults(**plans): run the test once per plan, injecting its faults into kcm_cluster",
+    "kcm_faults(**plans): run the test once per plan, injecting its faults into the cluster",
 )
 
 _HOOKS = "kcm-lite-served"
@@ -91,9 +100,14 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
             f"{metafunc.definition.nodeid}: kcm_faults takes plans as keyword arguments, such as "
             'crash={"fault": "crashManager", "afterWrite": 4}'
         )
-    if "kcm_faults" not in metafunc.fixturenames:
+    if "kcm_faults" not in metafunc.fixturenames and "kcm_served" in metafunc.fixturenames:
+        metafunc.fixturenames.append("kcm_faults")  # kcm_served's signature is released
+    clusters = {"kcm_cluster", "kcm_served", "kcm_namespace"}.intersection(metafunc.fixturenames)
+    only_shared = "kcm_shared" in metafunc.fixturenames and not clusters
+    if "kcm_faults" not in metafunc.fixturenames or only_shared:
         raise pytest.UsageError(
-            f"{metafunc.definition.nodeid}: kcm_faults requires the kcm_cluster fixture"
+            f"{metafunc.definition.nodeid}: kcm_faults requires the kcm_cluster, kcm_served or "
+            "kcm_namespace fixture"
         )
     plans = marker.kwargs
     metafunc.parametrize("kcm_faults", list(plans.values()), ids=list(plans), indirect=True)
@@ -102,31 +116,62 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 @pytest.fixture
 def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
     """The faults to inject in this test. Empty unless the test has a ``kcm_faults`` marker."""
-    from kcm_lite.sim.faults.types import Fault, read_fault
+    from kcm_lite.sim.faults._plans import read_plan
 
-    plan: Any = getattr(request, "param", ())
-    entries = [plan] if isinstance(plan, Mapping | Fault) else list(plan)
-    return tuple(e if isinstance(e, Fault) else read_fault(e) for e in entries)
+    return read_plan(getattr(request, "param", ()))
 
 
 @pytest.fixture
 def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -> Iterator[Cluster]:
     """A simulated cluster in virtual time."""
     from kcm_lite.sim.cluster import Cluster
+    from kcm_lite.sim.faults._plans import read_plan, unfired
+    from kcm_lite.sim.scenario._cluster import release_arguments
+    from kcm_lite.testing._faultreport import report_unfired
 
     marker = request.node.get_closest_marker("kcm_cluster")
     arguments = {} if marker is None else dict(marker.kwargs)
-    faults = (*arguments.pop("faults", ()), *kcm_faults)
-    cluster = Cluster(**arguments, faults=faults)
+    faults = (*read_plan(arguments.pop("faults", ())), *kcm_faults)
+    emulated = release_arguments(arguments.pop("release")) if "release" in arguments else {}
+    cluster = Cluster(**emulated, **arguments, faults=faults)
     yield cluster
     cluster.close()
+    report_unfired(unfired(cluster.faults))
 
 
 @pytest.fixture
 def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Served]:
     """A simulated cluster that serves the Kubernetes API. Requires the ``serve`` extra."""
     del monkeypatch  # part of the released signature; the hooks change the environment
+    planned = "kcm_faults" in getattr(getattr(request.node, "callspec", None), "params", ())
+    test = _hooks(request).begin(request.node, request)
+    requested = planned or "kcm_faults" in request.fixturenames
+    yield test.cluster(request.getfixturevalue("kcm_faults") if requested else ())
+
+
+@pytest.fixture(scope="session")
+def kcm_shared(request: pytest.FixtureRequest) -> Iterator[Served]:
+    """One served cluster for the whole pytest run. Requires the ``serve`` extra."""
+    yield _hooks(request).begin_shared(request).cluster()
+    _hooks(request).stop_shared()
+
+
+@pytest.fixture
+def kcm_namespace(
+    request: pytest.FixtureRequest, kcm_shared: Served, kcm_faults: tuple[Fault, ...]
+) -> Served:
+    """The shared cluster, with a kubeconfig that defaults to a new namespace for this test."""
+    del kcm_shared  # requested so that it outlives the test
+    if request.node.get_closest_marker("kcm_served"):
+        raise pytest.UsageError(
+            f"{request.node.nodeid}: the kcm_served marker does not apply to the shared cluster; "
+            "move its arguments to the kcm_shared ini setting"
+        )
+    return _hooks(request).begin_shared(request).in_namespace(kcm_faults)
+
+
+def _hooks(request: pytest.FixtureRequest) -> ServedHooks:
     hooks = request.config.pluginmanager.get_plugin(_HOOKS)
-    if not isinstance(hooks, ServedHooks):  # a conftest.py imported the fixture without the plugin
+    if not isinstance(hooks, ServedHooks):  # a conftest.py imported a fixture without the plugin
         request.config.pluginmanager.register(hooks := ServedHooks(), _HOOKS)
-    yield hooks.begin(request.node, request).cluster()
+    return hooks

@@ -9,6 +9,7 @@ from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
+from kcm_lite.api._kinds import Kinds
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
 from kcm_lite.api.meta import Object, replace
@@ -46,11 +47,20 @@ class ActiveFault:
         fault: The fault's definition.
         number: The fault's position among the cluster's faults, starting at 1.
         plans: The fault's pending timers and tasks.
+        fired: Whether the fault has affected anything.
+        undo: Ends the fault, if it is in effect and can be ended.
     """
 
     def __init__(self, cluster: FaultTarget, fault: faults.Fault, number: int) -> None:
         self.cluster, self.fault, self.number = cluster, fault, number
         self.plans: list[asyncio.TimerHandle | asyncio.Task[Any]] = []
+        self.fired = False
+        self.undo: Undo | None = None
+
+    def fires(self, applies: bool) -> bool:
+        """Record whether the fault applies to a request or an event, and return ``applies``."""
+        self.fired |= applies
+        return applies
 
     def later(self, delay: float, act: Callable[..., None], *args: Any) -> asyncio.TimerHandle:
         """Schedule a callback, and track its timer in `plans`."""
@@ -74,12 +84,14 @@ class Injection:
 
     Attributes:
         waiting: The number of faults that have not started.
+        added: All faults, in the order in which they were added.
         begun: The faults that have started.
     """
 
     def __init__(self, cluster: FaultTarget, seed: int) -> None:
         self.cluster, self.seed = cluster, seed
         self.count = self.waiting = 0
+        self.added: list[ActiveFault] = []
         self.begun: list[ActiveFault] = []
 
     @property
@@ -103,6 +115,7 @@ class Injection:
         harm = ActiveFault(cluster, fault, self.count)
         rng = Random(f"{self.seed}/fault/{self.count}")
         self.waiting += 1
+        self.added.append(harm)
         if fault.after_write is not None:
             cluster.transport.triggers.append((fault.after_write, lambda: self._begin(harm, rng)))
         elif fault.at > cluster.now:
@@ -110,19 +123,49 @@ class Injection:
         else:
             self._begin(harm, rng)
 
+    def clear(self) -> None:
+        """End all faults, cancel those that have not started, and restore what they stopped."""
+        begun, self.added, self.begun, self.waiting = self.begun, [], [], 0
+        for harm in begun:
+            _end(harm)
+            for plan in harm.plans:
+                plan.cancel()
+            if harm.fired:
+                _recover(self.cluster, harm.fault)
+
     def _begin(self, harm: ActiveFault, rng: Random) -> None:
+        if harm not in self.added:
+            return
         self.waiting -= 1
         self.begun.append(harm)
         fault, now = harm.fault, self.cluster.now
         end = fault.end(now) if isinstance(fault, faults.Window) else None
-        undo = BEGIN[type(fault)](harm, fault, rng, end)
-        if undo is not None and end is not None:
-            harm.later(end - now, _end, harm, undo)
+        harm.undo = BEGIN[type(fault)](harm, fault, rng, end)
+        if harm.undo is not None and end is not None:
+            harm.later(end - now, _end, harm)
 
 
-def _end(harm: ActiveFault, undo: Undo) -> None:
-    undo()
-    harm.note(f"{harm.fault.fault} ended", over=True)
+def _end(harm: ActiveFault) -> None:
+    undo, harm.undo = harm.undo, None
+    if undo is not None:
+        undo()
+        harm.note(f"{harm.fault.fault} ended", over=True)
+
+
+def _recover(cluster: FaultTarget, fault: faults.Fault) -> None:
+    """Repair the effects that outlast a fault."""
+    match fault:
+        case faults.CrashManager() | faults.LoseLease() | faults.StaleCache():
+            cluster.manager.kill()
+            cluster.manager.start()
+        case faults.WatchLag() | faults.StallWatch() | faults.Latency():
+            # Later events would wait behind those that are already delayed.
+            if not isinstance(fault, faults.Latency) or fault.watch is not None:
+                cluster.transport.break_watches(watches_of(fault.resource), expired=False)
+        case faults.NodeDeath():
+            name = cluster.machines.named(fault.node)
+            if (machine := cluster.machines.by_name.get(name)) and machine.frozen:
+                cluster.kubelets.resume(name)
 
 
 def chance(rate: float, rng: Random) -> bool:
@@ -138,7 +181,18 @@ def add_rule(rules: list[T], rule: T) -> Undo:
 
 def watches_of(resource: str | None) -> WatchRule:
     """Return a predicate that matches the watches of a resource, or all watches for None."""
-    return lambda kind: not resource or BY_TYPE[kind].name == resource
+    return partial(_is_resource, resource)
+
+
+def _is_resource(name: str | None, kind: type[Object]) -> bool:
+    if not name:
+        return True
+    resource = BY_TYPE[kind]
+    if isinstance(name, faults._CustomKind) and resource._served is not None:
+        kinds = Kinds()
+        kinds.own.append(resource)
+        return kinds.named(name) is resource
+    return resource.name == name
 
 
 def format_end(end: End) -> str:
@@ -157,7 +211,7 @@ def format_resource(resource: str | None) -> str:
 def applies_to(fault: faults.CallError | faults.Latency, request: Request) -> bool:
     """Return whether a fault applies to a request."""
     return (
-        (not fault.resource or BY_TYPE[request.type].name == fault.resource)
+        _is_resource(fault.resource, request.type)
         and (not fault.verb or request.verb == fault.verb)
         and (not fault.agent or request.agent == fault.agent)
     )
@@ -196,7 +250,7 @@ def call_error(harm: ActiveFault, fault: faults.CallError, rng: Random, end: End
             return None
         if fault.error == "conflict" and request.verb not in CHANGING:
             return None
-        if not chance(fault.rate, rng):
+        if not harm.fires(chance(fault.rate, rng)):
             return None
         left = None if left is None else left - 1
         resource = "/".join(filter(None, (BY_TYPE[request.type].name, request.subresource)))
@@ -213,14 +267,14 @@ def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> 
     if (call := fault.call) is not None:
 
         def call_time(request: Request) -> float | None:
-            return draw(call, rng) if applies_to(fault, request) else None
+            return draw(call, rng) if harm.fires(applies_to(fault, request)) else None
 
         undo.append(add_rule(wire.call_times, call_time))
     if (way := fault.watch) is not None:
         mine = watches_of(fault.resource)
 
         def watch_time(kind: type[Object]) -> float:
-            return max(0.0, draw(way, rng) - wire.latency.watch) if mine(kind) else 0.0
+            return max(0.0, draw(way, rng) - wire.latency.watch) if harm.fires(mine(kind)) else 0.0
 
         undo.append(add_rule(wire.watch_times, watch_time))
     harm.note(f"latency changes {format_resource(fault.resource)}{format_end(end)}")
@@ -240,7 +294,7 @@ def watch_lag(harm: ActiveFault, fault: faults.WatchLag, rng: Random, end: End) 
     mine = watches_of(fault.resource)
 
     def late(kind: type[Object]) -> float:
-        return draw(fault.seconds, rng) if mine(kind) else 0.0
+        return draw(fault.seconds, rng) if harm.fires(mine(kind)) else 0.0
 
     harm.note(f"watches {format_resource(fault.resource)} lag behind{format_end(end)}")
     return add_rule(harm.cluster.transport.watch_times, late)
@@ -252,7 +306,7 @@ def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: E
     assert end is not None
 
     def held(kind: type[Object]) -> float:
-        return end - clock.time() if mine(kind) else 0.0
+        return end - clock.time() if harm.fires(mine(kind)) else 0.0
 
     harm.note(f"watches {format_resource(fault.resource)} are stalled{format_end(end)}")
     return add_rule(harm.cluster.transport.watch_times, held)
@@ -262,11 +316,12 @@ def drop_watch(harm: ActiveFault, fault: faults.DropWatch, rng: Random, end: End
     """Close open watch connections."""
     wire, mine = harm.cluster.transport, watches_of(fault.resource)
     broken = wire.break_watches(mine, expired=fault.expired)
+    harm.fired = broken > 0
     many = "1 watch" if broken == 1 else f"{broken} watches"
     gone = "; the resourceVersion has expired" if fault.expired else ""
     refused = f"; new watches are refused{format_end(end)}" if end is not None else ""
     harm.note(f"dropped {many} {format_resource(fault.resource)}{gone}{refused}", broken=broken)
-    return None if end is None else add_rule(wire.refusing, mine)
+    return None if end is None else add_rule(wire.refusing, lambda kind: harm.fires(mine(kind)))
 
 
 def duplicate_events(
@@ -278,7 +333,7 @@ def duplicate_events(
         f"watch events {format_resource(fault.resource)} are delivered twice{format_end(end)}"
     )
     rules = harm.cluster.transport.doubling
-    return add_rule(rules, lambda kind: mine(kind) and chance(fault.rate, rng))
+    return add_rule(rules, lambda kind: harm.fires(mine(kind) and chance(fault.rate, rng)))
 
 
 # ---- the manager
@@ -292,13 +347,18 @@ def stale_cache(harm: ActiveFault, fault: faults.StaleCache, rng: Random, end: E
     assert end is not None
     text = f"new managers read from an API server that is {store.revision - version} changes"
     harm.note(f"{text} behind{format_end(end)}", version=version)
-    return add_rule(cluster.manager.ways, lambda: OlderReplica(cluster.transport, version, end))
+
+    def connect() -> OlderReplica:
+        harm.fired = True
+        return OlderReplica(cluster.transport, version, end)
+
+    return add_rule(cluster.manager.ways, connect)
 
 
 def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, end: End) -> None:
     """Kill the manager, and schedule its restart if there is one."""
     manager = harm.cluster.manager
-    if not manager.alive:
+    if not harm.fires(manager.alive):
         harm.note("crash skipped: no manager is running")
         return
     back = fault.restart_after
@@ -319,7 +379,7 @@ def restart(harm: ActiveFault) -> None:
 def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End) -> None:
     """Fail over to a new manager."""
     manager = harm.cluster.manager
-    if not manager.alive:
+    if not harm.fires(manager.alive):
         harm.note("lease loss skipped: no manager is running")
         return
     old, late = manager.processes, fault.overlap > 0
@@ -345,6 +405,7 @@ def clock_skew(harm: ActiveFault, fault: faults.ClockSkew, rng: Random, end: End
     """Shift the manager's wall clock."""
     manager = harm.cluster.manager
     manager.set_ahead(manager.ahead + fault.ahead)
+    harm.fired = True
     side = "ahead" if fault.ahead >= 0 else "behind"
     harm.note(f"the manager's clock is {abs(fault.ahead):g} s {side}{format_end(end)}")
     return lambda: manager.set_ahead(manager.ahead - fault.ahead)
@@ -357,6 +418,8 @@ def node_death(harm: ActiveFault, fault: faults.NodeDeath, rng: Random, end: End
     """Simulate a node failure."""
     name = harm.cluster.machines.named(fault.node)
     node = fault.node if name == f"node-{fault.node}" else name
+    machine = harm.cluster.machines.by_name.get(name)
+    harm.fired = machine is not None and not machine.frozen
     fail_node(harm.cluster, fault, partial(harm.note, node=node), harm.later)
 
 
@@ -367,7 +430,7 @@ def pod_chaos(harm: ActiveFault, fault: faults.PodChaos, rng: Random, end: End) 
         while True:
             await harm.cluster.clock.sleep(draw(fault.every, rng), background=True)
             if victims := list(running_pods(harm.cluster, fault.selector or {}, fault.namespace)):
-                seen = rng.choice(victims)
+                seen, harm.fired = rng.choice(victims), True
                 name = seen.pod.metadata.name
                 harm.note(f"Pod/{name}: {fault.effect}", pod=name)
                 disrupt_pod(harm.cluster, seen, fault.effect)

@@ -64,8 +64,14 @@ def camel(name: str) -> str:
     return NAMES.get(name) or first + "".join(map(str.capitalize, rest))
 
 
+class _CustomKind(str):
+    """The name of a custom kind, which is looked up on use because its CRD may come later."""
+
+
 def resource(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate a kind and return its plural resource name."""
+    if isinstance(value, _CustomKind):
+        return value
     name = string(value, path, problems)
     found = check_kind(name, path, problems) if name else None
     return found.name if found is not None else ""
