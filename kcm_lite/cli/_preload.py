@@ -14,8 +14,8 @@ def preload_server() -> None:
     with _without_garbage_collection(), suppress(ImportError):
         with _without_ca_bundle():
             import_module("aiohttp")
-        import_module("kcm_lite.cli._serve")
-        import_module("kcm_lite.serve.command")
+        for name in ("cryptography.x509", "kcm_lite.cli._serve", "kcm_lite.serve.command"):
+            import_module(name)
 
 
 @contextmanager

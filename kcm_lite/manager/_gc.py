@@ -22,7 +22,8 @@ async def collect() -> None:
     Objects that survive a collection are frozen, so later collections skip them. Reference counting
     still frees them immediately; only reference cycles have to wait for a full collection.
     """
-    searched = 0
+    gc.freeze()  # startup leaves little garbage, and a full collection would prolong it
+    searched = sys.getallocatedblocks()
     try:
         while True:
             now = sys.getallocatedblocks()
