@@ -120,3 +120,10 @@ def test_repeated_json_keys(both, namespace, validation, code):
     both.compare("POST", path, manifest("v1", "ConfigMap", "b"))
     patch = b'{"data": {"a": "1", "a": "2"}}'
     both.compare("PATCH", f"{path}/b{query}", patch, MERGE, view=lambda r: outcome(r)[::2])
+
+
+def test_a_repeated_yaml_key_is_always_rejected(simulated_server):
+    path = "/api/v1/namespaces/default/configmaps/repeated?fieldManager=a"
+    body = b"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: repeated}\ndata: {a: x, a: z}\n"
+    response = simulated_server.request("PATCH", path, body, APPLY)
+    assert response.status == 400 and "occurs twice" in response.text
