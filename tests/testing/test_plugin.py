@@ -2,31 +2,16 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from tests.support.plugin import run_pytest
 from tests.support.programs import require
 
 ROOT = Path(__file__).parents[2]
 CHECK = ROOT / "examples" / "rollout_check"
-
-
-def run_pytest(folder: Path, *words: str, **environment: str) -> tuple[int, str]:
-    """Run pytest with nothing but the plugin; return exit code and output."""
-    only = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(ROOT), "COLUMNS": "100"}
-    flags = ["-p", "kcm_lite.testing.plugin", "-p", "no:cacheprovider", "--strict-markers"]
-    done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir=.", *flags, *words],
-        cwd=folder,
-        env={**os.environ, **only, **environment},
-        capture_output=True,
-        text=True,
-    )
-    return done.returncode, done.stdout + done.stderr
 
 
 def test_plans_are_parameters_and_markers_hold_the_arguments(tmp_path: Path) -> None:

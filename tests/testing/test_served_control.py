@@ -9,14 +9,27 @@ from kcm_lite.sim.faults._plans import entry_of, read_plan, unfired
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.sim.test_faults import EVERY
 from tests.support.manifests import config_map, crd, cron_job, deployment, manifest, pod, widget
+from tests.support.plugin import run_pytest
 from tests.support.serve import collection_of
-from tests.testing.test_plugin import run_pytest
 
 MAPS = collection_of(config_map())
 CRD, WIDGET = crd("a", {"type": "object"}), widget("a")
 FAIL = {"fault": "callError", "error": "internal"}
+PLANS = [
+    FAIL,
+    {"fault": "latency", "call": 5, "watch": 500},
+    {"fault": "watchLag", "seconds": 500},
+    {"fault": "stallWatch", "for": 500},
+    {"fault": "dropWatch", "for": 500},
+    {"fault": "duplicateEvents"},
+    [{"fault": "staleCache", "for": 500}, {"fault": "crashManager"}],
+    {"fault": "crashManager", "restartAfter": None},
+    {"fault": "loseLease", "takenOverAfter": 500},
+    {"fault": "nodeDeath", "node": 1},
+    {"fault": "clockSkew", "ahead": 500},
+    {"fault": "podChaos", "every": 5},
+]
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +109,13 @@ def test_every_fault_survives_the_trip_to_the_server():
     spreads = [
         {"fault": "latency", "call": c} for c in ("1s..2s", {"mean": 1}, {"median": 1, "p99": 2})
     ]
-    faults = read_plan([*EVERY, *spreads, FAIL | {"resource": "widgets", "rate": "20%"}])
+    faults = read_plan(
+        [
+            *(fault for plan in PLANS for fault in read_plan(plan)),
+            *spreads,
+            FAIL | {"resource": "widgets", "rate": "20%"},
+        ]
+    )
     assert read_plan(json.loads(json.dumps([entry_of(fault) for fault in faults]))) == faults
 
 
@@ -114,24 +133,7 @@ def test_a_simulated_cluster_takes_what_the_marker_takes():
     cluster.close()
 
 
-@pytest.mark.parametrize(
-    "fault",
-    [
-        FAIL,
-        {"fault": "latency", "call": 5, "watch": 500},
-        {"fault": "watchLag", "seconds": 500},
-        {"fault": "stallWatch", "for": 500},
-        {"fault": "dropWatch", "for": 500},
-        {"fault": "duplicateEvents"},
-        [{"fault": "staleCache", "for": 500}, {"fault": "crashManager"}],
-        {"fault": "crashManager", "restartAfter": None},
-        {"fault": "loseLease", "takenOverAfter": 500},
-        {"fault": "nodeDeath", "node": 1},
-        {"fault": "clockSkew", "ahead": 500},
-        {"fault": "podChaos", "every": 5},
-    ],
-    ids=str,
-)
+@pytest.mark.parametrize("fault", PLANS, ids=str)
 def test_a_fault_counts_as_fired_and_leaves_nothing_behind_when_cleared(fault):
     cluster = Cluster(nodes=1)
     cluster.apply(deployment(name="first"))

@@ -3,10 +3,8 @@
 import json
 from textwrap import dedent
 
-from tests.parity.test_skipped_checks import rule, webhook
-from tests.support.manifests import config_map
-from tests.testing.test_isolation import run  # noqa: F401 - a fixture
-from tests.testing.test_plugin import run_pytest
+from tests.support.manifests import config_map, manifest
+from tests.support.plugin import run_pytest
 
 HEAD = """
 import os, pytest
@@ -16,7 +14,16 @@ from tests.support.manifests import config_map, deployment, pod, secret
 
 
 def test_each_test_has_its_own_namespace_faults_and_reports(tmp_path):
-    hook = webhook("mine", rule("secrets"))
+    rule = {"apiGroups": [""], "apiVersions": ["*"], "operations": ["*"], "resources": ["secrets"]}
+    check = {
+        "name": "check.example.com",
+        "clientConfig": {"service": {"namespace": "default", "name": "absent"}},
+        "rules": [rule],
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+    }
+    kind = "admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration"
+    hook = manifest(*kind, webhooks=[check])
     (tmp_path / "start.yaml").write_text(f"{json.dumps(config_map())}\n---\n{json.dumps(hook)}")
     source = """
     seen = []
@@ -81,7 +88,7 @@ def test_mistakes_and_a_server_that_dies(tmp_path):
     assert "did not start" in output
 
 
-def test_the_shared_cluster_is_isolated_from_the_users_own(run):  # noqa: F811
+def test_the_shared_cluster_is_isolated_from_the_users_own(run):
     source = """
     from kubernetes import client, config
 
