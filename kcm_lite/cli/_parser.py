@@ -544,9 +544,9 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         metavar="COMPONENT",
         action="append",
         default=[],
-        choices=("scheduler", "provisioner", "attacher"),
-        help="turn off the simulated scheduler, provisioner or attacher so that you can run your "
-        "own; can be repeated",
+        choices=("scheduler", "provisioner", "attacher", "loadbalancer"),
+        help="turn off the simulated scheduler, provisioner, attacher or loadbalancer so that you "
+        "can run your own; can be repeated",
     )
     add(
         "--skipped-checks",

@@ -27,7 +27,7 @@ from kcm_lite.manager.registry import (
 )
 from kcm_lite.serve._kubeconfigfile import check_path
 from kcm_lite.sim._loader.inputs import Options, read_input
-from kcm_lite.sim._loader.whatif import JOBS_SUCCEED
+from kcm_lite.sim._loader.whatif import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from kcm_lite.sim.faults._plans import STARTUP_PLAN, read_plan
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
 from kcm_lite.sim.input.releases import api_note
@@ -40,7 +40,7 @@ EXTRA = "kcm-lite serve needs the serve extra"
 def scenario_of(args: argparse.Namespace) -> Scenario:
     """Return the scenario that the command line describes.
 
-    Job pods without a trivial command succeed after ten seconds,
+    Job pods and one-off pods without a trivial command succeed after ten seconds,
     unless a scenario configures pod behavior.
 
     Raises:
@@ -64,7 +64,7 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
     # soon as it runs.
     profile = Profile(
         default=Behaviour(implicit_probe=False),
-        overrides=(JOBS_SUCCEED, *profile.overrides),
+        overrides=(JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED, *profile.overrides),
         version=profile.version if written else VERSION,
     )
     return replace(found, profile=profile)

@@ -21,6 +21,7 @@ from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
 from kcm_lite.apiserver._podreferences import resolve_pod_references
 from kcm_lite.apiserver._podsecurity import enable_pod_security
+from kcm_lite.apiserver._servicenetwork import create_service_network
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
@@ -33,6 +34,7 @@ from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes._addresses import NodeAddresses
+from kcm_lite.sim.nodes._loadbalancers import assign_load_balancers
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt
@@ -58,7 +60,8 @@ class Settings:
         kubeconfig: Where to write the kubeconfig. If None, a temporary file is used and removed on
             exit.
         controllers: The names of the controllers to run, or None for all controllers.
-        disabled: The simulated components to turn off: scheduler, provisioner or attacher.
+        disabled: The simulated components to turn off: scheduler, provisioner, attacher or
+            loadbalancer.
         skipped_checks: ``warn`` or ``error``: how to respond to a request that a webhook, an
             admission policy or another check that kcm-lite does not run would apply to.
     """
@@ -100,6 +103,9 @@ def begin(
     resolve_pod_references(cluster.server)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
+    create_service_network(cluster.server)
+    if "loadbalancer" not in disabled:
+        assign_load_balancers(cluster.server, cluster.clock)
     if controllers is None or controllers:
         cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()

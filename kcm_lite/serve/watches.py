@@ -47,7 +47,8 @@ def begin(live: Live, call: Call) -> Watch:
         StatusError: The server rejected the request.
     """
     kind = call.place.resource.type
-    options = with_list_options(Request(verb="watch", type=kind), call.query)
+    request = Request(verb="watch", type=kind, api_version=call.place.api_version)
+    options = with_list_options(request, call.query)
     if options.field_selector is not None:
         options.field_selector.check(kind)
     if problem := resource_version_error(options.resource_version):

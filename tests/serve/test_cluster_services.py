@@ -1,0 +1,81 @@
+"""A served cluster provides what charts expect: load balancers, endpoints and test pods."""
+
+import argparse
+
+import pytest
+
+from kcm_lite.cli._parser import add_serve_options
+from kcm_lite.cli._serve import scenario_of
+from kcm_lite.serve import protobuf
+from kcm_lite.serve.command import begin
+from tests.support.manifests import CONTAINER, manifest
+
+
+def serve(*flags):
+    parser = argparse.ArgumentParser()
+    add_serve_options(parser)
+    args = parser.parse_args(flags)
+    return begin(scenario_of(args), disabled=args.disable)
+
+
+def balancer(name="a", **spec):
+    spec = {"type": "LoadBalancer", "ports": [{"port": 80}], **spec}
+    return manifest("v1", "Service", name, spec=spec)
+
+
+def addresses(cluster, name):
+    status = cluster.object(f"service/{name}").status
+    return [entry["ip"] for entry in status.load_balancer.get("ingress", ())]
+
+
+def test_load_balancers_get_addresses():
+    cluster = serve()
+    cluster.apply([balancer("a"), balancer("b"), balancer("c", loadBalancerIP="192.0.2.7")])
+    cluster.apply(balancer("d", loadBalancerClass="example.com/other"))
+    cluster.run_for(1)
+    found = [addresses(cluster, name) for name in "abcd"]
+    assert found == [["198.18.0.1"], ["198.18.0.2"], ["192.0.2.7"], []]
+    cluster.patch("service/a", {"spec": {"type": "ClusterIP"}})
+    cluster.run_for(1)
+    assert addresses(cluster, "a") == []
+
+
+def test_load_balancers_can_be_disabled():
+    cluster = serve("--disable", "loadbalancer")
+    cluster.apply(balancer())
+    cluster.run_for(5)
+    assert addresses(cluster, "a") == []
+
+
+def test_the_controllers_keep_the_endpoints_of_the_api_server():
+    cluster = serve()
+    cluster.run_for(120)
+    (subset,) = cluster.object("endpoints/kubernetes").subsets
+    (endpoint,) = cluster.object("endpointslice/kubernetes").endpoints
+    assert endpoint.addresses == (subset.addresses[0].ip,)
+
+
+@pytest.mark.parametrize(
+    ("annotations", "policy", "container", "phase"),
+    [
+        ({"helm.sh/hook": "test"}, "Never", {}, "Succeeded"),
+        ({}, "Never", {"command": ["wget", "web"]}, "Succeeded"),
+        ({"helm.sh/hook": "test"}, "Never", {"command": ["false"]}, "Failed"),
+        ({}, "Never", {"command": ["sleep", "infinity"]}, "Running"),
+        ({}, "Never", {}, "Running"),
+        ({}, "Always", {"command": ["wget", "web"]}, "Running"),
+    ],
+)
+def test_one_off_pods_finish(annotations, policy, container, phase):
+    cluster = serve()
+    cluster.run_for(1)
+    meta = {"name": "a", "annotations": annotations}
+    spec = {"restartPolicy": policy, "containers": [CONTAINER | container]}
+    cluster.apply(manifest("v1", "Pod", metadata=meta, spec=spec))
+    cluster.run_for(30)
+    assert cluster.object("pod/a").status.phase == phase
+
+
+def test_an_early_year_in_protobuf_keeps_its_leading_zeros():
+    seconds = -62_135_596_800 + 2  # from the Unix epoch to the start of the year 1
+    assert protobuf.time({1: seconds % 2**64}, micro=True) == "0001-01-01T00:00:02.000000Z"
