@@ -159,11 +159,13 @@ def test_the_readme_reports_the_recorded_results():
         for name in ("fidelity_vectors", "fidelity_golden", "convergence")
     )
     same, different = (sum(call[key] for call in calls.values()) for key in ("passed", "failed"))
+    stories = json.loads((guides.BOOK / "data/differential.json").read_bytes())["stories"]
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
         f"{same:,} of {same + different:,} calls recorded from Kubernetes {runs['release']}",
         f"{runs['passed']} of {runs['passed'] + runs['failed']} scenarios",
         f"In {sum(bool(run.get('exempt')) for run in runs['runs'])} of them",
+        f"{sum(story['agree'] for story in stories)} of {len(stories)} stories",
         f"{faults['points']:,} simulated runs",
         f"{sum(cause['points'] for cause in faults['explained']):,} anomalies",
     ):

@@ -121,6 +121,6 @@ def test_a_file_without_a_server_needs_an_override(removed, write, url, kubectl)
 
 def test_a_relative_plugin_is_not_looked_up_on_path(write, tmp_path, monkeypatch):
     plugin = "exec: {command: ./plugin, apiVersion: client.authentication.k8s.io/v1}"
-    write(BASE.replace("token: secret", plugin))
+    write(BASE.replace("token: secret", plugin).replace("http:", "https:"))
     monkeypatch.chdir(tmp_path)
     assert read_access("config").plugin.command == (str(tmp_path / "plugin"),)
