@@ -30,12 +30,17 @@ def describe(value):
         value = sorted(map(repr, value))
     return "" if inspect.ismodule(value) or isinstance(value, Path) else repr(value)
 
+def stable(text):
+    # Classes hash by their address, so the order of a set of them differs between processes.
+    text = re.sub(r"frozenset\({(.*?)}\)", lambda found: repr(sorted(found[1].split(", "))), text)
+    return re.sub("0x[0-9a-f]+", "", text)
+
 def snapshot():
     return {
-        f"{module.__name__}.{name}": re.sub("0x[0-9a-f]+", "", describe(value))
+        f"{module.__name__}.{name}": stable(describe(value))
         for module in modules
         for name, value in vars(module).items()
-        if not name.startswith("__")
+        if not name.startswith("__") and name != "_CACHES"  # these are keyed by address
     }
 
 states = [snapshot()]

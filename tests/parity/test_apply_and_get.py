@@ -58,7 +58,7 @@ def kubectl(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def servers(control_plane, kubectl):
-    with served(controllers="-*", nodes=0) as ours:
+    with served(controllers="-*", nodes=0, disable="attacher") as ours:
         pair = Pair(prepared(Client(ours.kubeconfig), NAME), prepared(control_plane, NAME))
         for api in pair:
             for index in (0, 1):

@@ -61,8 +61,9 @@ def test_idle_watches_get_bookmarks_only_and_end_with_their_clients(
         client = Client(transport, RealClock(), agent="user", qps=0)
         made = await client.create(ConfigMap(metadata=ObjectMeta(name="a", namespace="default")))
         for watch in crowd[::2]:
-            version = ""
-            while version != made.metadata.resource_version:  # earlier ones may have come before
+            version = "0"
+            # Earlier bookmarks may have come before, and the kubelets keep renewing their Leases.
+            while int(version) < int(made.metadata.resource_version):
                 event = json.loads(await watch.content.readline())
                 assert event["type"] == "BOOKMARK"
                 version = event["object"]["metadata"]["resourceVersion"]
