@@ -51,7 +51,7 @@ def check_manifest(request: Request) -> None:
         return  # decoding has the better message
     errors = [f".{path}: {_UNDECLARED}" for path in unknown_fields(body, schema)] if schema else []
     errors += _errors(body, FieldType(schema) if schema else root_of(kind), "")
-    if errors:
+    if errors := [*dict.fromkeys(errors)]:  # both checks find an unknown field in the metadata
         name = f"{request.namespace}/{request.name}"
         group, _, short = (version or kind.API_VERSION).rpartition("/")
         about = f"{name}; {group}/{short}, Kind={kind.KIND}"

@@ -119,7 +119,10 @@ def test_the_cli_reference_describes_every_flag():
 def test_the_pytest_reference_describes_every_fixture():
     sections = by_heading(page("reference_pytest.md"), "##")
     for name in (name for name in vars(plugin) if name.startswith("kcm_")):
-        assert all(name in sections[title] for title in ("Fixtures", "Markers", "Options"))
+        assert name in sections["Fixtures"]
+        if name not in ("kcm_shared", "kcm_namespace"):  # an ini setting configures these
+            assert name in sections["Markers"] and name in sections["Options"]
+    assert "kcm_shared" in sections["Options"]
     assert not hasattr(plugin, "pytest_addoption"), "the page says that there are no flags"
 
 

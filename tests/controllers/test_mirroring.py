@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from kcm_lite.api.core import Event
+from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import EndpointAddress, Endpoints, EndpointSlice, EndpointSubset
+from kcm_lite.apiserver.store import commit
 from kcm_lite.controllers.endpointslicemirroring import (
     AGENT,
     LEADER,
@@ -161,10 +164,15 @@ def test_what_others_do_to_a_copy_is_put_right(cluster: Cluster) -> None:
 
 def test_a_subset_has_a_limit_and_ready_addresses_come_first() -> None:
     cluster = Cluster(nodes=1, settings={"mirroring-max-endpoints-per-subset": 3})
-    ready = ips("192.0.2.1", "192.0.2.2", "no address")
+    ready = ips("192.0.2.1", "192.0.2.2", "192.0.2.9")
     late = ips("192.0.2.3", "192.0.2.4")
     subset = {"addresses": ready, "notReadyAddresses": late, "ports": PORTS}
     cluster.apply([SERVICE, by_hand(subset)])
+    # The API server rejects an invalid address, but one may have been stored before it did.
+    store = cluster.server.store
+    ((key, stored),) = store.tables[Endpoints].objects.items()
+    invalid = json.loads(json.dumps(encode(stored)).replace("192.0.2.9", "no address"))
+    commit(store, store.tables[Endpoints], key, stored, decode(invalid, Endpoints))
     cluster.run_for(1)
     assert held(cluster) == {"192.0.2.1": True, "192.0.2.2": True, "192.0.2.3": False}
     events = [e for e in cluster.objects(Event) if e.involved_object.kind == "Endpoints"]

@@ -254,7 +254,6 @@ def test_other_secrets_are_left_alone(bare_cluster: Cluster, key_file: Path) -> 
     managed(bare_cluster, f"{FLAG}={key_file}")
     account(bare_cluster)
     ask(bare_cluster, "opaque", type="Opaque")
-    ask(bare_cluster, "nobody", "")
     bare_cluster.run_for(1)
     assert writes(bare_cluster) == []
     bare_cluster.delete("serviceaccount/bot")

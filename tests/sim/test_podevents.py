@@ -97,7 +97,7 @@ def test_a_container_that_fails_once_in_a_while_does_not_back_off() -> None:
     cluster = begin(Scenario("default", profile=profile), ())
     cluster.apply(manifest(restartPolicy="OnFailure"))
     cluster.run_for(5000)
-    assert [e.count for e in events(cluster)] == [1, 5, 5, 5]
+    assert [e.count for e in events(cluster)] == [5, 5, 5]  # Scheduled has expired
     cluster.close()
 
 
