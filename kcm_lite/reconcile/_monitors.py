@@ -105,6 +105,9 @@ class MonitoringLoop(ControlLoop):
             await kinds.refresh(max_age=1.0)
             self._watch()
             informers.start()
+        if not all(informer.tasks for informer in informers.informers.values()):
+            # The timeout is for slow lists, and must not hide that the caller started none.
+            await informers.wait_for_cache_sync()
         try:
             async with timeout(self.clock, PERIOD):
                 await informers.wait_for_cache_sync()

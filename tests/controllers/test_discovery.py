@@ -1,11 +1,16 @@
 """The controllers that handle every kind, while kinds are added and discovery or lists fail."""
 
+import random
+
 import pytest
 
 from kcm_lite.api._kinds import DiscoveryFailure
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Forbidden, NotFound
 from kcm_lite.api.serial import encode
+from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.controllers.context import CONTROLLERS, TODAY
+from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch
 from tests.support.dependents import ingress, owned, with_meta
@@ -222,3 +227,13 @@ def test_a_resource_claim_is_charged_for_the_most_devices_that_it_can_get():
     cluster.apply([claim, quota({gpus: "9", nics: "99"})])
     cluster.run_for(5)
     assert cluster.object("quota/q").status.used == {gpus: "5", nics: "32"}
+
+
+def test_the_collector_does_not_start_informers_that_the_caller_left_stopped(bare_cluster):
+    clock, client_for = bare_cluster.clock, bare_cluster.client_for
+    informers = SharedInformerFactory(client_for("informers"), clock)
+    context = ControllerContext(clock, None, client_for, informers, TODAY, random.Random(0))
+    clock.spawn(CONTROLLERS["garbage-collector-controller"](context)(), name="collector")
+    bare_cluster.run_for(120)
+    assert informers.informers
+    assert not any(informer.has_synced for informer in informers.informers.values())
