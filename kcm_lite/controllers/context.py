@@ -55,6 +55,7 @@ from kcm_lite.controllers.job import sync as job
 from kcm_lite.controllers.job import types as job_types
 from kcm_lite.controllers.nodelifecycle import handlers as nodelifecycle
 from kcm_lite.controllers.nodelifecycle import types as nodelifecycle_types
+from kcm_lite.controllers.registry import _ALL_BUILDS as _ALL_BUILDS
 from kcm_lite.controllers.registry import _REPLACEABLE, CONTROLLERS, register_controller
 from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types

@@ -9,6 +9,7 @@ runs after the informers have started. `register_controller` makes a controller 
 from __future__ import annotations
 
 import re
+from collections import ChainMap
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
@@ -34,7 +35,15 @@ REGISTERED: dict[str, Controller] = {}
 """The controllers by name, in registration order."""
 
 CONTROLLERS: dict[str, Build] = {}
-"""The build function of each controller, by the name used in ``--controllers``."""
+"""The build function of each controller, by the name used in ``--controllers``.
+
+Like `REGISTERED`, it omits the two bootstrap token controllers, which ``*`` does not enable.
+"""
+
+# These also have the controllers that run only if they are named. Programs rely on ``*`` enabling
+# all of CONTROLLERS.
+_ALL_REGISTERED: ChainMap[str, Controller] = ChainMap(REGISTERED, {})
+_ALL_BUILDS: ChainMap[str, Build] = ChainMap(CONTROLLERS, {})
 
 _REPLACEABLE: set[Build] = set()
 """Built-in controllers that earlier releases lacked, whose names programs may already use."""
@@ -81,6 +90,12 @@ def register_controller(
     CONTROLLERS[name] = build
 
 
+def _register_opt_in(controller: Controller, build: Build) -> None:
+    """Register a built-in controller that is disabled by default."""
+    _ALL_REGISTERED.maps[1][controller.name] = controller
+    _ALL_BUILDS.maps[1][controller.name] = build
+
+
 def unregister_controller(name: str) -> None:
     """Unregister a controller. Running instances are not affected.
 
@@ -99,5 +114,5 @@ def short_name(name: str) -> str:
 
 def agent_of(name: str) -> str:
     """Return a controller's user agent."""
-    found = REGISTERED.get(name)
+    found = _ALL_REGISTERED.get(name)
     return name if found is None else found.agent

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
-from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
 from kcm_lite.controllers.registry import short_name
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.featuregates import FeatureGates
@@ -44,7 +44,7 @@ class ControllerDescriptor:
     @property
     def constructor(self) -> Callable[[ControllerContext], Run] | None:
         """The function that builds the controller, or None if it is not implemented."""
-        return CONTROLLERS.get(self.name)
+        return _ALL_BUILDS.get(self.name)
 
 
 # %% book/02b_names_and_gates.ipynb#35958e5f

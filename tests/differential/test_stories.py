@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.controllers.context import _ALL_BUILDS
 from tests.differential.run import Result, Run, failure, run_both
 from tests.differential.story import all_stories
 from tests.support.programs import require
@@ -41,14 +41,14 @@ def test_no_request_is_denied(runs):
 
 
 def test_every_controller_has_a_story():
-    assert {name for story in STORIES for name in story.controllers} == set(CONTROLLERS)
+    assert {name for story in STORIES for name in story.controllers} == set(_ALL_BUILDS)
 
 
 def test_the_fidelity_page_reports_existing_stories_for_every_controller():
     rows = json.loads((ROOT / REPORT).read_text(encoding="utf-8"))["stories"]
     stale = f"run: python -m tests.differential --report {REPORT}"
     assert {row["name"] for row in rows} <= {story.name for story in STORIES}, stale
-    assert {name for row in rows for name in row["controllers"]} == set(CONTROLLERS), stale
+    assert {name for row in rows for name in row["controllers"]} == set(_ALL_BUILDS), stale
 
 
 @pytest.mark.parametrize(

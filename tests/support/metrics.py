@@ -10,7 +10,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers.context import CONTROLLERS, TODAY, Gates
+from kcm_lite.controllers.context import _ALL_BUILDS, TODAY, Gates
 from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 
@@ -32,7 +32,7 @@ class Lab:
             rng,
             metrics=self.registry,
         )
-        runs = [build(context) for build in CONTROLLERS.values()]
+        runs = [build(context) for build in _ALL_BUILDS.values()]
         informers.start()
         for run in runs:
             cluster.clock.spawn(run(), name="controller")

@@ -17,8 +17,7 @@ from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import decode
 from kcm_lite.apiserver.extensions import DEFINITIONS
-from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.manager.registry import disabled_by_default, new_controller_descriptors
+from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
 from kcm_lite.sim.input.manifests import read_manifest
 
@@ -87,14 +86,13 @@ def check_kind(name: str, path: str, problems: list[Problem]) -> Resource | None
 def controllers_named(names: Iterable[str] | None) -> list[str]:
     """Return full names of controllers; ``replicaset`` is short for ``replicaset-controller``."""
     if names is None:
-        off = disabled_by_default(new_controller_descriptors())
-        return [name for name in CONTROLLERS if name not in off]
+        return list(CONTROLLERS)
     out: list[str] = []
     problems: list[Problem] = []
     for i, name in enumerate(names):
-        full = name if name in CONTROLLERS else f"{name}-controller"
-        if full not in CONTROLLERS:
-            choice(*CONTROLLERS)(name, f"controllers[{i}]", problems)
+        full = name if name in _ALL_BUILDS else f"{name}-controller"
+        if full not in _ALL_BUILDS:
+            choice(*_ALL_BUILDS)(name, f"controllers[{i}]", problems)
         out.append(full)
     if problems:
         raise BadInput(problems)
