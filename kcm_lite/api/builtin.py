@@ -49,7 +49,7 @@ from kcm_lite.api.validation import (
     policy,
     service,
 )
-from kcm_lite.api.validation._endpoints import check_endpoints
+from kcm_lite.api.validation._endpoints import check_endpoints, validate_endpoints_update
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.core import check_claim, check_limit_range, validate_claim_update
 from kcm_lite.api.validation.daemonset import (
@@ -191,10 +191,10 @@ SERVICE = Rules[Service](
     validate=new(service.check_service, rule=is_dns1123_label),
     validate_update=updated(service.check_service, service._same_balancer_class),
 )
-ENDPOINTS = Rules[Endpoints](check=check_endpoints)
+ENDPOINTS = Rules[Endpoints](check=check_endpoints, validate_update=validate_endpoints_update)
 ENDPOINT_SLICE = Rules[EndpointSlice](
     prepare_for_update=prepare_slice_for_update,
     check=service.check_slice,
-    validate_update=updated(service.check_slice, service.same_type),
+    validate_update=service._validate_slice_update,
 )
 SERVICE_ACCOUNT = Rules[ServiceAccount]()

@@ -1,7 +1,8 @@
 """Validate the addresses and ports in Endpoints and EndpointSlices.
 
-Controllers rewrite these objects whenever a pod changes, so valid addresses take a fast path that
-builds no field paths.
+Controllers rewrite these objects whenever a pod changes, and checking all addresses each time would
+double the cost of a rollout. An update therefore skips the addresses of an object that a built-in
+controller manages. They come from pods, and its next sync reverts anyone else's changes.
 
 See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation``.
 """
@@ -10,6 +11,7 @@ from __future__ import annotations
 
 from operator import attrgetter
 
+from kcm_lite.api.meta import Object
 from kcm_lite.api.services import Endpoints, EndpointSlice, EndpointSubset
 from kcm_lite.api.validation._addresses import is_endpoint_address
 from kcm_lite.api.validation.container import PROTOCOLS
@@ -19,14 +21,29 @@ from kcm_lite.api.validation.content import (
     is_valid_port_num,
 )
 from kcm_lite.api.validation.field import Causes, duplicate, each, invalid, one_of, required
-from kcm_lite.api.validation.meta import all_invalid
+from kcm_lite.api.validation.meta import all_invalid, validate_meta_update
 
 _IP = attrgetter("ip")
+_MANAGED = {
+    "endpoints.kubernetes.io/managed-by": "endpoint-controller",
+    "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+}.items()
+
+
+def is_managed(new: Object, old: Object) -> bool:
+    """Whether a built-in controller manages an object both before and after an update."""
+    return not any(_MANAGED.isdisjoint(obj.metadata.labels.items()) for obj in (new, old))
 
 
 def check_endpoints(endpoints: Endpoints) -> Causes:
     """Check an Endpoints object."""
     return each(endpoints.subsets, _validate_subset, "subsets")
+
+
+def validate_endpoints_update(new: Endpoints, old: Endpoints) -> Causes:
+    """Check an updated Endpoints object."""
+    causes = validate_meta_update(new.metadata, old.metadata)
+    return causes if is_managed(new, old) else causes + check_endpoints(new)
 
 
 def _validate_subset(subset: EndpointSubset, path: str) -> Causes:

@@ -13,7 +13,11 @@ from kcm_lite.api.serial import encode
 from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import NO_ADDRESS as NO_ADDRESS
 from kcm_lite.api.validation._addresses import is_endpoint_address, validate_address
-from kcm_lite.api.validation._endpoints import validate_slice_addresses, validate_slice_ports
+from kcm_lite.api.validation._endpoints import (
+    is_managed,
+    validate_slice_addresses,
+    validate_slice_ports,
+)
 from kcm_lite.api.validation.container import PROTOCOLS
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 from kcm_lite.api.validation.field import (
@@ -26,7 +30,12 @@ from kcm_lite.api.validation.field import (
     required,
     too_many,
 )
-from kcm_lite.api.validation.meta import all_invalid, immutable, validate_labels
+from kcm_lite.api.validation.meta import (
+    all_invalid,
+    immutable,
+    validate_labels,
+    validate_meta_update,
+)
 from kcm_lite.api.validation.probes import validate_port
 
 MAX_ENDPOINTS, MAX_PORTS = 1000, 20_000
@@ -47,6 +56,16 @@ def check_service(service: Service) -> Causes:
 
 def check_slice(found: EndpointSlice) -> Causes:
     """Check an EndpointSlice."""
+    return _check_slice_size(found) or validate_slice_addresses(found) + validate_slice_ports(found)
+
+
+def _validate_slice_update(new: EndpointSlice, old: EndpointSlice) -> Causes:
+    """Check an updated EndpointSlice."""
+    check = _check_slice_size if is_managed(new, old) else check_slice
+    return validate_meta_update(new.metadata, old.metadata) + check(new) + same_type(new, old)
+
+
+def _check_slice_size(found: EndpointSlice) -> Causes:
     causes = one_of(found.address_type, ("FQDN", "IPv4", "IPv6"), "addressType")
     if len(found.endpoints) > MAX_ENDPOINTS:
         causes.append(too_many("endpoints", len(found.endpoints), MAX_ENDPOINTS))
@@ -55,7 +74,7 @@ def check_slice(found: EndpointSlice) -> Causes:
             causes.append(required(f"endpoints[{i}].addresses", "must contain at least 1 address"))
     if len(found.ports) > MAX_PORTS:
         causes.append(too_many("ports", len(found.ports), MAX_PORTS))
-    return causes or validate_slice_addresses(found) + validate_slice_ports(found)
+    return causes
 
 
 def _same_balancer_class(new: Service, old: Service) -> Causes:
