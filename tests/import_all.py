@@ -21,7 +21,9 @@ LAZY = {"yaml"}
 EXTRAS = {
     "testing": {"pytest", "aiohttp"},
     "serve": {"aiohttp"},
-    "remote": {"aiohttp"},
+    "remote": {"aiohttp", "yarl"},  # aiohttp installs yarl
+    "controllers._certificates.authority": {"cryptography"},
+    "controllers._certificates.policies": {"cryptography"},
     "_compat.serve_app": {"aiohttp"},
 }
 """The optional dependencies of subpackages and modules, which may be missing."""
