@@ -10,7 +10,7 @@ import random
 from collections.abc import Mapping
 from typing import Any, cast
 
-from kcm_lite.api._kinds import plain
+from kcm_lite.api._kinds import untyped
 from kcm_lite.api.core import Container, Pod, PodSpec, Toleration
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
@@ -18,16 +18,15 @@ from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.names import generate_name
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import convert
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.apiserver.admission import CREATE, PODS, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
 
-_RUNTIME_CLASS = cast(Resource, plain("node.k8s.io/v1", "RuntimeClass")).type
+_RUNTIME_CLASS = untyped("node.k8s.io/v1", "RuntimeClass")
 
-_TOKEN_VOLUME = "kube-api-access-"
+TOKEN_VOLUME = "kube-api-access-"
 _TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 _NAMESPACE_FIELD = {"apiVersion": "v1", "fieldPath": "metadata.namespace"}
 _PROJECTED = {
@@ -84,8 +83,8 @@ def _with_account(
 
 def _with_token(spec: PodSpec, seed: str) -> PodSpec:
     names = (volume.get("name") or "" for volume in spec.volumes)
-    existing = next((name for name in names if name.startswith(_TOKEN_VOLUME)), "")
-    name = existing or generate_name(_TOKEN_VOLUME, random.Random(seed))
+    existing = next((name for name in names if name.startswith(TOKEN_VOLUME)), "")
+    name = existing or generate_name(TOKEN_VOLUME, random.Random(seed))
 
     def mounted(container: Container) -> Container:
         mounts = container.extra.get("volumeMounts") or ()

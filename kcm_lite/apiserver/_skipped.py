@@ -6,11 +6,11 @@ See: k8s.io/apiserver ``pkg/admission/plugin/webhook/predicates`` and ``policy/m
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import normalize, type_of
-from kcm_lite.api._kinds import plain
+from kcm_lite.api._kinds import untyped
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
@@ -31,7 +31,7 @@ JSON = Mapping[str, Any]
 _VERSION = "admissionregistration.k8s.io/v1"
 _PHASES = ("Mutating", "Validating")
 _TYPES = {
-    phase + kind: cast(Resource, plain(_VERSION, phase + kind)).type
+    phase + kind: untyped(_VERSION, phase + kind)
     for phase in _PHASES
     for kind in ("WebhookConfiguration", "AdmissionPolicy", "AdmissionPolicyBinding")
 }

@@ -15,6 +15,7 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api._pem import der_blocks
+from kcm_lite.apiserver._auth.users import MASTERS
 from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager._users import User
 from kcm_lite.manager.config import Config
@@ -46,7 +47,7 @@ class Delegation:
 
     def allows(self, user: User, path: str) -> bool:
         """Whether a user may read a path."""
-        if "system:masters" in user.groups:
+        if MASTERS in user.groups:
             return True
         if self.authorization is None:
             return False

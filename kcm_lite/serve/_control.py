@@ -88,7 +88,7 @@ async def _body(request: web.Request, **checks: Check) -> dict[str, Any]:
 
 
 async def _advance(live: Live, seconds: float) -> None:
-    """Put the clock ahead of the wall clock for good, and wait until the cluster has caught up."""
+    """Move the clock ahead of the wall clock, and wait until the cluster has caught up."""
     live.catch_up()
     end = live.clock.time() + seconds
     live._pacer.skip(seconds)

@@ -16,6 +16,9 @@ HARD_EFFECTS = frozenset({"NoSchedule", "NoExecute"})
 UNSCHEDULABLE = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 """The taint that a pod must tolerate to be scheduled on a cordoned node."""
 
+_OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+"""The key of the taint by which an administrator declares that a node is shut down."""
+
 _INTEGER = re.compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 

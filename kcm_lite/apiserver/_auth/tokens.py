@@ -11,18 +11,18 @@ from __future__ import annotations
 import hmac
 import json
 import random
-from base64 import b64encode, urlsafe_b64decode, urlsafe_b64encode
+from base64 import b64encode, urlsafe_b64decode
 from collections.abc import Mapping, Sequence
-from typing import Any, cast
+from typing import Any
 
-from kcm_lite.api._kinds import plain
+from kcm_lite.api._kinds import untyped
+from kcm_lite.api._pem import base64url, jws_segment
 from kcm_lite.api._timestamps import add_seconds
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import BadRequest, Invalid, NotFound, Unauthorized
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.names import new_uid
-from kcm_lite.api.scheme import Resource
 from kcm_lite.api.serial import format_time
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.validation.field import aggregate, invalid
@@ -43,7 +43,7 @@ MIN_SECONDS, DEFAULT_SECONDS, MAX_SECONDS = 600, 3600, 2**32
 _LEEWAY = 60
 """The seconds that a token outlasts its expiry, or the deletionTimestamp of its objects."""
 
-_SECRET = cast(Resource, plain("v1", "Secret")).type
+_SECRET = untyped("v1", "Secret")
 _BINDABLE: Mapping[str, type[Object]] = {"pod": Pod, "secret": _SECRET, "node": Node}
 _REQUEST = "TokenRequest.authentication.k8s.io"
 _LEGACY = "kubernetes.io/serviceaccount/"
@@ -54,16 +54,11 @@ JSON = Mapping[str, Any]
 
 def sign(key: str, claims: JSON) -> str:
     """Return a token with the given claims."""
-    parts = (json.dumps(part, separators=(",", ":")) for part in ({"alg": "HS256"}, claims))
-    return _with_signature(key, ".".join(_base64(part.encode()) for part in parts))
+    return _with_signature(key, f"{jws_segment({'alg': 'HS256'})}.{jws_segment(claims)}")
 
 
 def _with_signature(key: str, text: str) -> str:
-    return f"{text}.{_base64(hmac.digest(key.encode(), text.encode(errors='replace'), 'sha256'))}"
-
-
-def _base64(data: bytes) -> str:
-    return urlsafe_b64encode(data).rstrip(b"=").decode()
+    return f"{text}.{base64url(hmac.digest(key.encode(), text.encode(errors='replace'), 'sha256'))}"
 
 
 def _equal(given: str, expected: str) -> bool:

@@ -36,7 +36,7 @@ class RangeAllocator:
 
 
 def observe(ra: RangeAllocator, node: Node) -> None:
-    """Mark a node's ranges as used, whoever assigned them."""
+    """Mark a node's pod CIDRs as allocated, even if another allocator assigned them."""
     networks: list[Network] = []
     for text in _pod_cidrs(node):
         with suppress(ValueError):  # the node's sync reports it

@@ -19,28 +19,21 @@ from kcm_lite.api._storage import (
 )
 from kcm_lite.api.core import PersistentVolumeClaim, Pod, VolumeClaimTemplate
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import ObjectMeta, OwnerReference, object_key
+from kcm_lite.api.meta import ObjectMeta, object_key
 from kcm_lite.api.serial import convert
 from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.podcontrol import new_controller_ref
 
 
 def _new_claim(pod: Pod, name: str, volume: Mapping[str, Any]) -> PersistentVolumeClaim:
     template = convert(volume["ephemeral"].get("volumeClaimTemplate") or {}, VolumeClaimTemplate)
-    owner = OwnerReference(
-        api_version=pod.API_VERSION,
-        kind=pod.KIND,
-        name=pod.metadata.name,
-        uid=pod.metadata.uid,
-        controller=True,
-        block_owner_deletion=True,
-    )
     metadata = ObjectMeta(
         name=name,
         namespace=pod.metadata.namespace,
         labels=template.metadata.labels,
         annotations=template.metadata.annotations,
-        owner_references=(owner,),
+        owner_references=(new_controller_ref(pod),),
     )
     return PersistentVolumeClaim(metadata=metadata, spec=template.spec)
 

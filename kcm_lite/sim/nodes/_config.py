@@ -12,6 +12,7 @@ from kcm_lite.api.core import ConfigMap, Container, PodSpec
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.apiserver._podreferences import TOKEN_VOLUME
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.kinds import resource_named
 
@@ -53,7 +54,7 @@ def volume_references(spec: PodSpec) -> Iterator[Reference]:
     containers = (*spec.init_containers, *spec.containers)
     mounted = {m.get("name") for c in containers for m in c.extra.get("volumeMounts") or ()}
     for volume in spec.volumes:
-        if volume["name"].startswith("kube-api-access-"):
+        if volume["name"].startswith(TOKEN_VOLUME):
             continue  # pods must also start while the root CA publisher is disabled
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in FIELDS.items():

@@ -10,6 +10,7 @@ from kcm_lite.api._conditions import is_ready
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OpenObject
+from kcm_lite.api.scheduling.taints import _OUT_OF_SERVICE
 from kcm_lite.controllers._volume.attachdetach.state import (
     AttachDetach,
     Progress,
@@ -24,7 +25,6 @@ from kcm_lite.controllers._volume.attachdetach.state import (
 
 _MAX_WAIT_FOR_UNMOUNT = 6 * 60.0
 _ATTACH_TIMEOUT = 2 * 60.0
-_OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 
 
 @dataclass(slots=True)

@@ -16,6 +16,7 @@ from kcm_lite.api._storage import (
 )
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.serial import format_time
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers._volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControlLoop
@@ -72,7 +73,7 @@ async def set_phase(
     """Move a PV to a phase, unless it is already in it, and return its latest state."""
     if phase_of(volume) == phase:
         return volume
-    now = f"{binder.loop.clock.timestamp():%Y-%m-%dT%H:%M:%SZ}"
+    now = format_time(binder.loop.clock.timestamp())
     status = {"phase": phase, "lastPhaseTransitionTime": now} | (
         {"message": message} if message else {}
     )
