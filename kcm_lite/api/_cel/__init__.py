@@ -19,15 +19,17 @@ def is_installed() -> bool:
     return find_spec("cel_expr_python") is not None
 
 
-def unavailable_warning() -> str:
-    """Return the warning that rules are skipped, or an empty string if they are evaluated."""
-    return "" if is_installed() else _warning()
+_RULES = "the CEL validation rules (x-kubernetes-validations) in a CustomResourceDefinition"
+
+
+def unavailable_warning(what: str = _RULES) -> str:
+    """Return the warning that expressions are skipped, or an empty string if they are not."""
+    return "" if is_installed() else _warning(what)
 
 
 @cache
-def _warning() -> str:
+def _warning(what: str) -> str:
     return (
-        "kcm-lite skipped the CEL validation rules (x-kubernetes-validations) in a"
-        " CustomResourceDefinition, because cel-expr-python is not installed; to evaluate them,"
+        f"kcm-lite skipped {what}, because cel-expr-python is not installed; to check them,"
         f" run {install_hint('cel')}"
     )

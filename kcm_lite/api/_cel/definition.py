@@ -9,9 +9,10 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._cel import unavailable_warning
+from kcm_lite.api._cel.compiler import CompileError
 from kcm_lite.api._cel.cost import MAX_REQUEST_BYTES, min_bytes
-from kcm_lite.api._cel.program import CompileError
 from kcm_lite.api._cel.rules import Rule, Validator
+from kcm_lite.api._cel.values import Unsupported
 from kcm_lite.api._custom.tree import (
     EMBEDDED,
     LIST_TYPE,
@@ -24,6 +25,7 @@ from kcm_lite.api._custom.tree import (
 )
 from kcm_lite.api._notices import skip
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.golang import quote
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 
 MAX_RULE_COST, MAX_SCHEMA_COST = 10_000_000, 100_000_000
@@ -118,6 +120,9 @@ def _compile(
             program = rule.compile(key)
         except CompileError as error:
             yield invalid(where, source, f"{failed}: {error}")
+            return
+        except Unsupported as error:
+            skip(f"kcm-lite did not check the CEL expression {quote(source)}: {error}")
             return
         if program.result_type not in (wanted, "dyn"):
             yield invalid(where, source, wrong_type)

@@ -4,29 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from functools import cache, cached_property, lru_cache
-from importlib import import_module
+from functools import cached_property
 from typing import Any
 
 from kcm_lite.api._cel import syntax
+from kcm_lite.api._cel.compiler import CompileError, environment, message_of, parse
 from kcm_lite.api._cel.cost import cost
-from kcm_lite.api._cel.functions import FUNCTIONS, RETURN_OPTIONAL
+from kcm_lite.api._cel.functions import RETURN_OPTIONAL
 from kcm_lite.api._cel.schemas import annotate
 from kcm_lite.api._cel.syntax import Node, call
 from kcm_lite.api._cel.values import Unsupported, type_name
 from kcm_lite.api._custom.tree import INT_OR_STRING, Schema
 from kcm_lite.api._patterns import syntax_error
 
-_EXTENSIONS = """
-extensions:
-- {name: strings, version: 2}
-- {name: encoders}
-- {name: lists}
-- {name: optional}
-- {name: sets}
-- {name: two-var-comprehensions}
-"""
-
+_VARIABLES = ("self", "oldSelf")
 _PARSERS = {"bytes": "base64.decode", "duration": "duration", "timestamp": "timestamp"}
 
 _GO_ERRORS = (
@@ -37,52 +28,8 @@ _GO_ERRORS = (
 )
 
 
-class CompileError(Exception):
-    """Kubernetes would not compile the expression."""
-
-
 class EvaluationError(Exception):
     """The expression fails for these values, as it would in Kubernetes."""
-
-
-@cache
-def _environment() -> Any:
-    cel: Any = import_module("cel_expr_python.cel")
-    overloads: dict[str, list[Any]] = {}
-    for signature, function in FUNCTIONS.items():
-        found = re.fullmatch(r"(?:(list|map|string)\.)?([\w.]+)\((.*)\) (\w+)", signature)
-        assert found is not None
-        target, name, arguments, result = found.groups()
-        names = filter(None, [result, target, *arguments.split(",")])
-        returns, *parameters = (getattr(cel.Type, one.upper()) for one in names)
-        overload = cel.Overload(signature, returns, parameters, bool(target), function)
-        overloads.setdefault(name, []).append(overload)
-    return cel.NewEnv(
-        config=cel.NewEnvConfigFromYaml(_EXTENSIONS),
-        variables={"self": cel.Type.DYN, "oldSelf": cel.Type.DYN},
-        functions=[cel.FunctionDecl(name, found) for name, found in overloads.items()],
-    )
-
-
-def _message(error: object) -> str:
-    """Remove the status code that the library puts around a message."""
-    return re.sub(r"^[A-Z_]+: | \[[A-Z_]+\]$", "", str(error))
-
-
-@lru_cache(maxsize=4096)
-def _parse(source: str) -> tuple[bytes, str]:
-    """Return the serialized expression, and the type of its result if that needs no schema."""
-    try:
-        parsed = _environment().compile(source, disable_check=True).serialize()
-    except (RuntimeError, TypeError) as error:  # a TypeError for a string that is not Unicode
-        raise CompileError(_message(error)) from None
-    try:
-        return parsed, _environment().compile(source).return_type().name().lower()
-    except RuntimeError as error:
-        # Kubernetes has overloads that the library's checker lacks, so only names are reliable.
-        if "undeclared reference" in str(error):
-            raise CompileError(_message(error)) from None
-        return parsed, "dyn"
 
 
 class Program:
@@ -95,10 +42,11 @@ class Program:
 
     Raises:
         CompileError: The expression is invalid.
+        Unsupported: The library cannot parse it.
     """
 
     def __init__(self, source: str, schema: Schema, *, optional_old_self: bool = False) -> None:
-        parsed, self.result_type = _parse(source)
+        parsed, self.result_type = parse(source, _VARIABLES)
         self._root, offsets = syntax.decode(parsed)
         scope = {"self": (schema, False), "oldSelf": (schema, optional_old_self)}
         for node, problem in annotate(self._root, scope):
@@ -115,7 +63,7 @@ class Program:
 
     @cached_property
     def _loaded(self) -> Any:
-        return _environment().deserialize(syntax.encode(_adapt(self._root)))
+        return environment(_VARIABLES).deserialize(syntax.encode(_adapt(self._root)))
 
     def evaluate(self, variables: Mapping[str, Any]) -> Any:
         """Return the result. An optional ``oldSelf`` is passed as a list of at most one value.
@@ -128,10 +76,10 @@ class Program:
             result = self._loaded.eval(data=variables)
             value = result.plain_value()
         except RuntimeError as error:
-            raise Unsupported(_message(error)) from None
+            raise Unsupported(message_of(error)) from None
         if result.type().name() != "ERROR":
             return value
-        message = _message(value)
+        message = message_of(value)
         # Kubernetes has checked all types when it compiled the rule, except for dynamic ones.
         if message.startswith("No matching overloads") and not self._dynamic:
             raise Unsupported(message)

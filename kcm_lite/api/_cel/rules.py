@@ -7,7 +7,8 @@ from functools import cache, cached_property
 from typing import Any
 
 from kcm_lite.api._cel import unavailable_warning
-from kcm_lite.api._cel.program import CompileError, EvaluationError, Program
+from kcm_lite.api._cel.compiler import CompileError
+from kcm_lite.api._cel.program import EvaluationError, Program
 from kcm_lite.api._cel.values import Unsupported, in_order_of, to_cel
 from kcm_lite.api._custom.tree import (
     NO_PATH,
@@ -122,9 +123,9 @@ class Validator:
         current = cache(lambda: to_cel(value, self.schema))
         stored = [] if old is None or old.value is None else [old.value]
         for rule in self.rules:
-            if not (stored or rule.optional_old_self) and rule.program.uses_old_self:
-                continue
             try:
+                if not (stored or rule.optional_old_self) and rule.program.uses_old_self:
+                    continue
                 variables = {"self": current()}
                 if rule.program.uses_old_self or rule.fields.get("messageExpression"):
                     values = [

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.api.validation._admissionpolicy import validate_match_conditions
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
@@ -44,7 +45,7 @@ def validate_storage_class(raw: _Raw, meta: ObjectMeta) -> Causes:
 
 
 def validate_webhooks(raw: _Raw, meta: ObjectMeta) -> Causes:
-    """Check the names, side effects, timeouts and addresses of a configuration's webhooks."""
+    """Check the names, side effects, timeouts, addresses and conditions of webhooks."""
     causes: Causes = []
     names: set[str] = set()
     for i, webhook in enumerate(raw.get("webhooks") or ()):
@@ -63,6 +64,7 @@ def validate_webhooks(raw: _Raw, meta: ObjectMeta) -> Causes:
             detail = "the timeout value must be between 1 and 30 seconds"
             causes.append(invalid(f"{at}.timeoutSeconds", seconds, detail))
         causes += _validate_client(webhook.get("clientConfig") or {}, f"{at}.clientConfig")
+        causes += validate_match_conditions(webhook, at)
     return causes
 
 

@@ -18,6 +18,7 @@ from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
 from kcm_lite.api.serial import DecodeError, convert
 from kcm_lite.api.validation._addresses import parse_address
+from kcm_lite.api.validation._admissionpolicy import validate_policy_spec
 from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation._extensions import (
     validate_ingress_class_spec,
@@ -276,6 +277,8 @@ NAMES: dict[tuple[str, str], NameRule] = {
 """Name validators for kinds whose names are not DNS subdomains."""
 
 RULES: dict[tuple[str, str], Callable[[Raw, str], Causes]] = {
+    ("admissionregistration.k8s.io/v1", "MutatingAdmissionPolicy"): validate_policy_spec,
+    ("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy"): validate_policy_spec,
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"): validate_crd_spec,
     ("certificates.k8s.io/v1", "CertificateSigningRequest"): validate_request_spec,
     ("networking.k8s.io/v1", "Ingress"): _validate_ingress,
