@@ -11,20 +11,21 @@ from typing import Any
 
 from kcm_lite.api._kinds import untyped
 from kcm_lite.api._paths import value_at
-from kcm_lite.api.errors import AlreadyExists
+from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.request import Request
+from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.serial import convert, format_time
 from kcm_lite.api.services import Endpoints, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.quiet import _separate_uids
-from kcm_lite.apiserver.registry import Plugin, Registry, invalid
+from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.serviceaddresses import NETWORK
 
 SERVICE_CIDR = untyped("networking.k8s.io/v1", "ServiceCIDR")
+IP_ADDRESS = untyped("networking.k8s.io/v1", "IPAddress")
 
 API_SERVER_ADDRESS = "10.0.255.1"
 """A simulated address next to those of the nodes, because an endpoint cannot be on loopback."""
@@ -59,10 +60,44 @@ def create_service_network(server: APIServer) -> None:
     plugin = Plugin("ServiceCIDR", WRITE, frozenset({Service}), check=_check_cluster_ip)
     reg.plugins = (plugin, *reg.plugins)  # before a quota is charged
     reg.chains.clear()
+    _publish_addresses(server)
 
 
-def _create(server: APIServer, kind: type[Object], labels: dict[str, str], **fields: Any) -> None:
-    meta = {"name": "kubernetes", "namespace": "default", "labels": labels}
+def _publish_addresses(server: APIServer) -> None:
+    """Keep an IPAddress object for each cluster IP."""
+    clock, published = server.registry.clock, dict[str, str]()
+
+    def sync(namespace: str, name: str) -> None:
+        key = key_of(namespace, name)
+        text = value_at(server.store.tables[Service].objects.get(key), "spec.clusterIP") or ""
+        if text == published.get(key):
+            return
+        if previous := published.pop(key, None):
+            with suppress(StatusError):
+                server.delete(IP_ADDRESS, "", previous, agent="kube-apiserver")
+        if address := parse_address(text):
+            published[key] = text
+            labels = {
+                "ipaddress.kubernetes.io/ip-family": f"IPv{address.version}",
+                "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io",
+            }
+            parent = {"resource": "services", "namespace": namespace, "name": name}
+            _create(server, IP_ADDRESS, labels, text, spec={"parentRef": parent})
+
+    def on_service(event: WatchEvent) -> None:
+        clock.call_soon(sync, event.object.metadata.namespace, event.object.metadata.name)
+
+    server.subscribe(Service, on_service)
+
+
+def _create(
+    server: APIServer,
+    kind: type[Object],
+    labels: dict[str, str],
+    name: str = "kubernetes",
+    **fields: Any,
+) -> None:
+    meta = {"name": name, "namespace": "default", "labels": labels}
     raw = {"apiVersion": kind.API_VERSION, "kind": kind.KIND, "metadata": meta, **fields}
     with _separate_uids(server), suppress(AlreadyExists):
         server.create(convert(raw, kind), agent="kube-apiserver")

@@ -20,3 +20,15 @@ def test_a_cluster_ip_must_be_in_the_range(both, namespace, ip, code):
     service = manifest("v1", "Service", spec={"clusterIP": ip, "ports": [{"port": 80}]})
     path = f"/api/v1/namespaces/{namespace}/services?dryRun=All"
     assert both.compare("POST", path, service, view=invalid_fields).status == code
+
+
+def test_a_cluster_ip_has_an_ip_address_object(both, namespace):
+    address = "/apis/networking.k8s.io/v1/ipaddresses/10.96.0.78"
+    service = manifest("v1", "Service", spec={"clusterIP": "10.96.0.78", "ports": [{"port": 80}]})
+    for api in both:
+        path = api.create(service, namespace)
+        api.wait_for(address, lambda response: response.status == 200)
+    both.compare("GET", address)
+    for api in both:
+        api.request("DELETE", path)
+        api.wait_for(address, lambda response: response.status == 404)
