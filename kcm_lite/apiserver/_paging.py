@@ -16,12 +16,30 @@ from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.apiserver.store import Store, Table, selects
 
+LATEST_VERSION = -1
+"""In a continue token: resume the list in the current state instead of a snapshot."""
+
 
 class VersionTooLarge(StatusError):
     """The requested ``resourceVersion`` does not exist yet."""
 
     code, reason = 504, "Timeout"
     cause: ClassVar[str] = "ResourceVersionTooLarge"
+
+
+class ContinueExpired(Expired):
+    """A list's snapshot is gone. The client can finish the list with ``continue_token``."""
+
+    def __init__(self, start: str) -> None:
+        super().__init__(
+            "The provided continue parameter is too old to display a consistent list result. You"
+            " can start a new list without the continue parameter, or use the continue token in"
+            " this response to retrieve the remainder of the results. Continuing with the provided"
+            " token results in an inconsistent list - objects that were created, modified, or"
+            " deleted between the time the first chunk was returned and now may show up in the"
+            " list."
+        )
+        self.continue_token = encode_continue(LATEST_VERSION, start)
 
 
 def list_page(store: Store, table: Table, request: Request) -> ObjectList[Object]:
@@ -31,14 +49,8 @@ def list_page(store: Store, table: Table, request: Request) -> ObjectList[Object
         BadRequest: The continue token is invalid.
         Expired: The snapshot is too old.
     """
-    if request.continue_token:
-        if request.resource_version not in ("", "0"):
-            raise BadRequest("specifying resource version is not allowed when using continue")
-        version, start = decode_continue(request.continue_token)
-    else:
-        oldest = check_resource_version(store, request.resource_version)
-        version, start = oldest if request.resource_version_match == "Exact" else store.revision, ""
-    objects = table.objects if version == store.revision else objects_at(table, version)
+    version, start = check_snapshot(store, request, table.forgotten)
+    objects = table.objects if version == store.revision else rewind(table, version)
     labels, fields, limit = request.label_selector, request.field_selector, request.limit
     rest = [objects[key] for key in sorted(objects) if key > start]
     items = tuple(obj for obj in rest if selects(request.namespace, labels, fields, obj))
@@ -50,16 +62,26 @@ def list_page(store: Store, table: Table, request: Request) -> ObjectList[Object
     return ObjectList(items[:limit], str(version), token, remaining)
 
 
-def objects_at(table: Table, version: int) -> dict[str, Object]:
-    """Return the objects of a kind as of a ``resourceVersion``.
+def check_snapshot(store: Store, request: Request, oldest: int) -> tuple[int, str]:
+    """Return the ``resourceVersion`` that a list reads, and the key after which its page starts.
 
     Raises:
-        Expired: That ``resourceVersion`` is no longer in the history.
+        BadRequest: The continue token is invalid.
+        Expired: The ``resourceVersion`` is before ``oldest``.
     """
-    if version < table.forgotten:
-        text = "The provided continue parameter is too old to display a consistent list result."
-        raise Expired(text)
-    return rewind(table, version)
+    if request.continue_token:
+        if request.resource_version not in ("", "0"):
+            raise BadRequest("specifying resource version is not allowed when using continue")
+        version, start = decode_continue(request.continue_token)
+        if 0 <= version < oldest:
+            raise ContinueExpired(start)
+        return store.revision if version < 0 else version, start
+    version = check_resource_version(store, request.resource_version)
+    if request.resource_version_match != "Exact":
+        return store.revision, ""
+    if version < oldest:
+        raise Expired("The resourceVersion for the provided list is too old.")
+    return version, ""
 
 
 def rewind(table: Table, version: int) -> dict[str, Object]:

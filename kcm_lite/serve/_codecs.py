@@ -71,19 +71,25 @@ class ResponseFormat(NamedTuple):
     params: Mapping[str, str] = {}
 
 
-def negotiate(accept: str) -> ResponseFormat:
+def negotiate(accept: str, shapes: Sequence[str] = SHAPES) -> ResponseFormat:
     """Choose the first supported format in an Accept header.
+
+    Args:
+        accept: The Accept header.
+        shapes: The supported alternatives to the full object.
 
     Raises:
         NotAcceptable: None of the formats is supported.
     """
+    text = f"406: Not Acceptable\n\nAvailable representations: {FORMATS}, {STREAMS}"
     for item in accept.split(",") if accept else ["*/*"]:
         media, *rest = (part.strip() for part in item.split(";"))
         params = {key.strip(): value for key, _, value in (part.partition("=") for part in rest)}
         shape = params.get("as", "")
-        if media in ("*/*", "application/*", JSON, YAML) and shape in ("", *SHAPES):
-            return ResponseFormat(YAML if media == YAML else JSON, shape, params)
-    text = f"406: Not Acceptable\n\nAvailable representations: {FORMATS}, {STREAMS}"
+        if media in ("*/*", "application/*", JSON, YAML):
+            if shape in ("", *shapes):
+                return ResponseFormat(YAML if media == YAML else JSON, shape, params)
+            text = f"only the following media types are accepted: {FORMATS}"
     raise NotAcceptable(text)
 
 
@@ -197,7 +203,7 @@ def status_of(error: StatusError) -> dict[str, Any]:
     status: dict[str, Any] = {
         "kind": "Status",
         "apiVersion": "v1",
-        "metadata": {},
+        "metadata": {"continue": token} if (token := getattr(error, "continue_token", "")) else {},
         "status": "Failure",
         "message": error.message,
     }
@@ -232,7 +238,7 @@ def _details(error: StatusError) -> dict[str, Any] | None:
     if details:
         return details
     bare = isinstance(error, BadRequest) or error.code in (401, 500)
-    return None if bare or "accepted media types" in error.message else {}
+    return None if bare or "media types" in error.message else {}
 
 
 def success(code: int = 0, **details: str) -> dict[str, Any]:

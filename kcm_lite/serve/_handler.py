@@ -26,6 +26,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.api.yaml import dump
 from kcm_lite.apiserver._auth.rbac import Denied
+from kcm_lite.apiserver._auth.reviews import REVIEWS
 from kcm_lite.serve import discovery, openapi
 from kcm_lite.serve._access import authorized_user
 from kcm_lite.serve._codecs import (
@@ -145,6 +146,8 @@ class ApiHandler:
         legacy_watch = parts[0] == "watch" and len(parts) > 1
         place = request_info(self.kinds, version, parts[1:] if legacy_watch else parts)
         verb = verb_of(request.method, place)
+        if (version, place.resource.kind) in REVIEWS:  # they are not stored, so have no columns
+            form = negotiate(accept, ("PartialObjectMetadata",))
         agent = sanitize(request.headers.get("User-Agent", "")).partition("/")[0] or "user"
         query = {key: request.query[key] for key in request.query}
         media = request.headers.get("Content-Type", "")

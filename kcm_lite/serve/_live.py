@@ -26,6 +26,7 @@ from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
 from kcm_lite.manager._process import Pacer
 from kcm_lite.serve._skipped import SkippedChecks
+from kcm_lite.serve._snapshots import Snapshots
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import FaultyWire
 
@@ -94,6 +95,7 @@ class Live:
         wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
         self._errors = ErrorLog()
+        self._snapshots = Snapshots(self.server.store)
         self._skipped = _skipped or SkippedChecks()
         if _skipped is None:
             self._skipped.observe(self.server)

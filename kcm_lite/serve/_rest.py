@@ -117,6 +117,7 @@ async def dispatch(live: Live, call: Call) -> Reply:
     warnings += conversion_warnings(live, call)
 
     def answer(request: Request) -> Response:
+        live._snapshots.check(request)
         return live._skipped.respond(live.server, admit_write(live.server, call.user, request))
 
     response: Response = await live.call(request, answer)

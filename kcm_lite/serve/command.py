@@ -189,6 +189,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
         compactor = Compactor(cluster, _MAX_TRACE_RECORDS)
         cleanup.callback(asyncio.create_task(compactor.run()).cancel)
+        cleanup.callback(asyncio.create_task(live._snapshots.run()).cancel)
         simulation = asyncio.create_task(live.run())
         simulation.add_done_callback(lambda _: process.stop())
         cleanup.callback(simulation.cancel)

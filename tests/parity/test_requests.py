@@ -169,3 +169,11 @@ def test_the_comparison_reports_a_difference(both, namespace):
     path = both.real.create(config_map(a="2"), namespace)
     with pytest.raises(AssertionError, match=r'real: .*"a":"2"'):
         both.compare("GET", path)
+
+
+@pytest.mark.parametrize(("fallback", "code"), [("", 406), (",application/json", 201)])
+def test_a_review_has_no_table(both, fallback, code):
+    body = {"spec": {"nonResourceAttributes": {"path": "/", "verb": "get"}}}
+    path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
+    accept = {"Accept": TABLE["Accept"] + fallback}
+    assert both.compare("POST", path, body, accept).status == code
