@@ -55,13 +55,19 @@ class Unreadable(ValueError):
         self.line = line
 
 
-def read_value(text: str, lines: dict[int, int], places: Places | None = None) -> Any:
+def read_value(
+    text: str,
+    lines: dict[int, int],
+    places: Places | None = None,
+    repeats: dict[str, None] | None = None,
+) -> Any:
     """Parse a document and return its value, or None if it is empty.
 
     Args:
         text: One document, without the ``---``.
         lines: Populated with the first line of each map, keyed by ``id``.
         places: If provided, populated with the line of every key and list item.
+        repeats: If provided, a repeated key takes its last value, and Go's message is added here.
 
     Raises:
         Unreadable: The document is invalid YAML or cannot be represented as JSON.
@@ -72,7 +78,7 @@ def read_value(text: str, lines: dict[int, int], places: Places | None = None) -
     work, colon = 0, ""
     while True:
         try:
-            return _Reader(parser(text), lines, places, colon).document()
+            return _Reader(parser(text), lines, places, colon, repeats).document()
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark or error.context_mark
             problem = error.problem or error.context or "not YAML"
@@ -143,13 +149,18 @@ class _Reader:
     """Builds Python values from parser events."""
 
     def __init__(
-        self, parser: Any, lines: dict[int, int], places: Places | None, colon: str
+        self,
+        parser: Any,
+        lines: dict[int, int],
+        places: Places | None,
+        colon: str,
+        repeats: dict[str, None] | None,
     ) -> None:
         import yaml
 
         self._parser, self._colon = parser, colon
         self._next = self._next_with_colons if colon else parser.get_event
-        self._lines, self._places = lines, places
+        self._lines, self._places, self._repeats = lines, places, repeats
         self._anchors: dict[str, _Anchor] = {}
         self._read = self._copied = 0  # all values, and values expanded from aliases
         self._scalar_type, self._alias_type = yaml.ScalarEvent, yaml.AliasEvent
@@ -241,10 +252,13 @@ class _Reader:
             if key is None:
                 self._merge(out, self._next(), depth)
                 continue
-            if key in lines:
+            if key in lines and self._repeats is None:
                 self._fail(f"key {quote(key)} occurs twice (first on line {lines[key]})", item)
+            out[key] = self._value(start := self._next(), depth + 1)
+            if key in lines and self._repeats is not None:
+                line = start.start_mark.line + 1
+                self._repeats[f"line {line}: key {quote(key)} already set in map"] = None
             lines[key] = item.start_mark.line + 1
-            out[key] = self._value(self._next(), depth + 1)
         self._lines[id(out)] = event.start_mark.line + 1
         if self._places is not None:
             self._places[id(out)] = lines

@@ -15,6 +15,7 @@ from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import field_types, is_struct
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import BadRequest, StatusError
+from kcm_lite.api.golang import to_json
 from kcm_lite.api.request import Request
 from kcm_lite.api.schemas import unknown as unknown_fields
 from kcm_lite.api.scheme import resource_of
@@ -35,7 +36,8 @@ def check_manifest(request: Request) -> None:
 
     Raises:
         BadRequest: It sets ``managedFields``.
-        StatusError: It has an unknown field or a duplicate list item. As upstream, the code is 500.
+        StatusError: It has an unknown field, a value of the wrong type or a duplicate list item.
+            As upstream, the code is 500.
     """
     body = request.body
     if not isinstance(body, Mapping):
@@ -60,14 +62,16 @@ def check_manifest(request: Request) -> None:
 
 
 def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
-    """Yield the duplicate list items of any kind, and the unknown fields of a built-in kind."""
-    if isinstance(value, Mapping):
+    """Yield wrong types and duplicate list items, and the unknown fields of a built-in kind."""
+    if value is not None and (problem := _mismatch(value, part)):
+        yield f"{at}: {problem}"
+    elif isinstance(value, Mapping):
         name = part.type
         declared = field_types(name) if isinstance(name, str) and is_struct(name) else value
         for key, item in value.items():
             if key not in declared:
                 yield f"{at}.{key}: {_UNDECLARED}"
-            elif isinstance(item, Mapping | list | tuple):
+            else:
                 yield from _errors(item, field_type(part.type, key), f"{at}.{key}")
     elif isinstance(value, list | tuple):
         seen: set[str] = set()
@@ -78,3 +82,28 @@ def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
                 yield f"{at}: duplicate entries for key {step}"
             seen.add(step)
             yield from _errors(item, item_type(part), at + step)
+
+
+def _mismatch(value: Any, part: FieldType) -> str:
+    """Describe a value of the wrong JSON type, in the way that Go prints it."""
+    name = part.type
+    if not isinstance(name, str):
+        name = name.get("type") or ""
+    elif name[:2] in ("[]", "{}") or is_struct(name):
+        name = "array" if name[:2] == "[]" else "object"
+    elif name == "object":  # a field that holds any JSON value
+        return ""
+    shown = value if isinstance(value, str) else to_json(value)
+    match name:
+        case "string" | "bytes" if not isinstance(value, str):
+            return f"expected string, got &value.valueUnstructured{{Value:{shown}}}"
+        case "int32" | "int64" | "integer" | "number" if type(value) not in (int, float):
+            found = {str: "string", bool: "bool"}.get(type(value), shown)
+            return f"expected numeric (int or float), got {found}"
+        case "bool" | "boolean" if not isinstance(value, bool):
+            return f"expected boolean, got &{{{shown}}}"
+        case "array" if not isinstance(value, list | tuple):
+            return f"expected list, got &{{{shown}}}"
+        case "object" if not isinstance(value, Mapping):
+            return f"expected map, got &{{{shown}}}"
+    return ""

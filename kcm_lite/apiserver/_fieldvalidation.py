@@ -11,7 +11,7 @@ from typing import Any
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import type_of
 from kcm_lite.api._wire import field_errors, read_object, unmarshal_error, wire_form
-from kcm_lite.api.errors import Invalid, StatusError
+from kcm_lite.api.errors import BadRequest, Invalid, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
@@ -43,6 +43,9 @@ def validate_fields(request: Request, old: Object | None) -> list[str]:
 def duplicate_fields_in_patch(request: Request, duplicates: list[str]) -> list[str]:
     """Return the warnings about a patch's duplicate keys, or raise if validation is Strict."""
     if duplicates and request.field_validation == "Strict":
+        if request.patch_type == "apply":
+            about = "error strict decoding YAML: error converting YAML to JSON"
+            raise BadRequest(f"{about}: {duplicates[0]}")
         problem = f"strict decoding error: {', '.join(duplicates)}"
         raise _invalid_patch(request.patch_type, request.body, request.body, problem)
     return duplicates

@@ -46,6 +46,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheduling._priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.services import Service
+from kcm_lite.apiserver._endpointcheck import ENDPOINT_CHECK
 from kcm_lite.apiserver.limitranger import violations, with_defaults
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
 from kcm_lite.apiserver.serviceaddresses import allocate_addresses
@@ -361,5 +362,6 @@ ADMISSION: tuple[Plugin, ...] = (
     Plugin("StorageObjectInUseProtection", CREATE, _STORAGE, admit=add_protection_finalizer),
     Plugin("PersistentVolumeClaimResize", frozenset({"update"}), CLAIMS, check=_may_expand),
     Plugin("ServiceAddresses", WRITE, SERVICES, admit=allocate_addresses),
+    ENDPOINT_CHECK,
     Plugin("ResourceQuota", WRITE, check=quotas),
 )

@@ -8,19 +8,21 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, NamedTuple
 
 from kcm_lite.api._cells import Row
-from kcm_lite.api._json import loads
+from kcm_lite.api._json import duplicate_fields, loads
 from kcm_lite.api._printers import BUILT_IN, Column, columns_of
 from kcm_lite.api._wire import wire_form
 from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.documents import parts
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
-from kcm_lite.api.yaml import ManifestError, load_documents
+from kcm_lite.api.yamlreader import read_value
 from kcm_lite.serve import protobuf
 
 JSON, YAML = "application/json", "application/yaml"
@@ -120,17 +122,34 @@ def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
         raise UnsupportedMediaType(UNREADABLE + FORMATS)
     about = f"the object provided is unrecognized (must be of type {kind.KIND}): couldn't get"
     try:
-        if media == JSON:
-            return loads(body)
-        documents = load_documents(body.decode(), "body")
-        return documents[0].raw if documents else None
+        return loads(body) if media == JSON else _read_yaml(body)[0]
     except json.JSONDecodeError as error:
         start = body[:40].decode(errors="replace")
         problem = f"{about} version/kind; json parse error: {go_syntax_error(error)} ({start})"
         raise BadRequest(problem) from None
-    except (ManifestError, RecursionError, ValueError) as error:
+    except (RecursionError, ValueError) as error:
         start = body[:40].decode(errors="replace")
         raise BadRequest(f"{about} version/kind; json parse error: {error} ({start})") from None
+
+
+def _read_yaml(body: bytes) -> tuple[Any, list[str]]:
+    """Parse the first document of a YAML body. Return it, and a message for each repeated key."""
+    with suppress(ValueError):  # most clients send JSON, which is much faster to parse
+        if (value := loads(body)) and not duplicate_fields(body):
+            return value, []
+    repeats: dict[str, None] = {}
+    for part in parts(body.decode()):
+        if not part.empty:
+            return read_value("\n" * (part.line - 1) + str(part), {}, None, repeats), [*repeats]
+    return None, []
+
+
+def repeated_keys(body: bytes, content_type: str) -> list[str]:
+    """Return a message for each key that a valid request body repeats."""
+    media = media_of(content_type) or JSON
+    if media == protobuf.MEDIA or PATCH_TYPES.get(media) == "json":
+        return []
+    return duplicate_fields(body) if media.endswith("json") else _read_yaml(body)[1]
 
 
 def go_syntax_error(error: json.JSONDecodeError) -> str:

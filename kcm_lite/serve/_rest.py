@@ -11,7 +11,6 @@ from typing import Any
 
 from kcm_lite.api._catalog import BUILT_IN
 from kcm_lite.api._conversion import to_storage_selector, to_storage_version
-from kcm_lite.api._json import duplicate_fields
 from kcm_lite.api._kinds import Kinds, entry_of
 from kcm_lite.api._wire import check_body, check_type_meta, read_object
 from kcm_lite.api.autoscaling import Scale
@@ -32,7 +31,14 @@ from kcm_lite.apiserver._auth.writes import admit_write
 from kcm_lite.apiserver._external import Response
 from kcm_lite.apiserver._fieldvalidation import duplicate_fields_in_patch
 from kcm_lite.apiserver._skipped import skipped_conversion
-from kcm_lite.serve._codecs import JSON, PATCH_TYPES, media_of, read_body, read_patch, success
+from kcm_lite.serve._codecs import (
+    PATCH_TYPES,
+    media_of,
+    read_body,
+    read_patch,
+    repeated_keys,
+    success,
+)
 from kcm_lite.serve._live import Live
 
 NOT_FOUND = "the server could not find the requested resource"
@@ -192,12 +198,13 @@ def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
 
 
 def _duplicates(request: Request, call: Call) -> list[str]:
-    """Return messages about the repeated keys in a JSON object. The YAML parser rejects them."""
-    is_json = request.patch_type in ("merge", "strategic") or media_of(call.content_type) in (
-        "",
-        JSON,
-    )
-    return duplicate_fields(call.body) if is_json and request.field_validation != "Ignore" else []
+    """Return the warnings about the repeated keys in a body, or the errors in strict mode."""
+    if request.field_validation == "Ignore":
+        return []
+    found = repeated_keys(call.body, call.content_type)
+    if found and request.field_validation == "Strict" and found[0].startswith("line "):
+        return ["\n  ".join(["yaml: unmarshal errors:", *found])]
+    return found
 
 
 def _parse_delete(request: Request, call: Call) -> tuple[Request, list[str]]:

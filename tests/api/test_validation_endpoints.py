@@ -1,4 +1,4 @@
-"""Updates of Endpoints and EndpointSlices check addresses, unless a controller manages them."""
+"""Updates of Endpoints and EndpointSlices check the addresses that a client writes."""
 
 import pytest
 
@@ -13,7 +13,7 @@ INVALID = {
 
 
 @pytest.mark.parametrize("resource", INVALID)
-def test_addresses_are_checked_unless_a_controller_manages_the_object(resource):
+def test_addresses_are_checked_even_if_a_controller_manages_the_object(resource):
     cluster = Cluster()
     cluster.apply([deployment(), service()])
     cluster.run_for(5)
@@ -21,9 +21,7 @@ def test_addresses_are_checked_unless_a_controller_manages_the_object(resource):
     name = f"{resource}/{stored.metadata.name}"
     with pytest.raises(Invalid, match="must be a valid IP address"):
         cluster.patch(name, {"metadata": {"labels": None}, **INVALID[resource]})
-    cluster.patch(name, INVALID[resource])
-    assert "'x'" in repr(cluster.object(name))
-    cluster.patch("service/web", {"metadata": {"annotations": {"a": "b"}}})
-    cluster.run_for(5)
-    assert "'x'" not in repr(cluster.object(name))
+    with pytest.raises(Invalid, match="must be a valid IP address"):
+        cluster.patch(name, INVALID[resource])
+    cluster.patch(name, {"metadata": {"annotations": {"a": "b"}}})
     cluster.close()

@@ -33,3 +33,15 @@ def test_signing_requests(both):
     path = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
     url = f"{path}?fieldSelector=spec.signerName=a.io/unused"
     assert both.compare("GET", url, view=outcome).status == 200
+
+
+def test_a_watch_on_events(both, namespace):
+    for name in ("web", "other"):
+        about = {"kind": "Pod", "namespace": namespace, "name": name}
+        for server in both:
+            server.create(manifest("v1", "Event", name, involvedObject=about), namespace)
+    path = f"/apis/events.k8s.io/v1/namespaces/{namespace}/events?watch=1&timeoutSeconds=1"
+    for server in both:
+        event = server.request("GET", f"{path}&fieldSelector=regarding.name=web").json()
+        assert event["object"]["regarding"]["name"] == "web"
+    assert both.compare("GET", f"{path}&fieldSelector=source=a", view=outcome).status == 400

@@ -2,10 +2,15 @@
 
 import pytest
 
-from tests.support.manifests import CONTAINER, crd, manifest, widget, workload
+from kcm_lite.api.apps import Deployment
+from kcm_lite.api.errors import Conflict
+from kcm_lite.api.request import Request
+from kcm_lite.sim.cluster import Cluster
+from tests.support.manifests import CONTAINER, autoscaler, crd, manifest, widget, workload
 from tests.support.serve import collection_of
 
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
+YAML = {"Content-Type": "application/yaml"}
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
@@ -83,6 +88,25 @@ def test_scaling_takes_the_replica_count(both, namespace):
     both.compare("GET", path, view=owners)
 
 
+def test_an_autoscaler_takes_the_replica_count():
+    cluster = Cluster()
+    request = Request(
+        verb="patch",
+        type=Deployment,
+        namespace="default",
+        name="a",
+        body=deployment(),
+        patch_type="apply",
+        field_manager="helm",
+    )
+    cluster.server.handle(request)
+    cluster.apply([autoscaler("a", minReplicas=2)])
+    cluster.run_for(60)
+    with pytest.raises(Conflict, match='"kube-controller-manager" with subresource "scale"'):
+        cluster.server.handle(request)
+    cluster.close()
+
+
 def test_the_scale_subresource_can_be_applied(both, namespace):
     path = f"{collection_of(deployment(), namespace)}/a"
     apply(both, namespace, deployment())
@@ -122,8 +146,42 @@ def test_repeated_json_keys(both, namespace, validation, code):
     both.compare("PATCH", f"{path}/b{query}", patch, MERGE, view=lambda r: outcome(r)[::2])
 
 
-def test_a_repeated_yaml_key_is_always_rejected(simulated_server):
-    path = "/api/v1/namespaces/default/configmaps/repeated?fieldManager=a"
-    body = b"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: repeated}\ndata: {a: x, a: z}\n"
-    response = simulated_server.request("PATCH", path, body, APPLY)
-    assert response.status == 400 and "occurs twice" in response.text
+@pytest.mark.parametrize("validation", ["Ignore", "Warn", "Strict"])
+@pytest.mark.parametrize(
+    "body",
+    [
+        b"---\napiVersion: v1\nkind: Secret\nmetadata: {name: a}\ntype: a\ntype:\n  b\ntype: c\n",
+        b'{"apiVersion":"v1","kind":"Secret","metadata":{"name":"a"},\n"type":"a","type":"c"}',
+    ],
+)
+def test_repeated_yaml_keys(both, namespace, body, validation):
+    path = f"/api/v1/namespaces/{namespace}/secrets"
+    query = f"?fieldManager=a&dryRun=All&fieldValidation={validation}"
+    for response in (
+        both.compare("PATCH", f"{path}/a{query}", body, APPLY, view=outcome),
+        both.compare("POST", path + query, body, YAML, view=outcome),
+    ):
+        assert response.status == 400 if validation == "Strict" else response.json()["type"] == "c"
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        workload("Deployment", replicas="1"),
+        workload("Deployment", paused="true"),
+        deployment(env=[{"name": "A", "value": 1}]),
+        deployment(args="a"),
+        deployment(args=[True]),
+        deployment(resources="a"),
+        manifest("v1", "ConfigMap", data={"a": 1.5}),
+        manifest("v1", "ConfigMap", metadata={"name": "a", "labels": {"a": True}}),
+    ],
+)
+def test_values_of_the_wrong_type_are_rejected(both, namespace, body):
+    assert apply(both, namespace, body).status == 500
+
+
+def test_a_custom_resource_needs_values_of_the_right_type(both, namespace):
+    for server in both:
+        server.create(crd(namespace, {"properties": {"size": {"type": "integer"}}}))
+    assert apply(both, namespace, widget(namespace, size="1")).status == 500
