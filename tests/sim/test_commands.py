@@ -1,13 +1,20 @@
 """Trivial commands are interpreted as a shell would run them, and all others are left alone."""
 
+import os
 import subprocess
+from contextlib import closing
 from math import inf
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import Cluster
+from kcm_lite.api.core import Container
+from kcm_lite.api.serial import convert
 from kcm_lite.sim.nodes._commands import interpret
+from kcm_lite.sim.nodes._containers import command_result
+from tests.support.manifests import CONTAINER, manifest
 
 
 @pytest.mark.parametrize(
@@ -48,7 +55,21 @@ def test_a_trivial_command(argv, result):
         "true &&",
         "; true",
         "echo 'unterminated",
+        "if [ -r /data/done ]; then exit 1; fi",
+        "if [ $UNKNOWN = a ]; then exit 1; fi",
+        "if true; then exit 1",
+        "if true; then fi",
+        "if true; then :; fi :",
+        "true; fi",
+        "if " * 5000 + "true" + "; then :; fi" * 5000,
+        "exit $((RANDOM % 2))",
+        "exit $((1 / 0))",
+        "exit $((010))",
+        "exit $((2 ** 2))",
+        "exit $((" + "1+" * 5000 + "1))",
+        "exit $(expr 1+1)",
     ],
+    ids=lambda script: script[:50],
 )
 def test_any_other_script_depends_on_the_image(script):
     assert interpret(["sh", "-c", script]) is None
@@ -59,21 +80,94 @@ def test_any_other_program_depends_on_the_image(argv):
     assert interpret(argv) is None
 
 
-COMMANDS = st.sampled_from(
-    ["true", "false", ":", "exit", "exit 3", "sleep 2", "sleep 7", "echo 'a;b'", "set -e"]
+VARIABLES = {"N": "7", "WORD": "a", "EMPTY": ""}
+OPERANDS = st.sampled_from(["0", "2", "7", "$N", "${N}"])
+ARITHMETIC = st.builds(
+    "$(( {} {} {} {} {} ))".format,
+    st.one_of(OPERANDS, st.sampled_from(["N", "-5"])),
+    st.sampled_from("+-*"),
+    OPERANDS,
+    st.sampled_from("+-*/%"),
+    st.sampled_from(["2", "N", "-3"]),
+) | st.builds("$(expr {} {} 2)".format, OPERANDS, st.sampled_from("+-/%"))
+NUMBERS = st.one_of(OPERANDS, ARITHMETIC, ARITHMETIC.map('"{}"'.format))
+WORDS = st.sampled_from(["a", "''", "$WORD", '"$WORD"', '"$EMPTY"', "x$EMPTY"])
+COMMANDS = st.one_of(
+    st.sampled_from(
+        ["true", "false", ":", "exit", "exit $N", "sleep 2", "echo 'a;b' fi", "set -e"]
+    ),
+    st.builds(
+        "[ {} -{} {} ]".format,
+        NUMBERS,
+        st.sampled_from(["eq", "ne", "lt", "le", "gt", "ge"]),
+        NUMBERS,
+    ),
+    st.builds("test {} {} {}".format, WORDS, st.sampled_from(["=", "!="]), WORDS),
+    st.builds("[ -{} {} ]".format, st.sampled_from("zn"), WORDS),
 )
 
 
-@settings(max_examples=200)
-@given(COMMANDS, st.lists(st.tuples(st.sampled_from([";", "\n", "&&", "||"]), COMMANDS)))
-def test_a_real_shell_agrees(first, rest):
-    script = " ".join([first, *(word for pair in rest for word in pair)])
+def joined(commands):
+    rest = st.lists(st.tuples(st.sampled_from([";", "\n", "&&", "||"]), commands), max_size=3)
+    return st.builds(lambda first, rest: " ".join([first, *sum(rest, ())]), commands, rest)
+
+
+def conditionals(scripts):
+    forms = ["", "else {2};", "elif {2}\nthen\n{3};", "elif {2}; then {3}; else {1}\n"]
+    forms = st.sampled_from([f"if {{0}}; then {{1}}; {rest} fi" for rest in forms])
+    return joined(st.builds(str.format, forms, *[scripts] * 4) | COMMANDS)
+
+
+@settings(max_examples=400)
+@given(st.recursive(joined(COMMANDS), conditionals, max_leaves=12))
+def test_a_real_shell_agrees(script):
     no_waiting = 'sleep() { echo "$1" >&2; }\n'
-    real = subprocess.run(["sh", "-c", no_waiting + script], capture_output=True, text=True)
-    assert interpret(["sh", "-c", script]) == (sum(map(int, real.stderr.split())), real.returncode)
+    command, env = ["sh", "-c", no_waiting + script], {"PATH": os.defpath, **VARIABLES}
+    real = subprocess.run(command, capture_output=True, text=True, env=env)
+    seconds = sum(map(int, real.stderr.split()))
+    assert interpret(["sh", "-c", script], VARIABLES) == (seconds, real.returncode)
 
 
-@given(st.lists(st.sampled_from([*"'\"\\$()`;&|#\n ", "sleep", "exit", "exec", "set", "1", "٣"])))
+def container(*argv, **env):
+    entries = [{"name": name, **source} for name, source in env.items()]
+    return convert({"name": "c", "command": list(argv), "env": entries}, Container)
+
+
+@pytest.mark.parametrize(
+    ("argv", "source", "result"),
+    [
+        (["sleep", "$(N)"], {"value": "5"}, (5, 0)),
+        (["sleep", "$$(N)"], {"value": "5"}, None),
+        (["sleep", "$N"], {"value": "5"}, None),
+        (["sh", "-c", "sleep $N"], {"value": "5"}, (5, 0)),
+        (["sh", "-c", "sleep '$N'"], {"value": "5"}, None),
+        (["sh", "-c", "[ $N = a ]"], {"value": "*"}, None),
+        (["sh", "-c", "[ -z '$(N)' ]"], {"value": "$(OTHER)"}, None),
+        (["sleep", "$(N)"], {"valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}, None),
+    ],
+)
+def test_variables_come_from_the_pod_spec(argv, source, result):
+    assert command_result(container(*argv, N=source)) == result
+
+
+@pytest.mark.parametrize("field", ["containers", "initContainers"])
+def test_each_pod_of_an_indexed_job_reads_its_index(field):
+    script = "if [ $((JOB_COMPLETION_INDEX % 3)) -eq 1 ]; then exit 42; fi"
+    pod = {"restartPolicy": "Never", "containers": [{**CONTAINER, "command": ["true"]}]}
+    pod[field] = [{"name": "work", "image": "busybox", "command": ["sh", "-c", script]}]
+    spec = {"completions": 6, "parallelism": 3, "completionMode": "Indexed"}
+    spec |= {"backoffLimitPerIndex": 0, "template": {"spec": pod}}
+    with closing(Cluster()) as cluster:
+        cluster.apply(manifest("batch/v1", "Job", spec=spec))
+        cluster.run_for(120)
+        status = cluster.object("job/a").status
+    assert (status.completed_indexes, status.failed_indexes) == ("0,2,3,5", "1,4")
+
+
+PIECES = ["sleep", "exit", "exec", "set", "if", "then", "else", "fi", "$((", "$(expr ", "1", "٣"]
+
+
+@given(st.lists(st.sampled_from([*"'\"\\$()`;&|#\n N[]/-", *PIECES])))
 def test_no_script_raises(pieces):
-    result = interpret(["sh", "-c", "".join(pieces)])
+    result = interpret(["sh", "-c", "".join(pieces)], VARIABLES)
     assert result is None or (result.seconds >= 0 and 0 <= result.code < 256)

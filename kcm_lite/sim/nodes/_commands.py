@@ -1,29 +1,28 @@
 """Determine how a trivial command ends, without executing it.
 
-A command is trivial if it consists only of ``true``, ``false``, ``exit``, ``sleep`` and ``echo``.
-In a shell script, these can be joined by ``;``, ``&&``, ``||`` and line breaks.
+A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
+``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
 """
 
 from __future__ import annotations
 
 import math
+import operator
 import re
-import shlex
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
+from kcm_lite.sim.nodes._expansion import PLAIN, Variables, expand_word
+from kcm_lite.sim.nodes._script import If, Script, parse
 
 SHELLS = frozenset({"sh", "bash", "ash", "dash"})
 SHELL_OPTIONS = re.compile(r"-[ceuxl]+")
 INTERVAL = re.compile(r"([0-9]+\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
 
-# Pipes, redirection, substitution, subshells and background jobs do not match.
-TOKEN = re.compile(
-    r"""[ \t]+ | \#[^\n]* | (?P<operator> && | \|\| | [;\n] )
-    | (?P<word> (?: [^\s;&|<>()`'"\\] | '[^']*' | "(?: [^"`\\$] | \$(?!\() )*+" )++ )""",
-    re.VERBOSE,
-)
+NUMBER = re.compile(r"-?(0|[1-9][0-9]{0,17})")
+COMPARISONS = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
 
 
 class Result(NamedTuple):
@@ -33,7 +32,7 @@ class Result(NamedTuple):
     code: int
 
 
-def interpret(argv: Sequence[str]) -> Result | None:
+def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result | None:
     """Return the result of a command line, or None if it is not trivial."""
     if not argv or _program(argv) not in SHELLS:
         result = _simple(argv, 0)
@@ -45,7 +44,9 @@ def interpret(argv: Sequence[str]) -> Result | None:
             options += word
         else:
             return None  # an interactive shell
-        result = _script(word, errexit="e" in options) if "c" in options else None
+        result = (
+            _Shell(variables or {}, errexit="e" in options).run(word) if "c" in options else None
+        )
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
 
 
@@ -68,46 +69,85 @@ def _simple(argv: Sequence[str], status: int) -> Result | None:
             found = [m for text in intervals if (m := INTERVAL.fullmatch(text))]
             if len(found) == len(intervals):
                 return Result(sum(float(m[1]) * UNITS[m[2] or "s"] for m in found), 0)
+        case ["test", *operands] | ["[", *operands, "]"] | ["[[", *operands, "]]"]:
+            if (holds := _test(operands)) is not None:
+                return Result(0.0, int(not holds))
     return None
 
 
-def _script(text: str, *, errexit: bool) -> Result | None:
-    """Interpret a shell script. With ``errexit``, it stops at the first unhandled failure."""
-    commands = _split(text)
-    if commands is None:
+def _test(operands: list[str]) -> bool | None:
+    """Compare numbers or strings. Tests of files depend on the image."""
+    if not all(word == "!=" or PLAIN.fullmatch(word) for word in operands):
         return None
-    seconds, status = 0.0, 0
-    for i, (operator, argv) in enumerate(commands):
-        if (operator == "&&" and status) or (operator == "||" and not status):
-            continue
-        if argv[0] == "set" and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
-            errexit, status = errexit or "e" in argv[1], 0
-            continue
-        if (result := _simple(argv[1:] if argv[0] == "exec" else argv, status)) is None:
-            return None
-        seconds, status = seconds + result.seconds, result.code
-        handled = i + 1 < len(commands) and commands[i + 1][0] in ("&&", "||")
-        if argv[0] in ("exit", "exec") or seconds == math.inf:
-            break
-        if errexit and status and not handled:
-            break
-    return Result(seconds, status)
+    match operands:
+        case ["-z" | "-n" as kind, text]:
+            return bool(text) == (kind == "-n")
+        case [a, "=" | "==" | "!=" as kind, b]:
+            return (a != b) == (kind == "!=")
+        case [a, kind, b] if kind in COMPARISONS and NUMBER.fullmatch(a) and NUMBER.fullmatch(b):
+            return bool(COMPARISONS[kind](int(a), int(b)))
+    return None
 
 
-def _split(text: str) -> list[tuple[str, list[str]]] | None:
-    """Return each command with the operator before it, or None for any other syntax."""
-    commands: list[tuple[str, list[str]]] = [(";", [])]
-    position = 0
-    while position < len(text):
-        if (token := TOKEN.match(text, position)) is None:
+class _Exited(Exception):
+    """The shell has ended, or never continues."""
+
+
+class _NotTrivial(Exception):
+    """The script has reached a command whose result depends on the image."""
+
+
+class _Shell:
+    """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
+
+    def __init__(self, variables: Variables, *, errexit: bool) -> None:
+        self._variables, self._errexit = variables, errexit
+        self._seconds, self._status = 0.0, 0
+
+    def run(self, text: str) -> Result | None:
+        if (script := parse(text)) is None:
             return None
-        position = token.end()
-        if token["word"]:
-            commands[-1][1].extend(shlex.split(token["word"]))
-        elif token["operator"] and commands[-1][1]:
-            commands.append((token["operator"], []))
-        elif token["operator"] not in (None, "\n"):
+        try:
+            with suppress(_Exited):
+                self._list(script, handled=False)
+        except _NotTrivial:
             return None
-    if commands[-1][0] in ("&&", "||") and not commands[-1][1]:
-        return None
-    return [command for command in commands if command[1]]
+        return Result(self._seconds, self._status)
+
+    def _list(self, script: Script, *, handled: bool) -> None:
+        """Run commands in turn. ``handled`` means that the caller tests their exit code."""
+        for i, (joiner, command) in enumerate(script):
+            if (joiner == "&&" and self._status) or (joiner == "||" and not self._status):
+                continue
+            tested = handled or (i + 1 < len(script) and script[i + 1][0] in ("&&", "||"))
+            if isinstance(command, If):
+                self._if(command, handled=tested)
+            else:
+                self._command(command, handled=tested)
+
+    def _if(self, command: If, *, handled: bool) -> None:
+        for condition, body in command.branches:
+            self._list(condition, handled=True)
+            if not self._status:
+                self._list(body, handled=handled)
+                return
+        if command.otherwise:
+            self._list(command.otherwise, handled=handled)
+        else:
+            self._status = 0
+
+    def _command(self, words: list[str], *, handled: bool) -> None:
+        argv: list[str] = []
+        for word in words:
+            if (expanded := expand_word(word, self._variables)) is None:
+                raise _NotTrivial
+            argv += expanded
+        if argv[:1] == ["set"] and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
+            self._errexit, self._status = self._errexit or "e" in argv[1], 0
+            return
+        if (result := _simple(argv[1:] if argv[:1] == ["exec"] else argv, self._status)) is None:
+            raise _NotTrivial
+        self._seconds, self._status = self._seconds + result.seconds, result.code
+        failed = self._errexit and self._status and not handled
+        if failed or argv[0] in ("exit", "exec") or self._seconds == math.inf:
+            raise _Exited

@@ -9,7 +9,9 @@ from typing import NamedTuple
 
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.memo import by_identity
+from kcm_lite.api.meta import replace
 from kcm_lite.sim.nodes._commands import Result, interpret
+from kcm_lite.sim.nodes._expansion import expand_references, variables_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 SIDECAR_NAME = re.compile(
@@ -42,10 +44,27 @@ def scheduled_exits(spec: PodSpec, behaviour: Behaviour, start: float) -> list[S
 
 
 @by_identity
-def command_result(container: Container) -> Result | None:
+def command_result(container: Container, job_index: str = "") -> Result | None:
     """Return how a container's command ends, or None if that depends on the image."""
-    extra = container.extra
-    return interpret([*(extra.get("command") or ()), *(extra.get("args") or ())])
+    if not (argv := _command_line(container)):
+        return None
+    variables = variables_of(container, job_index)
+    return interpret([expand_references(word, variables) for word in argv], variables)
+
+
+def _command_line(container: Container) -> list[str]:
+    return [*(container.extra.get("command") or ()), *(container.extra.get("args") or ())]
+
+
+def with_job_index(behaviour: Behaviour, spec: PodSpec, index: str) -> Behaviour:
+    """Add a pod's completion index to its settings, if one of its commands could read it."""
+    reads = _has_variables(spec.containers) or _has_variables(spec.init_containers)
+    return replace(behaviour, _job_index=index) if reads else behaviour
+
+
+@by_identity
+def _has_variables(containers: tuple[Container, ...]) -> bool:
+    return any("$" in word for container in containers for word in _command_line(container))
 
 
 def is_scripted(container: Container, behaviour: Behaviour) -> bool:
@@ -57,18 +76,21 @@ def exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
     """Return how a regular container exits, or None if it keeps running."""
     if is_scripted(container, behaviour):
         return behaviour.exits.get(container.name, behaviour.exit)
-    return _exit_of_command(container, behaviour.default_exit)
+    return _exit_of_command(container, behaviour, behaviour.default_exit)
 
 
 def init_exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
     """Return how an init container exits. By default, it succeeds unless it is a sidecar."""
     if container.name in behaviour.exits:
         return behaviour.exits[container.name]
-    return _exit_of_command(container, None if is_sidecar(container) else Exit(after=0.0))
+    default = None if is_sidecar(container) else Exit(after=0.0)
+    return _exit_of_command(container, behaviour, default)
 
 
-def _exit_of_command(container: Container, default: Exit | None) -> Exit | None:
-    if (result := command_result(container)) is None:
+def _exit_of_command(
+    container: Container, behaviour: Behaviour, default: Exit | None
+) -> Exit | None:
+    if (result := command_result(container, behaviour._job_index)) is None:
         return default
     return None if result.seconds == math.inf else Exit(after=result.seconds, code=result.code)
 

@@ -42,6 +42,7 @@ from kcm_lite.sim.nodes._containers import (
     KILLED,
     ScheduledExit,
     stop_of,
+    with_job_index,
 )
 from kcm_lite.sim.nodes._podevents import PodEvents
 from kcm_lite.sim.nodes._podstatus import (
@@ -218,6 +219,8 @@ class Kubelets:
         if seen is None:
             self.count += 1
             behaviour = behaviour_of(self.profile, pod, self.count, self._chance)
+            if COMPLETION_INDEX in meta.annotations:
+                behaviour = with_job_index(behaviour, spec, meta.annotations[COMPLETION_INDEX])
             seen = self.pods[uid] = PodState(pod, self.count, behaviour, demands=demands_of(spec))
             if not spec.node_name:
                 self.binder.begin(seen, now)

@@ -73,6 +73,7 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     never_pull: bool | tuple[str, ...] = False
     default_exit: Exit | None = None
     implicit_probe: bool = True
+    _job_index: str = ""
 
     @property
     def bare_ready_after(self) -> float:
