@@ -5,6 +5,7 @@ import re
 import pytest
 
 from kcm_lite.api._notices import CheckSkippedWarning
+from kcm_lite.api.errors import Invalid
 from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.served import served
@@ -95,6 +96,13 @@ RULES = [
         [[{"name": "a"}] * 2, [{"name": "a", "n": 1}] * 2],
     ),
     (array(ruled(SHORT, "size(self) == 1")) | FEW, [["é", "ab"]]),
+    *(
+        (
+            ruled(fields(a=array(INTEGER, "set") | FEW, b=array(INTEGER, "set") | FEW), rule),
+            [{"a": [1, 2], "b": b} for b in ([2, 1], [1, 3])],
+        )
+        for rule in ("self.a == self.b", "self.a != self.b", "size(self.a + self.b) == 2")
+    ),
     (ruled(array(INTEGER) | FEW, "self[1] == 1"), [[1], [0, 1]]),
     (
         ruled(
@@ -169,6 +177,31 @@ NOT_COMPILED = [
     *("self.a +", "self.c > 0", "has(self.c)", "self.?c.hasValue()", "self.a.b > 0", "self.a"),
     *("self.l.all(x, x.z > 0)", "self.l.filter(x, true)[0].z > 0", "other > 0", "f(self.a)", "1"),
     *("self.a == 'a'", "self.a == 1.0", "self.l[0].name.matches('(')"),
+]
+TYPED = fields(
+    i=INTEGER, s=SHORT, u=STRING, l=array(SHORT) | FEW, long=LONG, o=AB, p=NAMED, t=TIME, d=DURATION
+)
+WELL_TYPED = [
+    *("self.i > 1.5", "self.o != null", "self.o == oldSelf.o", "self.l.indexOf('a') == 1"),
+    *("self.t + self.d > self.t", "self.?l[0].orValue('') == 'a'", "string(self.i) == self.s"),
+    *("self.s.split(',').all(x, x.matches('a'))", "self.l.join(',').contains('a')"),
+    *("'%s %d'.format([self.s, self.i]) == ''", "(has(self.s) ? self.s : 'a').matches('a')"),
+    *("self.?o.a.optMap(x, x + 1).hasValue()", "self.?p.value().name.contains(self.u)"),
+]
+REJECTED = [
+    *("self.l.contains('a')", "self.s.startsWith(1)", "size(self.i) > 0", "!self.s", "self.l.a"),
+    *(
+        "self.i in self.l",
+        "self.s != null",
+        "self.o == self.p",
+        "self.l.all(x, x)",
+        "self.s.trim()",
+    ),
+    *("self.o.all(x, true)", "self.s.hasValue()", "self.?s == 'a'", "self.s in ['a', 1]"),
+    *("self.d > duration('1d')", "self.t > timestamp('1')", "base64.encode(b'a') == ''"),
+    # These cost too much.
+    *("'a' + string(self.i) == ''", "self.?s.orValue('').matches('a')", "self.long.isSorted()"),
+    *("self.long.join(',') == ''", "sets.contains(self.long, self.long)"),
 ]
 
 
@@ -277,8 +310,33 @@ def test_rules_are_announced_as_skipped_without_the_library(monkeypatch):
     assert not skipped_checks(AB)
 
 
-def test_the_cost_of_a_computed_string_is_not_estimated(both, namespace):
-    rule = ruled(INTEGER, "true", messageExpression="'got ' + string(self)")
-    definition = crd(namespace, fields(f=rule))
+def test_the_arguments_of_functions_are_only_partly_checked(both, namespace):
+    definition = crd(namespace, fields(f=ruled(INTEGER, "quantity('1') > quantity('0')")))
     path = f"{collection_of(definition)}?dryRun=All"
     assert [client.request("POST", path, definition).status for client in both] == [201, 422]
+
+
+def test_operand_types_and_computed_sizes(both, namespace):
+    def compare(rule, status):
+        definition = crd(namespace, fields(f=ruled(TYPED, rule)))
+        assert try_create(both, namespace, definition, error_fields).status == status
+
+    cases = [*((rule, 201) for rule in WELL_TYPED), *((rule, 422) for rule in REJECTED)]
+    assert not (found := mismatches(cases, compare)), found
+
+
+@pytest.mark.parametrize(
+    ("rule", "schema", "small", "large"),
+    [
+        ("self.replace('a', self).size() < 9", STRING, "aaa", "a" * 20_000),
+        ("self.all(x, x + 1 in self)", array(INTEGER) | {"maxItems": 3000}, [1], [1] * 2500),
+    ],
+    ids=["replace", "in"],
+)
+def test_a_rule_that_may_exceed_the_cost_limit_is_announced(rule, schema, small, large):
+    cluster = Cluster()
+    cluster.apply(crd("a", fields(f=ruled(schema, rule))))
+    with pytest.raises(Invalid, match="failed rule"):
+        cluster.apply(widget("a", f=small))
+    with pytest.warns(CheckSkippedWarning, match="cost limit may reject it"):
+        cluster.apply(widget("a", f=large))

@@ -63,7 +63,7 @@ def parse(
 
     Raises:
         CompileError: The expression is invalid.
-        Unsupported: It is nested more deeply than the library allows.
+        Unsupported: It is nested too deeply for the library, or names a type that it lacks.
     """
     try:
         parsed = environment(variables).compile(source, disable_check=True).serialize()
@@ -75,6 +75,9 @@ def parse(
         return parsed, environment(variables).compile(source).return_type().name().lower()
     except RuntimeError as error:
         # Kubernetes has overloads that the library's checker lacks, so only names are reliable.
-        if set(re.findall(r"undeclared reference to '\.?(\w+)", str(error))) - undeclared:
+        names = set(re.findall(r"undeclared reference to '\.?(\w+)", str(error))) - undeclared
+        if names and names <= {"net", "kubernetes"}:
+            raise Unsupported("it names a type that only Kubernetes has") from None
+        if names:
             raise CompileError(message_of(error)) from None
         return parsed, "dyn"

@@ -124,7 +124,7 @@ def _compile(
         except Unsupported as error:
             skip(f"kcm-lite did not check the CEL expression {quote(source)}: {error}")
             return
-        if program.result_type not in (wanted, "dyn"):
+        if program.result_type not in (wanted, ""):
             yield invalid(where, source, wrong_type)
             return
         costs[where] = program.cost * (times if key == "rule" else 1)

@@ -7,6 +7,7 @@ See: k8s.io/apiserver ``pkg/cel/library``.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Mapping
 from ipaddress import IPv4Address, IPv4Interface, IPv6Address, IPv6Interface, ip_interface
@@ -69,6 +70,14 @@ def _index(items: list[Any], wanted: Any) -> int:
 
 def _last_index(items: list[Any], wanted: Any) -> int:
     return max((i for i, item in enumerate(items) if item == wanted), default=-1)
+
+
+def _by_value(items: list[Any]) -> dict[str, Any]:
+    return {json.dumps(item, sort_keys=True, default=str): item for item in items}
+
+
+def _same_items(left: list[Any], right: list[Any]) -> bool:
+    return len(left) == len(right) and _by_value(left).keys() == _by_value(right).keys()
 
 
 # ---- URLs
@@ -227,6 +236,8 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "list.max() dyn": _extreme(max),
     **{f"list._indexOf({name}) int": _index for name in _ITEM_TYPES},
     **{f"list._lastIndexOf({name}) int": _last_index for name in _ITEM_TYPES},
+    "_sameItems(list,list) bool": _same_items,
+    "_union(list,list) list": lambda left, right: [*_by_value([*left, *right]).values()],
     "string._indexOf(string) int": str.find,
     "string._lastIndexOf(string) int": str.rfind,
     "string.find(string) string": lambda text, pattern: "".join(find_all(pattern, text)[:1]),

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
 from kcm_lite.api._cel import syntax
 from kcm_lite.api._cel.compiler import CompileError, environment, message_of, parse
-from kcm_lite.api._cel.cost import cost
+from kcm_lite.api._cel.cost import cost, fitted, work
 from kcm_lite.api._cel.functions import RETURN_OPTIONAL
-from kcm_lite.api._cel.schemas import annotate
+from kcm_lite.api._cel.schemas import Mistake, annotate
 from kcm_lite.api._cel.syntax import Node, call
 from kcm_lite.api._cel.values import Unsupported, type_name
-from kcm_lite.api._custom.tree import INT_OR_STRING, Schema
+from kcm_lite.api._custom.formats import has_format
+from kcm_lite.api._custom.tree import INT_OR_STRING, LIST_TYPE, Schema
 from kcm_lite.api._patterns import syntax_error
+from kcm_lite.api.golang import parse_duration
+
+MAX_CALL_COST = 1_000_000
 
 _VARIABLES = ("self", "oldSelf")
 _PARSERS = {"bytes": "base64.decode", "duration": "duration", "timestamp": "timestamp"}
@@ -36,7 +40,7 @@ class Program:
     """An expression about the values of one schema.
 
     Attributes:
-        result_type: The CEL type of the result, or ``dyn`` if it is not known.
+        result_type: The CEL type of the result, or an empty string if it is not known.
         uses_old_self: Whether the expression compares the value with the stored one.
         cost: The estimated cost of one evaluation.
 
@@ -46,20 +50,36 @@ class Program:
     """
 
     def __init__(self, source: str, schema: Schema, *, optional_old_self: bool = False) -> None:
-        parsed, self.result_type = parse(source, _VARIABLES)
-        self._root, offsets = syntax.decode(parsed)
-        scope = {"self": (schema, False), "oldSelf": (schema, optional_old_self)}
-        for node, problem in annotate(self._root, scope):
+        self._parsed, checked_type = parse(source, _VARIABLES)
+        self._schema, self._optional_old_self = schema, optional_old_self
+        self._root, offsets = syntax.decode(self._parsed)
+        for node, problem in self._annotate(self._root, schema):
             raise CompileError(_at(source, offsets.get(node.id, 0), problem))
         nodes = list(self._root.walk())
-        for node in nodes:
-            if problem := _invalid_literal(node):
-                raise CompileError(_at(source, offsets.get(node.children[-1].id, 0), problem))
-        if self.result_type == "dyn":
-            self.result_type = type_name(self._root.schema) or "dyn"
+        for node, problem in _invalid_literals(self._root):
+            raise CompileError(_at(source, offsets.get(node.id, 0), problem))
+        self.result_type = type_name(self._root.schema) if checked_type == "dyn" else checked_type
         self.uses_old_self = any(map(_is_old_self, nodes))
         self.cost = cost(self._root)
+        self._is_cheap = work(self._root) <= MAX_CALL_COST
         self._dynamic = any(node.schema.get(INT_OR_STRING) for node in nodes)
+
+    def _annotate(self, root: Node, schema: Schema) -> list[Mistake]:
+        scope = {"self": (schema, False), "oldSelf": (schema, self._optional_old_self)}
+        return list(annotate(root, scope))
+
+    def check_cost(self, values: list[Any]) -> None:
+        """Check the worst-case cost for the new and the stored value, as the library has no meter.
+
+        Raises:
+            Unsupported: Kubernetes may abort the evaluation, which could stall this server.
+        """
+        if self._is_cheap:
+            return
+        root, _ = syntax.decode(self._parsed)
+        self._annotate(root, fitted(self._schema, values))
+        if work(root) > MAX_CALL_COST:
+            raise Unsupported("the value is so large that Kubernetes' cost limit may reject it")
 
     @cached_property
     def _loaded(self) -> Any:
@@ -95,11 +115,35 @@ def _at(source: str, offset: int, problem: str) -> str:
     return f"ERROR: <input>:{len(before)}:{column + 1}: {problem}\n | {line}\n | {'.' * column}^"
 
 
-def _invalid_literal(node: Node) -> str:
-    last = node.children[-1] if node.function == "matches" and node.children else None
-    if last and last.kind == syntax.CONSTANT and syntax_error(last.text(syntax.STRING)):
-        return "invalid matches argument"
-    return ""
+def _invalid_literals(node: Node, *, mixed: bool = False) -> Iterator[Mistake]:
+    """Yield the constants that do not parse, and the list literals that mix types."""
+    function, operands = node.function, node.children
+    if operands and operands[-1].kind == syntax.CONSTANT and operands[-1].schema.get("enum"):
+        text = operands[-1].text(syntax.STRING)
+        if function in ("matches", "find", "findAll") and syntax_error(text):
+            yield operands[-1], f"invalid {function} argument"
+        if function in ("duration", "timestamp") and not _parses(function, text):
+            yield operands[-1], f"invalid {function} argument"
+    if node.kind == syntax.LIST and not mixed:
+        known = [one for one in operands if type_name(one.schema) not in ("", "null")]
+        types = [type_name(one.schema) for one in known]
+        for one, name in zip(known, types, strict=True):
+            if name != types[0]:
+                yield one, f"expected type '{types[0]}' but found '{name}'"
+    if function in ("encode", "decode"):  # the environment has them only for _PARSERS
+        yield operands[0], "undeclared reference to 'base64' (in container '')"
+    for child in operands:
+        yield from _invalid_literals(child, mixed=mixed or function == "format")
+
+
+def _parses(function: str, text: str) -> bool:
+    if function == "timestamp":
+        return has_format(text, "date-time")
+    try:
+        parse_duration(text)
+    except ValueError:
+        return False
+    return True
 
 
 def _is_old_self(node: Node) -> bool:
@@ -119,6 +163,13 @@ def _adapt(node: Node) -> Node:
             (n, f"_{function}".encode() if n == syntax.FUNCTION else value) for n, value in parts
         ]
     adapted = Node(node.kind, parts)
+    if function in ("_==_", "_!=_", "_+_") and not operands[0].optional:
+        list_type = operands[0].schema.get(LIST_TYPE)
+        if function == "_+_" and list_type == "set":
+            return call("_union", *adapted.children)
+        if function != "_+_" and list_type in ("set", "map"):
+            same = call("_sameItems", *adapted.children)
+            return same if function == "_==_" else call("!_", same)
     if function in RETURN_OPTIONAL:
         return call("optional.ofNonZeroValue", adapted)
     if _is_old_self(node) and node.optional:

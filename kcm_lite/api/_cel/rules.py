@@ -56,7 +56,7 @@ class Rule:
         """Return the error for a value that breaks the rule."""
         if field_path := self.fields.get("fieldPath"):
             path = join(path, resolve(field_path, self.schema)[0])
-        path, detail = path or NO_PATH, self._message(variables)
+        path, detail = path or NO_PATH, self._message(value, variables)
         composite = self.schema.get("type") in ("object", "array")
         match self.fields.get("reason"):
             case "FieldValueForbidden":
@@ -69,12 +69,14 @@ class Rule:
                 return duplicate(path, value)
         return omitted(path, detail) if composite else invalid(path, value, detail)
 
-    def _message(self, variables: Mapping[str, Any]) -> str:
+    def _message(self, value: Any, variables: Mapping[str, Any]) -> str:
         fallback = self.name if self.fields.get("message") else f"failed rule: {self.name}"
         if not self.fields.get("messageExpression"):
             return fallback
         try:
-            text = self.compile("messageExpression").evaluate(variables)
+            program = self.compile("messageExpression")
+            program.check_cost([value])
+            text = program.evaluate(variables)
         except (CompileError, EvaluationError, Unsupported):
             return fallback
         text = text.strip() if isinstance(text, str) else ""
@@ -126,6 +128,7 @@ class Validator:
             try:
                 if not (stored or rule.optional_old_self) and rule.program.uses_old_self:
                     continue
+                rule.program.check_cost([value, *stored])
                 variables = {"self": current()}
                 if rule.program.uses_old_self or rule.fields.get("messageExpression"):
                     values = [

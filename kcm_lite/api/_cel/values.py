@@ -62,6 +62,11 @@ def type_name(schema: Schema) -> str:
     return _TYPES.get(kind, kind)
 
 
+def elements(schema: Schema) -> Schema:
+    """Return the schema of a list's items or a map's values, or an empty one."""
+    return inner_schema(schema, "items") or inner_schema(schema, "additionalProperties") or {}
+
+
 def visible_fields(schema: Schema) -> Mapping[str, Schema]:
     """Return the declared fields of an object. Of its metadata, rules see only the name."""
     if not schema.get(EMBEDDED):
