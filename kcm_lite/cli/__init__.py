@@ -11,7 +11,6 @@ import os
 import sys
 import warnings
 from collections.abc import Sequence
-from importlib import import_module
 from io import TextIOWrapper
 
 from kcm_lite.cli._parser import parser as parser
@@ -51,8 +50,6 @@ def _run(words: list[str]) -> int:
     if words[0] == "controller-manager":  # its flags follow Go's syntax, not argparse's
         return run_command("controllermanager", words[1:])
     args = parser().parse_args(words)
-    if words[0] == "serve":
-        import_module("kcm_lite.cli._preload").preload_server()
     code: int = args.run(args)
     return code
 

@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import os
 import time
 from datetime import UTC, datetime
 from types import SimpleNamespace
@@ -13,7 +12,6 @@ from kcm_lite.api.core import ConfigMap, Event, ObjectReference, Pod, PodSpec
 from kcm_lite.api.errors import Expired, StatusError
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.cli._preload import preload_server
 from kcm_lite.serve import _live, _retention, watches
 from kcm_lite.serve._retention import Compactor
 from kcm_lite.serve.command import begin
@@ -220,13 +218,3 @@ def test_the_clock_matches_the_wall_clock(monkeypatch, step):
         times.append(cluster.clock.now())
     assert times == sorted(set(times))
     assert abs((times[-1] - datetime.fromtimestamp(now["wall"], UTC)).total_seconds()) < 0.001
-
-
-@pytest.mark.parametrize("bundle", [None, "bundle.pem"])
-def test_preloading_restores_the_process_settings(monkeypatch, bundle):
-    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
-    if bundle:
-        monkeypatch.setenv("SSL_CERT_FILE", bundle)
-    preload_server()
-    assert os.environ.get("SSL_CERT_FILE") == bundle
-    assert gc.isenabled() and not gc.get_freeze_count()

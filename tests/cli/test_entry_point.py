@@ -1,0 +1,31 @@
+"""Only the real command changes process-wide settings to start the server faster."""
+
+import os
+import subprocess
+import sys
+from datetime import UTC, datetime
+
+import pytest
+
+from kcm_lite.manager._pki import self_signed
+
+PROGRAM = """
+import gc, os, sys
+from {module} import main
+sys.argv[1:] = ["serve", "absent.yaml"]
+assert main() == 2 and gc.isenabled()
+from aiohttp.connector import _SSL_CONTEXT_VERIFIED as context
+print(context.cert_store_stats()["x509_ca"], os.environ["SSL_CERT_FILE"])
+"""
+
+
+@pytest.mark.parametrize(("module", "trusted"), [("kcm_lite.cli", 1), ("kcm_lite.__main__", 0)])
+def test_a_program_that_calls_main_keeps_its_ca_bundle(tmp_path, module, trusted):
+    chain, _ = self_signed("localhost", [], datetime.now(UTC), elliptic=True)
+    (bundle := tmp_path / "bundle.pem").write_bytes(chain)
+    output = subprocess.check_output(
+        [sys.executable, "-c", PROGRAM.format(module=module)],
+        env=os.environ | {"SSL_CERT_FILE": str(bundle)},
+        text=True,
+    )
+    assert output == f"{trusted} {bundle}\n"
