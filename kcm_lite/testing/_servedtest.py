@@ -24,6 +24,7 @@ class ServedTest(IsolatedTest):
 
     def __init__(self, item: pytest.Item) -> None:
         self._faults: Sequence[Fault] = ()
+        self._failed = False
         if hasattr(item, "callspec"):
             with suppress(BadInput):  # raised by the kcm_faults fixture
                 self._faults = read_plan(item.callspec.params.get("kcm_faults", ()))
@@ -38,7 +39,9 @@ class ServedTest(IsolatedTest):
             kubeconfig = self._result.kubeconfig
         except Exception as error:  # raised by kcm_served, not by the fixture that came first
             self._result, kubeconfig = error, None
-            self._item.add_report_section("setup", "kcm_served", str(error))
+            if not self._failed:  # cluster() tries again
+                self._item.add_report_section("setup", "kcm_served", str(error))
+            self._failed = True
         self._isolate(kubeconfig)
 
     def _arguments(self) -> tuple[tuple[Any, ...], Mapping[str, Any]]:

@@ -10,13 +10,15 @@ import sys
 import threading
 import warnings
 from collections import deque
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
 from itertools import pairwise
 from pathlib import Path
 
 _KEPT_LINES = 500
 _MAX_LINE_LENGTH = 4096
+_EXIT_SECONDS = 5.0
 
 served_ports: set[int] = set()
 """The ports of the servers that this process has started and not yet stopped."""
@@ -89,6 +91,22 @@ class ServerProcess(subprocess.Popen[str]):
         if sys.platform == "win32" and self.poll() is None:
             self._exit_expected = True  # the status will be 1, the same as after a crash
         super().terminate()
+
+    @contextmanager
+    def tolerating_exit(self) -> Iterator[None]:
+        """Explain a failed request by the exit of the server, which closes its sockets first.
+
+        Raises:
+            RuntimeError: The server died.
+        """
+        try:
+            yield
+        except (OSError, HTTPException):
+            with suppress(subprocess.TimeoutExpired):
+                self.wait(_EXIT_SECONDS)
+            self.raise_if_died()
+            if self.poll() is None:
+                warnings.warn("kcm-lite serve stopped responding", stacklevel=1)
 
     def raise_if_died(self) -> None:
         """Raise `RuntimeError` if the server exited unexpectedly. The exit is reported once."""

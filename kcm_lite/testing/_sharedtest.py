@@ -114,9 +114,11 @@ class SharedTest(IsolatedTest):
         if not isinstance(cluster, Served) or cluster.process.poll() is not None:
             return
         assert isinstance(cluster.process, ServerProcess)
-        report = cluster._admin.request(
-            "POST", "/kcm-lite/end-test", {"namespace": self._namespace}
-        )
+        body, report = {"namespace": self._namespace}, None
+        with cluster.process.tolerating_exit():
+            report = cluster._admin.request("POST", "/kcm-lite/end-test", body)
+        if report is None:
+            return
         self._denied = report["denied"]
         with ExitStack() as reports:  # each of them may raise
             reports.callback(report_unfired, report)

@@ -10,15 +10,14 @@ import json
 import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property
-from http.client import HTTPException
 from pathlib import Path
 
 from kcm_lite.serve.kubeconfig import write_private
 from kcm_lite.sim.faults._plans import STARTUP_PLAN, Plan, entry_of, read_plan
-from kcm_lite.sim.faults.types import Fault
+from kcm_lite.sim.faults.types import Fault, PodChaos
 from kcm_lite.testing._admin import Admin
 from kcm_lite.testing._faultreport import report_unfired
 from kcm_lite.testing._server import ServerProcess
@@ -74,20 +73,24 @@ class Served:
         self._inject(read_plan(fault), later=False)
 
     def _inject(self, faults: Sequence[Fault], *, later: bool) -> None:
-        body = {"plan": [entry_of(fault) for fault in faults], "later": later}
-        self._admin.request("POST", "/kcm-lite/faults", body)
+        plan = [entry_of(fault) for fault in faults]
+        for fault, entry in zip(faults, plan, strict=True):
+            if isinstance(fault, PodChaos):  # the server does not know the test's namespace
+                entry.setdefault("namespace", self.namespace)
+        self._admin.request("POST", "/kcm-lite/faults", {"plan": plan, "later": later})
 
     def fail_pod(self, name: str, namespace: str | None = None, *, exit_code: int = 1) -> None:
         """Terminate a pod's containers and set its phase to Failed, whatever its restart policy.
 
         Args:
-            name: The name of the pod.
+            name: The name of the pod, with or without the prefix ``pod/``.
             namespace: Its namespace. Defaults to `namespace`.
             exit_code: The exit code of its containers, from 1 to 255.
 
         Raises:
             RuntimeError: The pod does not exist or has finished, or the exit code is invalid.
         """
+        name = name.removeprefix("pod/")
         body = {"namespace": namespace or self.namespace, "name": name, "exit_code": exit_code}
         self._admin.request("POST", "/kcm-lite/fail-pod", body)
 
@@ -123,7 +126,7 @@ def served(
     Args:
         paths: Manifest files, directories or a scenario to load at startup.
         speed: Simulated seconds per real second. ``max`` runs as fast as clients can keep up.
-        options: Other options of ``kcm-lite serve``, such as ``nodes=5``.
+        options: Other options of ``kcm-lite serve``, such as ``nodes=5``. A list repeats an option.
 
     Raises:
         RuntimeError: The server did not start, died, or skipped a check although
@@ -131,8 +134,11 @@ def served(
     """
     with tempfile.TemporaryDirectory(prefix="kcm-lite-") as folder:
         config = Path(str(options.get("kubeconfig", Path(folder, "kubeconfig")))).absolute()
-        flags = {"speed": speed, **options}
-        words = [f"--{name.replace('_', '-')}={value}" for name, value in flags.items()]
+        words = [
+            f"--{name.replace('_', '-')}={value}"
+            for name, given in {"speed": speed, **options}.items()
+            for value in (given if isinstance(given, list | tuple) else [given])
+        ]
         with _serving([*map(str, paths), *words], config, _faults) as cluster:
             yield cluster
 
@@ -150,7 +156,7 @@ def _serving(
             admin = cluster._admin  # before the caller can change the file
             with cluster._files:
                 yield cluster
-            with suppress(OSError, HTTPException):  # the server has been stopped
+            with process.tolerating_exit():
                 report = admin.request("GET", "/kcm-lite/faults", timeout=PATIENCE)
         finally:
             process.stop(PATIENCE)

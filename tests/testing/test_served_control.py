@@ -77,7 +77,7 @@ def test_failing_a_pod(cluster, api):
     api.wait_for(path, lambda response: response.json()["status"]["phase"] == "Running")
     with pytest.raises(RuntimeError, match="exit_code: got 0"):
         cluster.fail_pod("lone", exit_code=0)
-    cluster.fail_pod("lone", exit_code=137)
+    cluster.fail_pod("pod/lone", exit_code=137)
     status = api.request("GET", path).json()["status"]
     assert status["phase"] == "Failed"
     assert status["containerStatuses"][0]["state"]["terminated"]["exitCode"] == 137
@@ -183,3 +183,8 @@ def test_simulated(kcm_cluster):
     assert '"resource": "jobs"}: it affected nothing' in output
     assert output.count('\n  {"fault": ') == 2
     assert 'kind "jobz" is not simulated (did you mean "Job"?)' in output
+
+
+def test_a_list_repeats_an_option():
+    with served(disable=["provisioner", "loadbalancer"]) as cluster:
+        assert {"--disable=provisioner", "--disable=loadbalancer"} <= set(cluster.process.args)

@@ -1,15 +1,17 @@
 """A served cluster shows a test the requests that it denied and the checks that it skipped."""
 
 import json
+import os
 from base64 import b64decode
 
 import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.support.manifests import config_map, manifest
+from tests.support.manifests import config_map, crd, manifest, secret, widget
+from tests.support.plugin import ROOT, run_pytest
 from tests.support.serve import collection_of
-from tests.support.webhooks import SKIPPED, announced, rule, webhook
+from tests.support.webhooks import ADMISSION, SKIPPED, announced, rule, webhook
 
 MAPS = collection_of(config_map())
 PODS = "/api/v1/namespaces/default/pods"
@@ -107,3 +109,35 @@ def test_a_conversion_webhook_is_reported_for_other_versions():
         assert announced(
             api.request("GET", "/apis/example.com/v2/widgets?watch=1&timeoutSeconds=1")
         )
+
+
+def test_a_skipped_rule_and_policy_appear_in_the_summary_or_fail_the_test(tmp_path):
+    rules = {"x-kubernetes-validations": [{"rule": "false"}]}
+    spec = {"matchConstraints": {"resourceRules": [rule("secrets")]}}
+    spec["validations"] = [{"expression": "false"}]
+    binding = {"policyName": "a", "validationActions": ["Deny"]}
+    objects = [
+        crd("a", rules),
+        manifest(ADMISSION, "ValidatingAdmissionPolicy", spec=spec),
+        manifest(ADMISSION, "ValidatingAdmissionPolicyBinding", spec=binding),
+    ]
+    (tmp_path / "start.yaml").write_text("\n---\n".join(map(json.dumps, objects)))
+    (tmp_path / "sitecustomize.py").write_text("import sys; sys.modules['cel_expr_python'] = None")
+    (tmp_path / "test_it.py").write_text(f"""
+import pytest
+from tests.parity.client import Client
+
+@pytest.mark.parametrize("body", {[secret(), widget("a")]}, ids=["policy", "rule"])
+@pytest.mark.parametrize("_", [
+    pytest.param(0, id="warn"),
+    pytest.param(0, id="error", marks=pytest.mark.filterwarnings("error:kcm-lite serve skipped")),
+])
+def test_it(kcm_namespace, body, _):
+    Client(kcm_namespace.kubeconfig).create(body, kcm_namespace.namespace)
+""")
+    path = os.pathsep.join([str(tmp_path), str(ROOT)])
+    _, output = run_pytest(tmp_path, "-o", "kcm_shared=start.yaml", PYTHONPATH=path)
+    assert "4 passed, 2 warnings, 2 errors" in output, output
+    for part in output.split("warnings summary"):
+        assert 'did not evaluate the ValidatingAdmissionPolicy "a"' in part
+        assert "skipped the CEL validation rules" in part

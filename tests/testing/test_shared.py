@@ -3,6 +3,8 @@
 import json
 from textwrap import dedent
 
+import pytest
+
 from tests.support.manifests import config_map, manifest
 from tests.support.plugin import run_pytest
 
@@ -86,6 +88,30 @@ def test_mistakes_and_a_server_that_dies(tmp_path):
         assert text in output
     _, output = run_pytest(tmp_path, "-k", "later", "-o", "kcm_shared=--nodes=many")
     assert "did not start" in output
+
+
+def test_a_server_that_is_still_exiting_fails_the_test_that_used_it(tmp_path):
+    (tmp_path / "test_it.py").write_text("def test_a(kcm_namespace): kcm_namespace.process.kill()")
+    code, output = run_pytest(tmp_path)
+    assert code == 1 and "serve died with exit status" in output, output
+
+
+def test_each_xdist_worker_has_a_cluster_and_its_reports_reach_the_summary(tmp_path):
+    pytest.importorskip("xdist")
+    source = """
+    from tests.support.webhooks import rule, webhook
+
+    @pytest.mark.kcm_faults(chaos={"fault": "podChaos", "every": 5})
+    def test_it(kcm_namespace):
+        api = Client(kcm_namespace.kubeconfig)
+        api.create(webhook("once-per-cluster", rule("pods")))
+        path = api.create(pod(), kcm_namespace.namespace)
+        kcm_namespace.advance(60)
+        assert api.request("GET", path).json()["status"]["phase"] == "Failed"
+    """
+    (tmp_path / "test_it.py").write_text(HEAD + dedent(source))
+    _, output = run_pytest(tmp_path, "-p", "xdist.plugin", "-n2", "--dist=each")
+    assert "2 passed, 2 warnings" in output and "did not call the webhook" in output, output
 
 
 def test_the_shared_cluster_is_isolated_from_the_users_own(run):
