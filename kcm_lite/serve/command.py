@@ -26,6 +26,7 @@ from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.reconcile.loop import Sign
+from kcm_lite.serve._generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
@@ -95,6 +96,7 @@ def begin(
     )
     if _skipped is not None:
         _skipped.observe(cluster.server)
+        excuse_generated_secrets(cluster, _skipped._log.add)
     cluster._serve(disabled)
     create_default_roles(cluster.server)
     enable_pod_security(cluster.server)

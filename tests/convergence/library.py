@@ -20,9 +20,9 @@ EXAMPLES = ROOT / "examples"
 MANIFEST_SECONDS = 60  # how long a manifest without a scenario runs
 NOT_RUN = ("faults", "expect")
 """Parts of a scenario that are left out: the faults are ours, the ends are compared instead."""
-TOO_LONG = {"busy-day", "cron-100-missed", "cron-100-missed-deadline"}
-"""Files that take long and show nothing new: a day of all that others have one by one; and, without
-the outages that two cases are about, a hundred runs of one Job."""
+TOO_LONG = {"busy-day", "kube-system", "cron-100-missed", "cron-100-missed-deadline"}
+"""Files that take long and show nothing new: a day of all that others have one by one; plain
+workloads; and, without the outages that two cases are about, a hundred runs of one Job."""
 FAULTS = {*KINDS, "restartManager"}
 """Actions that are left out for the same reason."""
 

@@ -7,15 +7,16 @@ import pytest
 from kcm_lite.cli._parser import add_serve_options
 from kcm_lite.cli._serve import scenario_of
 from kcm_lite.serve import protobuf
+from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.command import begin
-from tests.support.manifests import CONTAINER, manifest
+from tests.support.manifests import CONTAINER, job, manifest, pod_with
 
 
-def serve(*flags):
+def serve(*flags, skipped=None):
     parser = argparse.ArgumentParser()
     add_serve_options(parser)
     args = parser.parse_args(flags)
-    return begin(scenario_of(args), disabled=args.disable)
+    return begin(scenario_of(args), disabled=args.disable, _skipped=skipped)
 
 
 def balancer(name="a", **spec):
@@ -74,6 +75,35 @@ def test_one_off_pods_finish(annotations, policy, container, phase):
     cluster.apply(manifest("v1", "Pod", metadata=meta, spec=spec))
     cluster.run_for(30)
     assert cluster.object("pod/a").status.phase == phase
+
+
+@pytest.mark.parametrize(
+    ("role", "argument", "phase"),
+    [("edit", "--secret=tls", "Running"), ("view", "tls", "Pending"), ("edit", "tls-2", "Pending")],
+)
+def test_a_pod_starts_without_a_secret_that_a_job_might_have_created(role, argument, phase):
+    cluster = serve(skipped=(skipped := SkippedChecks()))
+    cluster.run_for(1)
+    rbac, generator = "rbac.authorization.k8s.io", job()
+    generator["spec"]["template"]["spec"]["containers"][0]["args"] = [argument]
+    reference = {"apiGroup": rbac, "kind": "ClusterRole", "name": role}
+    subjects = [{"kind": "ServiceAccount", "name": "default"}]
+    cluster.apply(manifest(f"{rbac}/v1", "RoleBinding", roleRef=reference, subjects=subjects))
+    cluster.apply([generator, pod_with({"envFrom": [{"secretRef": {"name": "tls"}}]})])
+    cluster.run_for(5)
+    assert cluster.object("pod/p").status.phase == "Pending"
+    cluster.run_for(30)
+    assert cluster.object("pod/p").status.phase == phase
+    assert ('without the Secret "default/tls"' in str(skipped._log.take())) == (phase == "Running")
+
+
+def test_the_example_of_system_workloads():
+    cluster = serve("example:kube-system")
+    cluster.run_for(10)
+    assert cluster.namespace == "default"
+    assert cluster.object("daemonset/kube-proxy", namespace="kube-system").status.number_ready == 3
+    (subset,) = cluster.object("endpoints/kube-dns", namespace="kube-system").subsets
+    assert len(subset.addresses) == 2
 
 
 def test_an_early_year_in_protobuf_keeps_its_leading_zeros():

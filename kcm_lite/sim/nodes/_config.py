@@ -81,11 +81,13 @@ class ConfigSources:
     Attributes:
         strict: Assume nothing, as a real kubelet does.
         absent: The kind, namespace and name of the objects that are not assumed to exist.
+        excuse: Returns whether a pod in a namespace may start without a missing object.
     """
 
     def __init__(self, server: APIServer, on_change: Callable[[str], None]) -> None:
         self.strict = False
         self.absent: set[tuple[str, str, str]] = set()
+        self.excuse: Callable[[str, Reference], bool] = lambda namespace, ref: False
         self._objects: dict[tuple[str, str, str], Object] = {}
         self._on_change = on_change
         for kind in FIELDS:
@@ -111,7 +113,7 @@ class ConfigSources:
         """Return the kubelet's message for the first unresolved reference, or an empty string."""
         for ref in (ref for ref in refs if ref.required):
             obj = self._objects.get((ref.kind, namespace, ref.name))
-            if obj is None and not self.is_assumed(namespace, ref):
+            if obj is None and not (self.is_assumed(namespace, ref) or self.excuse(namespace, ref)):
                 text = f'{ref.kind.lower()} "{ref.name}" not found'
             elif obj and (missing := [key for key in ref.keys if not _has_key(obj, ref, key)]):
                 text = _missing_key(ref, namespace, missing[0])
