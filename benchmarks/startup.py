@@ -22,7 +22,6 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from statistics import median
 
-from benchmarks.shared_cluster import children_cpu
 from tests.parity.client import Client
 from tests.support.controlplane import control_plane
 from tests.support.programs import require
@@ -62,11 +61,13 @@ def ours(folder: Path) -> Iterator[Client]:
 def measure(start: Callable[[Path], AbstractContextManager[Client]]) -> tuple[float, float]:
     """Return the elapsed seconds and the CPU seconds of one startup."""
     with tempfile.TemporaryDirectory() as folder:
-        cpu, began = children_cpu(), time.monotonic()
+        before, began = os.times(), time.monotonic()
         with start(Path(folder)) as client:
             client.wait_for(ACCOUNT, lambda response: response.status == 200)
             elapsed = time.monotonic() - began
-        return elapsed, children_cpu() - cpu
+        after = os.times()
+    user = after.children_user - before.children_user
+    return elapsed, user + after.children_system - before.children_system
 
 
 def main() -> None:
