@@ -20,6 +20,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
 from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver._fieldmanager import FieldManager
+from kcm_lite.apiserver._jsonpatch import edit_wire_form
 from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_of, update, write
 from kcm_lite.apiserver.store import Table
 
@@ -370,7 +371,10 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
             for key, change in body.items()
         ):
             return replace(old, **{key: part(old, key, apply, body[key]) for key in body})
-        return decode(apply(encode(old), body, type_of(old.API_VERSION, old.KIND)), type(old))
+        name = type_of(old.API_VERSION, old.KIND)
+        if patch_type == "json":  # it can refer to the empty fields that clients see
+            return decode(edit_wire_form(old, lambda shown: apply(shown, body, name)), type(old))
+        return decode(apply(encode(old), body, name), type(old))
     except JSONPatchError as error:
         message = "the server rejected our request due to an error in our request"
         raise Invalid(message) from error

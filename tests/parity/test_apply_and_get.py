@@ -18,7 +18,7 @@ from tests.parity.client import Client, Pair
 from tests.parity.conftest import prepared
 from tests.support.manifests import crd, manifest, widget
 from tests.support.programs import require
-from tests.support.serve import STRATEGIC, collection_of
+from tests.support.serve import JSON_PATCH, STRATEGIC, collection_of
 
 NAME = "samples"  # of the namespace and of every object
 TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
@@ -113,6 +113,18 @@ def test_second_apply_to_a_cluster(cluster, obj):
     resource = cluster.server.kinds.find(obj["apiVersion"], obj["kind"])
     live = cluster.server.get(resource.type, NAME if resource.namespaced else "", NAME)
     assert specified(encode(live), obj) == obj
+
+
+@each_sample
+def test_a_json_patch_sees_the_empty_fields_that_a_client_sees(servers, obj):
+    for api in servers:
+        live = api.request("GET", path_of(obj)).json()
+        parts = {key: value for key, value in live.items() if key != "metadata"}
+        tests = [{"op": "test", "path": f"/{key}", "value": value} for key, value in parts.items()]
+        response = api.request("PATCH", path_of(obj), tests, JSON_PATCH)
+        assert response.status == 200
+        if api is servers.ours:  # a real server writes a new version of a PersistentVolumeClaim
+            assert response.json() == live
 
 
 def test_a_patch_replaces_the_selector_of_a_disruption_budget(api, namespace):
