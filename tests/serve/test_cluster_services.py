@@ -9,7 +9,7 @@ from kcm_lite.cli._serve import scenario_of
 from kcm_lite.serve import protobuf
 from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.command import begin
-from tests.support.manifests import CONTAINER, job, manifest, pod_with
+from tests.support.manifests import CONTAINER, job, manifest, pod, pod_with
 
 
 def serve(*flags, skipped=None):
@@ -95,6 +95,16 @@ def test_a_pod_starts_without_a_secret_that_a_job_might_have_created(role, argum
     cluster.run_for(30)
     assert cluster.object("pod/p").status.phase == phase
     assert ('without the Secret "default/tls"' in str(skipped._log.take())) == (phase == "Running")
+
+
+def test_a_pod_stays_pending_if_its_namespace_is_deleted_before_it_is_bound():
+    cluster = serve()
+    cluster.apply(manifest("v1", "Namespace"))
+    cluster.run_for(1)
+    cluster.apply(pod(namespace="a"))
+    cluster.delete("namespace/a")
+    cluster.run_for(2)
+    assert not cluster.object("pod/lone", namespace="a").spec.node_name
 
 
 def test_the_example_of_system_workloads():

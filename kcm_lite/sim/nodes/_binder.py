@@ -25,6 +25,7 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.subresources import with_condition
 from kcm_lite.client.events import EventLog, EventNames, Occurrence, make_event
 from kcm_lite.clock import Clock
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.sim.nodes._occupancy import Occupancy
 from kcm_lite.sim.nodes._podstatus import PodState
@@ -219,17 +220,20 @@ class Binder:
             metadata=ObjectMeta(name=meta.name, namespace=meta.namespace, uid=meta.uid),
             target=ObjectReference(api_version="v1", kind="Node", name=node),
         )
-        self.server.handle(
-            Request(
-                verb="create",
-                type=Pod,
-                namespace=meta.namespace,
-                name=meta.name,
-                subresource="binding",
-                body=binding,
-                agent=AGENT,
-            )
+        request = Request(
+            verb="create",
+            type=Pod,
+            namespace=meta.namespace,
+            name=meta.name,
+            subresource="binding",
+            body=binding,
+            agent=AGENT,
         )
+        try:
+            self.server.handle(request)
+        except Forbidden as error:
+            if not is_namespace_terminating(error):  # which deletes the pod, so no retry is needed
+                raise
 
     def _fail(self, seen: PodState, due: float, demands: Demands) -> None:
         """Report why a pod fits nowhere, and preempt others if that helps."""
