@@ -42,7 +42,7 @@ def to_storage_version(resource: Resource, api_version: str, raw: Any) -> Any:
         or raw.get("apiVersion", api_version) != api_version
     ):
         return raw
-    out = {**raw, "apiVersion": storage}
+    out = {**raw, "apiVersion": storage} if "apiVersion" in raw else dict(raw)  # may be a Scale
     if api_version == "events.k8s.io/v1":
         back = {new: old for old, new in EVENT_FIELDS.items()}
         return {back.get(key, key): value for key, value in out.items()}

@@ -9,13 +9,18 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._catalog import APIResource
+from kcm_lite.api._custom.formats import known_format
 from kcm_lite.api._custom.rules import VersionRules
+from kcm_lite.api._custom.tree import subschemas
 from kcm_lite.api._custom.versions import version_priority
+from kcm_lite.api._notices import warn
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import BY_TYPE, Resource, Rules, Scaling, define
 from kcm_lite.api.strategy import raise_generation
 from kcm_lite.api.validation._crd import (
+    SCALE_PATHS,
     schema_of,
     validate_approval,
     validate_crd_spec,
@@ -65,7 +70,27 @@ def check_definition(obj: OpenObject) -> list[Cause]:
     if obj.metadata.name != f"{(spec.get('names') or {}).get('plural')}.{spec.get('group')}":
         text = 'must be spec.names.plural+"."+spec.group'
         causes.append(invalid("metadata.name", obj.metadata.name, text))
-    return causes + validate_crd_spec(spec, "spec", internal_paths=True) + _check_state(obj)
+    causes += validate_crd_spec(spec, "spec", internal_paths=True) + _check_state(obj)
+    if not causes:
+        _warn_about_formats(spec, {})
+    return causes
+
+
+def _warn_about_formats(spec: JSON, old: JSON) -> None:
+    """Warn about the new formats that the API server ignores."""
+    known = _unrecognized_formats(old)
+    for name in _unrecognized_formats(spec):
+        if name not in known:
+            warn(f"unrecognized format {quote(name)}")
+
+
+def _unrecognized_formats(spec: JSON) -> list[str]:
+    return [
+        schema["format"]
+        for version in spec.get("versions") or ()
+        for schema, _ in subschemas(schema_of(version))
+        if schema.get("format") and not known_format(schema)
+    ]
 
 
 def _check_state(obj: OpenObject) -> list[Cause]:
@@ -89,6 +114,8 @@ def _validate_update(new: OpenObject, old: OpenObject) -> list[Cause]:
     causes += immutable(spec.get("group", ""), was["group"], "spec.group")
     plural = spec["names"].get("plural", "")
     causes += immutable(plural, was["names"]["plural"], "spec.names.plural")
+    if not causes:
+        _warn_about_formats(spec, was)
     return causes + _check_state(new)
 
 
@@ -143,52 +170,52 @@ def stored_version(spec: JSON) -> JSON:
 
 def resource_of_definition(spec: JSON) -> Resource:
     """Build the resource for the storage version of a CRD spec."""
-    storage, names = stored_version(spec), spec["names"]
-    namespaced = spec.get("scope") != "Cluster"
-    parts = storage.get("subresources") or {}
-    scale = parts.get("scale")
-    scaling = scale and Scaling(
-        scale["specReplicasPath"].lstrip("."),
-        scale["statusReplicasPath"].lstrip("."),
-        scale.get("labelSelectorPath", "").lstrip("."),
-    )
+    storage, names, group = stored_version(spec), spec["names"], spec["group"]
     served = sorted(
         (version for version in spec["versions"] if version.get("served")),
         key=lambda version: version_priority(version["name"]),
     )
-    selectable = (field for v in (storage, *served) for field in v.get("selectableFields") or ())
-
-    def rules(version: JSON, *, unconditional_update: bool) -> Rules[OpenObject]:
-        api_version = f"{spec['group']}/{version['name']}"
-        hooks = VersionRules(api_version, schema_of(version), namespaced, scaling or None)
-        return hooks.rules(unconditional_update=unconditional_update)
-
-    resource = define(
+    base = define(
         names["kind"],
-        f"{spec['group']}/{storage['name']}",
+        f"{group}/{storage['name']}",
         names["plural"],
-        namespaced=namespaced,
-        has_status="status" in parts,
+        namespaced=spec.get("scope") != "Cluster",
         short_names=names.get("shortNames") or (),
-        fields=dict.fromkeys(field["jsonPath"].lstrip(".") for field in selectable),
-        scale=scaling or None,
-        rules=rules(storage, unconditional_update=True),
-        schema=schema_of(storage),
     )
-    resource = BY_TYPE[resource.type] = replace(
-        resource,
-        _served=tuple(_api_resource(resource, names, version) for version in served),
-        _versions={
-            f"{spec['group']}/{version['name']}": replace(
-                resource,
-                schema=schema_of(version),
-                rules=rules(version, unconditional_update=False),
-            )
-            for version in spec["versions"]
-        },
+    versions = {
+        f"{group}/{version['name']}": _in_version(base, version, unconditional_update=False)
+        for version in spec["versions"]
+    }
+    resource = BY_TYPE[base.type] = replace(
+        _in_version(base, storage, unconditional_update=True),
+        _served=tuple(_api_resource(base, names, version) for version in served),
+        _versions=versions,
         _conversion_webhook=(spec.get("conversion") or {}).get("strategy") == "Webhook",
     )
     return resource
+
+
+def _in_version(base: Resource, version: JSON, *, unconditional_update: bool) -> Resource:
+    """Give a resource the schema, subresources and selectable fields of a version."""
+    parts = version.get("subresources") or {}
+    scaling = None
+    if scale := parts.get("scale"):
+        scaling = Scaling(*((scale.get(key) or "").lstrip(".") for key in SCALE_PATHS))
+    api_version = f"{base.group}/{version['name']}"
+    hooks = VersionRules(api_version, schema_of(version), base.namespaced, scaling)
+    return replace(
+        base,
+        has_status="status" in parts,
+        has_scale=scaling is not None,
+        scaling=scaling,
+        fields=_selectable_fields(version),
+        rules=hooks.rules(unconditional_update=unconditional_update),
+        schema=schema_of(version),
+    )
+
+
+def _selectable_fields(version: JSON) -> tuple[str, ...]:
+    return tuple(field["jsonPath"].lstrip(".") for field in version.get("selectableFields") or ())
 
 
 def _api_resource(resource: Resource, names: JSON, version: JSON) -> APIResource:
@@ -204,7 +231,7 @@ def _api_resource(resource: Resource, names: JSON, version: JSON) -> APIResource
         subresources=tuple(name for name in ("status", "scale") if name in subresources),
         verbs=CUSTOM_VERBS,
         singular=names.get("singular", ""),
-        selectable_fields=resource.fields,
+        selectable_fields=_selectable_fields(version),
         storage_version="" if api_version == resource.api_version else resource.api_version,
         crd_version=version,
     )

@@ -28,13 +28,14 @@ class FieldSelector(Struct, frozen=True, kw_only=True):
         """Return whether the object's fields satisfy every term."""
         return all((_field_value(obj, name) == value) is equal for name, equal, value in self.terms)
 
-    def check(self, kind: type[Object]) -> None:
-        """Check that every field is selectable for this kind.
+    def check(self, kind: type[Object], api_version: str = "") -> None:
+        """Check that every field is selectable for this kind, in a version of a custom resource.
 
         Raises:
             BadRequest: A field is not selectable. The message identifies the first one.
         """
         resource = resource_of(kind)
+        resource = resource._versions.get(api_version, resource)
         known = ("metadata.name", *(("metadata.namespace",) if resource.namespaced else ()))
         for name, _, _ in self.terms:
             if name in known or name in resource.fields:

@@ -77,10 +77,12 @@ class _Pruner:
         return out
 
     def _metadata(self, raw: Any, at: str) -> Any:
+        raw = {} if raw is None else raw
         errors = _checker(_METADATA, Reading(strict=True))(raw)
         paths = [join(at, e.path) for e in errors if e.problem.startswith("unknown field")]
         self.in_metadata += paths
-        if not paths or len(paths) < len(errors):  # validation reports malformed metadata
+        # Validation reports malformed metadata, and decoding normalizes the object's own.
+        if len(paths) < len(errors) or (at == "metadata" and not paths):
             return raw
         return {k: v for k, v in canonical(raw, _METADATA).items() if v is not None}
 

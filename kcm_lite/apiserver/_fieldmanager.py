@@ -10,10 +10,13 @@ See: k8s.io/apimachinery ``pkg/util/managedfields`` and ``sigs.k8s.io/structured
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
+from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import fields_of, is_atomic, type_of
 from kcm_lite.api._paths import value_at
 from kcm_lite.api._wire import read_object
@@ -74,9 +77,11 @@ class FieldManager:
     """Attributes the changes of one request to the request's ``field_manager``."""
 
     def __init__(self, request: Request, now: datetime) -> None:
-        self.request, self.now, self.root = request, format_time(now), root_of(request.type)
+        self.request, self.now = request, format_time(now)
+        self.root, stored = root_of(request.type, request.api_version), resource_of(request.type)
+        self.resource = in_version(stored, request.api_version)
         operation = "Apply" if request.patch_type == "apply" else "Update"
-        version = request.type.API_VERSION
+        version = stored.api_version if self.resource is stored else request.api_version
         self.manager = Manager(request.field_manager, operation, version, request.subresource)
 
     def update(self, old: Object | None, new: Object) -> Object:
@@ -103,13 +108,16 @@ class FieldManager:
         config = specified_fields(self._writable(manifest), request.body)
         before = None if live is None else self._writable(live)
         entries = () if live is None else live.metadata.managed_fields
-        merged, owners = apply(
-            before, config, owners_of(entries), self.manager, self.root, force=bool(request.force)
-        )
+        me = self.manager  # an applier keeps its fields when it switches to another API version
+        was = {
+            me if who._replace(api_version=me.api_version) == me else who: paths
+            for who, paths in owners_of(entries).items()
+        }
+        merged, owners = apply(before, config, was, me, self.root, force=bool(request.force))
         if live is not None and before is not None:
             merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
         new = decode(merged, request.type)
-        owners = self._with_unwritable(owners, owners_of(entries))
+        owners = self._with_unwritable(owners, was)
         if owners != owners_of(entries):
             entries = entries_of(owners, entries, self.now)
         name = new.metadata.name or request.name
@@ -120,7 +128,7 @@ class FieldManager:
         wire = encode(obj)
         if self.request.subresource not in ("", "scale"):
             return {k: wire[k] for k in ("apiVersion", "kind", "metadata", "status") if k in wire}
-        if resource_of(obj).has_status:
+        if self.resource.has_status:
             wire.pop("status", None)
         return wire
 
@@ -130,7 +138,7 @@ class FieldManager:
         for who, paths in before.items():
             if self.request.subresource not in ("", "scale"):
                 kept = {path for path in paths if path[:1] not in (("f:metadata",), ("f:status",))}
-            elif resource_of(self.request.type).has_status:
+            elif self.resource.has_status:
                 kept = {path for path in paths if path[:1] == ("f:status",)}
             else:
                 break
@@ -149,7 +157,7 @@ def record_scaling(request: Request, old: Object, new: Object, now: datetime) ->
     writer = FieldManager(replace(request, field_manager=request.field_manager or default), now)
     if request.patch_type != "apply":
         return writer.update(old, new)
-    scaling = resource_of(old).scaling
+    scaling = writer.resource.scaling
     config: Any = {}
     if (replicas := value_at(request.body, "spec.replicas")) is not None:
         config = replicas
@@ -210,14 +218,14 @@ def apply(
     before = owners.get(who, frozenset())
     if live is None:
         return config, {who: wanted}
-    differing = frozenset(changed_paths(live, config, root)) & wanted
+    merged = merge(live, config, root)
+    differing = frozenset(changed_paths(live, merged, root)) & wanted
     others = {other: paths for other, paths in owners.items() if other != who}
     conflicts = [
         (other, path) for other, paths in others.items() for path in sorted(paths & differing)
     ]
     if conflicts and not force:
         raise _conflict(conflicts)
-    merged = merge(live, config, root)
     kept = frozenset[Path]().union(*others.values())
     gone = before - wanted - kept
     gone = frozenset(p for p in gone if not any(o[: len(p)] == p for o in wanted | kept))
@@ -229,6 +237,8 @@ def apply(
 
 def merge(live: Any, config: Any, part: FieldType) -> Any:
     """Merge a value from a manifest into the live value."""
+    if config is None and children(live, part):
+        return live  # null counts as an empty map or list
     inner = children(config, part)
     if inner is None or (type(live) is not type(config) and not isinstance(live, Mapping)):
         return config
@@ -240,7 +250,21 @@ def merge(live: Any, config: Any, part: FieldType) -> Any:
         return out
     there = {step: one for step, (one, _) in (children(live, part) or {}).items()}
     new = {s: merge(there[s], one, of) if s in there else one for s, (one, of) in inner.items()}
-    return list({**there, **new}.values()) if not new.keys() >= there.keys() else list(new.values())
+    items = {**there, **new}
+    return [items[step] for step in _merged_order(there, new)]
+
+
+def _merged_order(live: JSON, config: JSON) -> Iterator[str]:
+    """Order list items as in the manifest. Other live items stay before the next shared one."""
+    pending, shared = deque(live), deque(step for step in config if step in live)
+    for step in config:
+        while pending and not (shared and pending[0] == shared[0]):
+            if (other := pending.popleft()) not in config:
+                yield other
+        yield step
+        if step in live:
+            shared.popleft()
+    yield from (step for step in pending if step not in config)
 
 
 def without(value: Any, gone: frozenset[Path], part: FieldType) -> Any:
@@ -292,10 +316,11 @@ class FieldType(NamedTuple):
     always: bool = False
 
 
-def root_of(kind: type[Object]) -> FieldType:
+def root_of(kind: type[Object], api_version: str = "") -> FieldType:
     """Return the type information for a kind's fields."""
     name = type_of(kind.API_VERSION, kind.KIND)
-    return FieldType(name or resource_of(kind).schema or {}, always=True)
+    schema = {} if name else in_version(resource_of(kind), api_version).schema
+    return FieldType(name or (schema and {**schema, EMBEDDED: True}), always=True)
 
 
 def field_type(whole: Type, name: str) -> FieldType:
@@ -309,7 +334,7 @@ def field_type(whole: Type, name: str) -> FieldType:
         atomic = item.is_struct and is_atomic(item.kind)
         return FieldType(item.kind, ATOMIC if atomic else item.keys, item.always)
     schema = (whole.get("properties") or {}).get(name) or whole.get("additionalProperties")
-    if name == "metadata" and "properties" in whole:
+    if name == "metadata" and whole.get(EMBEDDED):
         return FieldType("meta.v1.ObjectMeta", always=True)
     if not isinstance(schema, Mapping):
         return FieldType({})
@@ -323,7 +348,8 @@ def item_type(part: FieldType) -> FieldType:
     """Return the type information for the items of a list."""
     if isinstance(part.type, str):
         return FieldType(part.type[2:])
-    return FieldType(part.type.get("items") or {})
+    items = part.type.get("items") or {}
+    return FieldType(items, ATOMIC if items.get(MAP_TYPE) == "atomic" else ())
 
 
 def children(value: Any, part: FieldType) -> dict[str, tuple[Any, FieldType]] | None:
@@ -339,12 +365,14 @@ def children(value: Any, part: FieldType) -> dict[str, tuple[Any, FieldType]] | 
         return {f"v:{_dumped(one)}": (one, FieldType(inner.type, ATOMIC)) for one in value}
     if not all(isinstance(one, Mapping) for one in value):
         return None  # validation comes later, and rejects the list
-    return {f"k:{_dumped(item_key(one, part.keys))}": (one, inner) for one in value}
+    return {f"k:{_dumped(item_key(one, part.keys, inner.type))}": (one, inner) for one in value}
 
 
-def item_key(item: Any, keys: tuple[str, ...]) -> dict[str, Any]:
+def item_key(item: Any, keys: tuple[str, ...], whole: Type) -> dict[str, Any]:
     """Return the key fields that identify a list item."""
-    return {key: item.get(key, KEY_DEFAULTS.get(key)) for key in sorted(keys)}
+    fields = {} if isinstance(whole, str) else properties(whole)
+    defaults = {key: fields[key].get("default") for key in keys if key in fields} or KEY_DEFAULTS
+    return {key: item.get(key, defaults.get(key)) for key in sorted(keys)}
 
 
 def _dumped(value: Any) -> str:

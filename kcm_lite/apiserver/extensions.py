@@ -103,6 +103,7 @@ class Extensions:
             return
         made = resource_of_definition(spec)
         if old is not None:  # existing objects keep their Python class
+            del BY_TYPE[made.type]
             made = replace(made, type=old.type)
             self.server.kinds.remove(old)
             BY_TYPE[made.type] = self.server.store.tables[made.type].resource = made

@@ -159,7 +159,7 @@ def find(table: Table, namespace: str, name: str) -> Object:
 
 def _strategy(request: Request) -> Strategy[Any]:
     """Return the kind's strategy. A custom resource has one for each API version."""
-    if request.api_version and request.subresource != "scale":
+    if request.api_version:
         version = BY_TYPE[request.type]._versions.get(request.api_version)
         if version is not None:
             return strategy_of(version)
@@ -303,7 +303,7 @@ def updated_metadata(
     if request.verb != "patch":
         check_uid(resource, was, new.uid)
     anyway = new.resource_version in ("", "0")
-    if anyway and not _strategy(request).unconditional_update:
+    if anyway and request.subresource != "scale" and not _strategy(request).unconditional_update:
         cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
         text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
         raise Invalid(text, causes=(cause,))

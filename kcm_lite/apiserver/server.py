@@ -81,7 +81,9 @@ VERBS: dict[tuple[str, str], Verb] = {
 
 # %% book/04_api_server.ipynb#88a989a0
 def serves(resource: Resource, subresource: str) -> bool:
-    """Whether objects of this kind have the subresource."""
+    """Whether objects of this kind have the subresource in any API version."""
+    if any(serves(version, subresource) for version in resource._versions.values()):
+        return True
     match subresource:
         case "":
             return True
@@ -130,7 +132,7 @@ def serve(reg: Registry, request: Request) -> Any:
         table = reg.store.tables[request.type]
         check_options(request)
         if request.field_selector is not None:
-            request.field_selector.check(request.type)
+            request.field_selector.check(request.type, request.api_version)
         if request.resource_version and request.verb == "get":
             check_resource_version(reg.store, request.resource_version)
         if request.patch_type == "apply":

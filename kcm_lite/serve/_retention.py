@@ -10,13 +10,16 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kcm_lite.api._paths import _attributes
 from kcm_lite.api.core import Event
+from kcm_lite.api.frozen import _plans
 from kcm_lite.api.memo import _clear_caches
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheme import BY_TYPE
+from kcm_lite.api.serial import _encode_plan, _struct_decoder
 from kcm_lite.api.strategy import STRATEGIES
-from kcm_lite.apiserver.server import APIServer
+from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.store import Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.sim.cluster import Cluster
@@ -113,16 +116,21 @@ class Compactor:
             _clear_caches()
 
     def _release_deleted_kinds(self, revision: int) -> None:
-        """Drop the tables and schemas of deleted CRDs that were last used before ``revision``."""
+        """Drop the tables and classes of deleted CRDs that were last used before ``revision``."""
         tables, cluster = self._store.tables, self._cluster
         used = {*cluster.informers.informers, *(r.type for r in cluster.server.kinds)}
         for kind, table in list(tables.items()):
-            if kind in used or table.resource._served is None or table.watchers or table.objects:
+            if kind in used or table.resource._served is None or table.watchers:
                 continue
             if not table.history or int(table.history[-1][0].resource_version) <= revision:
                 del tables[kind], BY_TYPE[kind]
                 with suppress(KeyError):  # a strategy is built on first use
                     del STRATEGIES[kind]
+                _plans.pop(kind, None)
+                # These are keyed by class, and quick to fill again.
+                cluster.server.registry.chains.clear()
+                for cached in (route, _struct_decoder, _encode_plan, _attributes):
+                    cached.cache_clear()
 
 
 def _discard_history(table: Table, revision: int) -> None:

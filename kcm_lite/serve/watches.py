@@ -50,7 +50,7 @@ def begin(live: Live, call: Call) -> Watch:
     request = Request(verb="watch", type=kind, api_version=call.place.api_version)
     options = with_list_options(request, call.query)
     if options.field_selector is not None:
-        options.field_selector.check(kind)
+        options.field_selector.check(kind, request.api_version)
     if problem := resource_version_error(options.resource_version):
         raise StatusError(problem)
     return live.watch(

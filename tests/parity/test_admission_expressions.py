@@ -109,7 +109,12 @@ def test_the_expressions_of_a_policy_must_compile(both, namespace):
 def test_mutations_must_compile(key, source, valid):
     """The real server in these tests is too old to serve the kind."""
     mutation = {"patchType": "JSONPatch", key: {"expression": source}}
-    assert (validate_stored(policy("MutatingAdmissionPolicy", mutations=[mutation])) == []) == valid
+    assert (
+        validate_stored(
+            policy("MutatingAdmissionPolicy", mutations=[mutation], reinvocationPolicy="Never")
+        )
+        == []
+    ) == valid
 
 
 @pytest.mark.parametrize("installed", [True, False])

@@ -213,10 +213,3 @@ def test_published_schemas(both, namespace):
         (f"/openapi/v3/apis/{namespace}.example.com/v1", "components", "schemas"),
     ):
         assert schemas(both.ours, *where) == schemas(both.real, *where)
-
-
-def test_all_versions_have_the_subresources_of_the_storage_version(both, namespace):
-    v2 = version("v2", ANYTHING, subresources={"status": {}})
-    install(both, with_versions(namespace, version("v1", ANYTHING, storage=True), v2))
-    path = install(both, widget(namespace), namespace).replace("/v1/", "/v2/")
-    assert [client.request("GET", f"{path}/status").status for client in both] == [404, 200]

@@ -176,3 +176,34 @@ def test_a_crd_in_protobuf_reads_back_as_written(both):
     path = f"{collection_of(crd('a', {}), '')}?dryRun=All"
     headers = {"Content-Type": "application/vnd.kubernetes.protobuf"}
     assert both.compare("POST", path, body, headers, view=outcome).status == 201
+
+
+def test_conversion_webhook_addresses(both, namespace):
+    def compare(config, versions=("v1",)):
+        definition = crd(namespace, {})
+        webhook = {"clientConfig": config, "conversionReviewVersions": versions}
+        definition["spec"]["conversion"] = {"strategy": "Webhook", "webhook": webhook}
+        try_create(both, namespace, definition)
+
+    service = {"name": "a", "namespace": "b"}
+    urls = ("https://a.example/b", "http://a.example", "https://", "https://u@a.example/?q#f")
+    changes = ({}, {"name": "", "namespace": ""}, {"port": 0}, {"path": "a"}, {"path": "/a//B/"})
+    cases = [({"url": url},) for url in urls] + [({"service": service | c},) for c in changes]
+    cases.append(({"service": service}, ["v1", "v1"]))
+    assert not (found := mismatches(cases, compare)), found
+
+
+def test_ignored_and_unsupported_keywords(both, namespace):
+    def compare(schema):
+        try_create(both, namespace, crd(namespace, fields(f=schema)))
+
+    keywords = ({"format": "int32"}, {"$schema": "a"}, {"additionalItems": False})
+    assert not (found := mismatches([(STRING | one,) for one in keywords], compare)), found
+
+
+def test_versions_that_share_a_schema_cannot_differ_in_selectable_fields(both, namespace):
+    definition = crd(namespace, fields(a=STRING))
+    versions = definition["spec"]["versions"]
+    selectable = {"selectableFields": [{"jsonPath": ".a"}]}
+    versions.append(versions[0] | {"name": "v2", "storage": False} | selectable)
+    assert try_create(both, namespace, definition).status == 422

@@ -1,9 +1,11 @@
 """CEL validation rules give the real server's results, or are announced as skipped."""
 
 import re
+import sys
 
 import pytest
 
+from kcm_lite.api._cel import compiler
 from kcm_lite.api._notices import CheckSkippedWarning
 from kcm_lite.api.errors import Invalid
 from kcm_lite.api.validation._crd import skipped_checks
@@ -340,3 +342,12 @@ def test_a_rule_that_may_exceed_the_cost_limit_is_announced(rule, schema, small,
         cluster.apply(widget("a", f=small))
     with pytest.warns(CheckSkippedWarning, match="cost limit may reject it"):
         cluster.apply(widget("a", f=large))
+
+
+def test_rules_are_announced_as_skipped_if_the_library_does_not_load(monkeypatch):
+    monkeypatch.setitem(sys.modules, "cel_expr_python.cel", None)
+    compiler.environment.cache_clear()
+    cluster = Cluster()
+    for manifest in (crd("a", fields(f=ruled(INTEGER, "self > 404"))), widget("a", f=0)):
+        with pytest.warns(CheckSkippedWarning, match="cannot be imported"):
+            cluster.apply(manifest)

@@ -213,3 +213,11 @@ def test_server_side_apply_rejects_undeclared_fields(both, namespace):
         obj["metadata"]["namespace"] = namespace
         for option in ("", "&fieldValidation=Strict"):
             assert both.compare("PATCH", path + option, obj, headers, view=outcome).status == status
+
+
+def test_the_metadata_of_an_embedded_resource_is_normalized(both, namespace):
+    install(both, crd(namespace, fields(f=ANYTHING | {"x-kubernetes-embedded-resource": True})))
+    for metadata in None, {"name": "", "labels": {}, "creationTimestamp": None}:
+        embedded = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
+        response = try_create(both, namespace, widget(namespace, f=embedded))
+        assert response.json()["f"]["metadata"] == {}

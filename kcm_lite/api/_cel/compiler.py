@@ -28,7 +28,10 @@ class CompileError(Exception):
 @cache
 def environment(variables: tuple[str, ...]) -> Any:
     """Return the library's environment with the Kubernetes functions and dynamic variables."""
-    cel: Any = import_module("cel_expr_python.cel")
+    try:
+        cel: Any = import_module("cel_expr_python.cel")
+    except ImportError as error:  # for example, it was built for another C library
+        raise Unsupported(f"cel-expr-python cannot be imported: {error}") from None
     overloads: dict[str, list[Any]] = {}
     for signature, function in FUNCTIONS.items():
         found = re.fullmatch(r"(?:(list|map|string)\.)?([\w.]+)\((.*)\) (\w+)", signature)

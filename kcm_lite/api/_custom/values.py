@@ -57,6 +57,14 @@ def validate_value(
     ]
 
 
+def validate_nulls(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
+    """Yield an error for each null that defaulting would drop. Server-side apply keeps them."""
+    for _, child, inner, path in children(value, schema, at):
+        if child is None and inner.get("default") is None:
+            yield from _check_type(child, inner, path)
+        yield from validate_nulls(child, inner, path)
+
+
 def _validate(value: Any, schema: Schema, at: str, old: Previous | None) -> Causes:
     causes = list(_check_type(value, schema, at))
     if value is not None:

@@ -14,6 +14,7 @@ from kcm_lite.api._custom.tree import has_rules, resolve, subschemas
 from kcm_lite.api._patterns import unavailable_warning
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
+from kcm_lite.api.validation._clientconfig import validate_client_config
 from kcm_lite.api.validation._crdschema import validate_schema
 from kcm_lite.api.validation._names import validate_kind, validate_label
 from kcm_lite.api.validation.content import is_dns1123_subdomain
@@ -82,7 +83,7 @@ def validate_crd_spec(spec: JSON, path: str, *, internal_paths: bool = False) ->
         causes += validate_label(version.get("name") or "", f"{where}.name")
         causes += _validate_deprecation(version, f"{where}.deprecationWarning")
         for part, validate in _PARTS.items():
-            if not internal_paths or any(v.get(part) != version.get(part) for v in versions):
+            if not internal_paths or _differs(versions, part):
                 causes += validate(version, f"{where}.{part}")
             elif i == 0:
                 shared += validate(version, f"{path}.{'validation' if part == 'schema' else part}")
@@ -99,6 +100,10 @@ def validate_crd_spec(spec: JSON, path: str, *, internal_paths: bool = False) ->
         detail = f"cannot set to true, {remedy} instead"
         causes.append(invalid(f"{path}.preserveUnknownFields", True, detail))
     return causes
+
+
+def _differs(versions: Sequence[JSON], part: str) -> bool:
+    return any(version.get(part) != versions[0].get(part) for version in versions)
 
 
 def _validate_group(group: str, path: str) -> Iterator[Cause]:
@@ -128,6 +133,12 @@ def _validate_versions(versions: Sequence[JSON], path: str) -> Iterator[Cause]:
         yield invalid(path, names, "must contain unique version names")
     if sum(bool(version.get("storage")) for version in versions) != 1:
         yield invalid(path, names, "must have exactly one version marked as storage version")
+    # Upstream keeps what all versions share apart, and needs these two in the same place.
+    apart = _differs(versions, "selectableFields") and not _differs(versions, "schema")
+    for i, version in enumerate(versions):
+        if apart and version.get("selectableFields"):
+            detail = "may only be set when `version.schema.openAPIV3Schema` is not included"
+            yield invalid(f"{path}[{i}].selectableFields", "", detail)
 
 
 def _validate_deprecation(version: JSON, path: str) -> Iterator[Cause]:
@@ -236,8 +247,11 @@ def _validate_conversion(conversion: JSON, spec_path: str) -> Iterator[Cause]:
         return
     if config is None:
         yield required(config_path, "required when strategy is set to Webhook")
-    elif ("url" in config) == ("service" in config):
-        yield required(config_path, "exactly one of url or service is required")
+    else:
+        yield from validate_client_config(config, config_path)
+    for i, name in enumerate(versions or ()):
+        if name in (versions or ())[:i]:
+            yield invalid(f"{versions_path}[{i}]", name, "duplicate version")
     if not versions:
         yield required(versions_path)
     elif not {"v1", "v1beta1"} & set(versions):

@@ -23,7 +23,7 @@ from kcm_lite.api._custom.tree import (
 )
 from kcm_lite.api._custom.values import validate_value
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.schemas import TYPES, pruned
+from kcm_lite.api.schemas import TYPES, unknown
 from kcm_lite.api.validation._structural import validate_structural
 from kcm_lite.api.validation.field import Causes, Shown, forbidden, invalid, not_supported, required
 
@@ -47,6 +47,8 @@ def validate_schema(root: Schema, path: str, *, has_status: bool) -> Causes:
         causes += validate_structural(root, path) or _validate_defaults(root, path, resource=True)
     for schema, where in everything:
         causes += _validate_keywords(schema, where)
+    if not causes and any(schema.get("$schema") for schema, _ in everything):
+        causes.append(invalid(path, "", "OpenAPIV3Schema 'schema' is not supported"))
     if not causes and any(schema.get(VALIDATIONS) for schema, _ in everything):
         from kcm_lite.api._cel.definition import validate_rules  # few clusters need these modules
 
@@ -77,7 +79,7 @@ def _validate_root(root: Schema, path: str, *, has_status: bool) -> Iterator[Cau
 
 def _validate_supported(schema: Schema, path: str) -> Iterator[Cause]:
     for keyword in _UNSUPPORTED:
-        if schema.get(keyword):
+        if schema.get(keyword) or schema.get(keyword) is False:
             yield forbidden(f"{path}.{keyword}", f"{keyword} is not supported")
     if isinstance(schema.get("items"), list | tuple):
         yield forbidden(f"{path}.items", "items must be a schema object and not an array")
@@ -167,7 +169,7 @@ def _validate_defaults(
     causes: Causes = []
     if (default := schema.get("default")) is not None:
         where = f"{path}.default"
-        if not in_metadata and pruned(default, schema, root=resource) != default:
+        if not in_metadata and any(unknown(default, schema, "" if resource else where)):
             causes.append(invalid(where, default, "must not have unknown fields"))
         embedded = list(validate_embedded(default, schema, where))
         causes += embedded or validate_value(default, schema, under=where)

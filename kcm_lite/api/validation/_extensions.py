@@ -10,6 +10,7 @@ from typing import Any
 
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.validation._admissionpolicy import validate_match_conditions
+from kcm_lite.api.validation._clientconfig import validate_client_config
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
@@ -63,16 +64,6 @@ def validate_webhooks(raw: _Raw, meta: ObjectMeta) -> Causes:
         if (seconds := webhook.get("timeoutSeconds")) is not None and not 1 <= seconds <= 30:
             detail = "the timeout value must be between 1 and 30 seconds"
             causes.append(invalid(f"{at}.timeoutSeconds", seconds, detail))
-        causes += _validate_client(webhook.get("clientConfig") or {}, f"{at}.clientConfig")
+        causes += validate_client_config(webhook.get("clientConfig") or {}, f"{at}.clientConfig")
         causes += validate_match_conditions(webhook, at)
     return causes
-
-
-def _validate_client(config: _Raw, path: str) -> Causes:
-    url = config.get("url")
-    if (url is None) == (config.get("service") is None):
-        return [required(path, "exactly one of url or service is required")]
-    if url is not None and (scheme := url.partition(":")[0].lower()) != "https":
-        detail = "'https' is the only allowed URL scheme; desired format: https://host[/path]"
-        return [invalid(f"{path}.url", scheme, detail)]
-    return []
