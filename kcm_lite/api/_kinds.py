@@ -11,7 +11,8 @@ from functools import cache
 from typing import Any, ClassVar, NamedTuple, cast
 
 from kcm_lite.api._catalog import BUILT_IN, APIResource
-from kcm_lite.api.defaults import DEFAULTS, _with_pending_phase, defaulting
+from kcm_lite.api.core import PodTemplateSpec
+from kcm_lite.api.defaults import _default_untyped, _with_pending_phase
 from kcm_lite.api.errors import Cause, StatusError
 from kcm_lite.api.fields import Reading, check_fields
 from kcm_lite.api.meta import Object, OpenObject
@@ -27,11 +28,15 @@ from kcm_lite.api.scheme import (
     define,
     tell_of_new_kinds,
 )
-from kcm_lite.api.serial import encode
-from kcm_lite.api.validation._immutable import validate_immutable_fields
+from kcm_lite.api.serial import convert, encode
+from kcm_lite.api.validation._immutable import (
+    validate_immutable_fields,
+    validate_service_cidr_update,
+)
 from kcm_lite.api.validation._storage import validate_storage_class_update, validate_volume_update
 from kcm_lite.api.validation.field import forbidden, invalid
 from kcm_lite.api.validation.meta import new, updated
+from kcm_lite.api.validation.pod import validate_pod_template
 from kcm_lite.api.validation.stored import name_rule, validate_rest
 
 _BY_PLURAL = {(entry.api_version, entry.plural): entry for entry in BUILT_IN.values()}
@@ -244,12 +249,14 @@ def _rules(entry: APIResource) -> Rules[Any] | str:
 
     def check(obj: OpenObject) -> list[Cause]:
         raw = encode(obj)
+        if kind == "PodTemplate":
+            return validate_pod_template(convert(raw.get("template"), PodTemplateSpec), "template")
         missing = [_cause(error) for error in check_fields(raw, Reading(complete=True))]
         return missing or validate_rest(raw, obj.metadata)
 
     rule = name_rule(entry.api_version, kind)
     return Rules(
-        default=defaulting(DEFAULTS[kind]) if kind in DEFAULTS else None,
+        default=_default_untyped,
         prepare_for_create=_with_pending_phase if kind == "PersistentVolume" else None,
         validate=new(check, namespaced=entry.namespaced, rule=rule),
         validate_update=updated(check, validate_immutable_fields, *_UPDATE_RULES.get(kind, ())),
@@ -288,5 +295,6 @@ _UPDATE_RULES = {
     "PriorityClass": (validate_priority_class_update,),
     "RoleBinding": (_validate_binding_update,),
     "Secret": (_validate_secret_update,),
+    "ServiceCIDR": (validate_service_cidr_update,),
     "StorageClass": (validate_storage_class_update,),
 }

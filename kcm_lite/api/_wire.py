@@ -35,7 +35,11 @@ def wire_form(obj: Object) -> dict[str, Any]:
         return found
     if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # also reported in podIPs
         found["status"].setdefault("podIPs", [{"ip": address}])
-    return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **canonical(found, name)}
+    found = canonical(found, name)
+    if obj.KIND == "StatefulSet":  # the only place where a nested object names its kind
+        for claim in found["spec"].get("volumeClaimTemplates", ()):
+            claim |= {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}
+    return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **found}
 
 
 def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:

@@ -50,7 +50,7 @@ from kcm_lite.api.validation import (
     service,
 )
 from kcm_lite.api.validation._endpoints import check_endpoints, validate_endpoints_update
-from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.api.validation.content import is_dns1123_label, is_path_segment
 from kcm_lite.api.validation.core import check_claim, check_limit_range, validate_claim_update
 from kcm_lite.api.validation.daemonset import (
     check_daemon_set,
@@ -181,7 +181,7 @@ CONTROLLER_REVISION = Rules[ControllerRevision](
     validate_update=apps.validate_controller_revision_update,
 )
 POD_DISRUPTION_BUDGET = Rules[PodDisruptionBudget](
-    check=policy.check_budget,
+    validate=new(policy.check_budget, rule=is_path_segment),
     validate_update=updated(policy.check_budget),
     validate_status_update=updated(policy.check_budget_status),
 )
@@ -189,10 +189,17 @@ SERVICE = Rules[Service](
     default=default_service,
     prepare_for_update=prepare_service_for_update,
     validate=new(service.check_service, rule=is_dns1123_label),
-    validate_update=updated(service.check_service, service._same_balancer_class),
+    validate_update=updated(
+        service.check_service, service._same_balancer_class, service._same_health_check
+    ),
 )
-ENDPOINTS = Rules[Endpoints](check=check_endpoints, validate_update=validate_endpoints_update)
+ENDPOINTS = Rules[Endpoints](
+    default=defaults._default_endpoints,
+    check=check_endpoints,
+    validate_update=validate_endpoints_update,
+)
 ENDPOINT_SLICE = Rules[EndpointSlice](
+    default=defaults._default_slice,
     prepare_for_update=prepare_slice_for_update,
     check=service.check_slice,
     validate_update=service._validate_slice_update,

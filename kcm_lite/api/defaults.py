@@ -11,12 +11,11 @@ import operator
 import re
 from base64 import b64encode
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from typing import Any, TypeVar
 
 import msgspec
 
-from kcm_lite.api._fields import fields_of
+from kcm_lite.api._fields import fields_of, type_of
 from kcm_lite.api.apps import (
     ClaimRetentionPolicy,
     DaemonSet,
@@ -47,6 +46,7 @@ from kcm_lite.api.batch import (
     PodFailurePolicyRule,
 )
 from kcm_lite.api.core import (
+    _WORKLOADS,
     Container,
     LimitRange,
     LimitRangeItem,
@@ -63,8 +63,11 @@ from kcm_lite.api.frozen import frozen
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.scalars import DecodeError, decode_quantity
+from kcm_lite.api.scalars import decode_quantity
 from kcm_lite.api.scheduling._priority import DEFAULT_POLICY
+from kcm_lite.api.scheduling.resources import POD_LEVEL, _aggregate
+from kcm_lite.api.serial import convert, to_wire
+from kcm_lite.api.services import Endpoints, EndpointSlice
 
 S = TypeVar("S", bound=msgspec.Struct)
 T = TypeVar("T")
@@ -145,7 +148,18 @@ def default_pod_spec(spec: PodSpec) -> PodSpec:
 
 def default_pod_template(template: PodTemplateSpec) -> PodTemplateSpec:
     """Set defaults in a pod template's spec."""
-    return _filled(template, spec=default_pod_spec(template.spec))
+    return _filled(template, spec=default_pod_spec(_as_decoded(template.spec)))
+
+
+@by_identity
+def _as_decoded(spec: PodSpec) -> PodSpec:
+    """Remove the differences that Go's types cannot hold, such as ``readOnly: false`` and unset.
+
+    Otherwise, a client that reads an object and writes it back would change its pod spec.
+    """
+    raw = to_wire(spec)
+    trimmed = _without_zeros(raw, "core.v1.PodSpec")
+    return spec if trimmed == raw else frozen(convert(trimmed, PodSpec))
 
 
 @by_identity
@@ -153,6 +167,8 @@ def default_spec_of_pod(spec: PodSpec) -> PodSpec:
     """Set a pod spec's defaults, including those that templates lack (``SetDefaults_Pod``)."""
     spec = default_pod_spec(spec)
     grace = spec.termination_grace_period_seconds or 0
+    if "resources" in spec.extra:
+        spec = _with_pod_requests(spec)
     fill = functools.partial(_default_container_of_pod, host_network=spec.host_network)
     return _filled(
         spec,
@@ -161,6 +177,19 @@ def default_spec_of_pod(spec: PodSpec) -> PodSpec:
         containers=_each(spec.containers, fill),
         init_containers=_each(spec.init_containers, fill),
     )
+
+
+def _with_pod_requests(spec: PodSpec) -> PodSpec:
+    """If a pod has its own limits, default its requests to its containers', or to the limits."""
+    own = spec.extra["resources"] or {}
+    if not own.get("limits"):
+        return spec
+    containers = _each(spec.containers, lambda one: _default_container_of_pod(one, False))
+    totals = _aggregate(replace(spec, containers=containers), "requests")
+    found = {**own["limits"], **{name: str(total) for name, total in totals.items()}}
+    supported = (name for name in found if name in POD_LEVEL or name.startswith("hugepages-"))
+    requests = {name: found[name] for name in supported} | dict(own.get("requests") or {})
+    return _filled(spec, extra={**spec.extra, "resources": {**own, "requests": requests}})
 
 
 def _default_container_of_pod(container: Container, host_network: bool) -> Container:
@@ -177,7 +206,10 @@ def _default_container_of_pod(container: Container, host_network: bool) -> Conta
 
 def default_pod(pod: Pod) -> Pod:
     """Set a pod's defaults."""
-    spec = default_spec_of_pod(pod.spec)
+    spec, owners = pod.spec, pod.metadata.owner_references
+    if not owners or owners[0].kind not in _WORKLOADS:  # a workload's template has had this done
+        spec = _as_decoded(spec)
+    spec = default_spec_of_pod(spec)
     return pod if spec is pod.spec else replace(pod, spec=spec)
 
 
@@ -185,14 +217,19 @@ def default_pod(pod: Pod) -> Pod:
 def qos_class(spec: PodSpec) -> str:
     """Return a pod's quality of service (QoS) class: Guaranteed, Burstable or BestEffort.
 
-    See: kubernetes ``pkg/apis/core/helper/qos``. Only container-level resources are considered.
+    See: kubernetes ``pkg/apis/core/helper/qos``. Pod-level resources take precedence.
     """
     requests: dict[str, int] = {}
     limits: dict[str, int] = {}
     complete = True
-    for container in (*spec.containers, *spec.init_containers):
-        _add_compute(requests, container.resources.requests)
-        complete = _add_compute(limits, container.resources.limits) == 2 and complete
+    own = spec.extra.get("resources")
+    if own and (own.get("requests") or own.get("limits")):
+        _add_compute(requests, own.get("requests") or {})
+        complete = _add_compute(limits, own.get("limits") or {}) == 2
+    else:
+        for container in (*spec.containers, *spec.init_containers):
+            _add_compute(requests, container.resources.requests)
+            complete = _add_compute(limits, container.resources.limits) == 2 and complete
     if not requests and not limits:
         return "BestEffort"
     return "Guaranteed" if complete and requests == limits else "Burstable"
@@ -280,9 +317,21 @@ def _default_claim_template(claim: VolumeClaimTemplate) -> VolumeClaimTemplate:
     return _filled(claim, spec=spec, status=status, **kind)
 
 
+_DATA_SOURCES = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "VolumeSnapshot"))
+
+
 def default_claim(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    """Default ``volumeMode`` to Filesystem and the phase to Pending."""
+    """Default ``volumeMode`` to Filesystem and the phase to Pending, and pair the data sources."""
     spec = _filled(claim.spec, volume_mode=_or(claim.spec.volume_mode, "Filesystem"))
+    source, ref = spec.data_source, spec.data_source_ref
+    if source is not None and ref is None:
+        # This older field ignores the kinds that it did not originally support.
+        known = (source.get("apiGroup") or "", source.get("kind")) in _DATA_SOURCES
+        spec = replace(
+            spec, data_source=source if known else None, data_source_ref=source if known else None
+        )
+    elif source is None and ref is not None and not ref.get("namespace"):
+        spec = replace(spec, data_source=ref)
     status = _filled(claim.status, phase=claim.status.phase or "Pending")
     return _filled(claim, spec=spec, status=status)
 
@@ -423,7 +472,24 @@ def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
     )
 
 
-# --- parts of a pod that are kept as raw JSON, such as probes and volumes ------------------------
+def _default_endpoints(endpoints: Endpoints) -> Endpoints:
+    subsets = _each(
+        endpoints.subsets,
+        lambda one: _filled(
+            one, ports=_each(one.ports, lambda p: _filled(p, protocol=p.protocol or "TCP"))
+        ),
+    )
+    return _filled(endpoints, subsets=subsets)
+
+
+def _default_slice(found: EndpointSlice) -> EndpointSlice:
+    ports = _each(
+        found.ports, lambda p: _filled(p, name=p.name or "", protocol=p.protocol or "TCP")
+    )
+    return _filled(found, ports=ports)
+
+
+# --- raw JSON: untyped kinds, and parts of a pod such as probes and volumes ----------------------
 
 
 _FILE_MODE = {"defaultMode": 0o644}
@@ -456,8 +522,30 @@ _CORE_FIELD_DEFAULTS: Mapping[str, Mapping[str, Any]] = {
     "SecretVolumeSource": _FILE_MODE,
     "ServiceAccountTokenProjection": {"expirationSeconds": 3600},
 }
-_FIELD_DEFAULTS = {f"core.v1.{name}": values for name, values in _CORE_FIELD_DEFAULTS.items()}
+_ADMISSION = "admissionregistration.v1"
+_FIELD_DEFAULTS: Mapping[str, Mapping[str, Any]] = {
+    **{f"core.v1.{name}": values for name, values in _CORE_FIELD_DEFAULTS.items()},
+    f"{_ADMISSION}.MatchResources": {
+        "matchPolicy": "Equivalent",
+        "namespaceSelector": {},
+        "objectSelector": {},
+    },
+    f"{_ADMISSION}.MutatingAdmissionPolicySpec": {"failurePolicy": "Fail"},
+    f"{_ADMISSION}.NamedRuleWithOperations": {"scope": "*"},
+    f"{_ADMISSION}.ValidatingAdmissionPolicySpec": {"failurePolicy": "Fail"},
+    "apiregistration.v1.ServiceReference": {"port": 443},
+    "flowcontrol.v1.FlowSchemaSpec": {"matchingPrecedence": 1000},
+    "flowcontrol.v1.LimitedPriorityLevelConfiguration": {
+        "nominalConcurrencyShares": 30,
+        "lendablePercent": 0,
+    },
+    "flowcontrol.v1.QueuingConfiguration": {"queues": 64, "handSize": 8, "queueLengthLimit": 50},
+    "networking.v1.IngressClassParametersReference": {"scope": "Cluster"},
+    "resource.v1.DeviceToleration": {"operator": "Equal"},
+}
 """The default field values for each type."""
+
+_DEVICE_REQUESTS = ("resource.v1.ExactDeviceRequest", "resource.v1.DeviceSubRequest")
 
 
 def _default_raw(value: Any, kind: str) -> Any:
@@ -484,7 +572,29 @@ def _default_raw(value: Any, kind: str) -> Any:
             changes[name] = default
     if kind == "core.v1.Volume" and value.keys() == {"name"}:
         changes["emptyDir"] = {}
+    elif kind in _DEVICE_REQUESTS and value.get("allocationMode") in (None, "", "ExactCount"):
+        changes |= {"allocationMode": "ExactCount", "count": value.get("count") or 1}
     return {**value, **changes} if changes else value
+
+
+def _without_zeros(value: Any, kind: str) -> Any:
+    """Return a copy without the zero values that mean unset, and with canonical quantities."""
+    if kind[:2] == "[]":
+        return [_without_zeros(item, kind[2:]) for item in value]
+    if kind[:2] == "{}":
+        return {key: _without_zeros(item, kind[2:]) for key, item in value.items()}
+    if kind == "quantity":
+        return decode_quantity(value)
+    if "." not in kind or not isinstance(value, Mapping):
+        return value
+    fields, out = fields_of(kind), dict(value)
+    for name in value.keys() & fields.keys():
+        field = fields[name]
+        item = out[name] = None if value[name] is None else _without_zeros(value[name], field.kind)
+        is_zero = item == "0" if field.kind == "quantity" else not item
+        if item is None or (is_zero and not field.pointer):
+            del out[name]
+    return out
 
 
 # --- HorizontalPodAutoscalers --------------------------------------------------------------------
@@ -557,6 +667,16 @@ def defaulting(fill: Fill) -> Callable[[OpenObject], OpenObject]:
     return default
 
 
+def _default_untyped(obj: OpenObject) -> OpenObject:
+    """Set the defaults of an untyped built-in kind: those of its types, then its own."""
+    kind = type_of(obj.API_VERSION, obj.KIND)
+    extra = _default_raw(obj.extra, kind)
+    if obj.KIND in ("PersistentVolume", "ResourceClaim", "ResourceClaimTemplate"):
+        extra = _without_zeros(extra, kind)  # their immutable fields are compared
+    obj = _filled(obj, extra=extra)
+    return defaulting(DEFAULTS[obj.KIND])(obj) if obj.KIND in DEFAULTS else obj
+
+
 def _mutable_copy(value: Any) -> Any:
     """Return a mutable deep copy."""
     if isinstance(value, Mapping):
@@ -581,17 +701,16 @@ def _default_secret(secret: JSON) -> None:
 def _default_persistent_volume(volume: JSON) -> None:
     spec = volume.setdefault("spec", {})
     _set_defaults(spec, persistentVolumeReclaimPolicy="Retain", volumeMode="Filesystem")
-    for name, size in (spec.get("capacity") or {}).items():
-        with suppress(DecodeError):  # validation reports it
-            spec["capacity"][name] = decode_quantity(size)
-    if isinstance(spec.get("hostPath"), dict):
-        _set_defaults(spec["hostPath"], type="")
 
 
 def _with_pending_phase(volume: OpenObject) -> OpenObject:
     """Reset the status of a new PersistentVolume."""
     created = f"{volume.metadata.creation_timestamp:%Y-%m-%dT%H:%M:%SZ}"
     return replace(volume, status={"phase": "Pending", "lastPhaseTransitionTime": created})
+
+
+def _default_pod_template(raw: JSON) -> None:
+    raw["template"] = to_wire(default_pod_template(convert(raw.get("template"), PodTemplateSpec)))
 
 
 def _default_csi_driver(driver: JSON) -> None:
@@ -640,6 +759,7 @@ DEFAULTS: Mapping[str, Fill] = {
     "MutatingWebhookConfiguration": _default_mutating_webhooks,
     "NetworkPolicy": _default_network_policy,
     "PersistentVolume": _default_persistent_volume,
+    "PodTemplate": _default_pod_template,
     "PriorityClass": lambda obj: _set_defaults(obj, preemptionPolicy=DEFAULT_POLICY),
     "RoleBinding": _default_role_binding,
     "Secret": _default_secret,
@@ -648,4 +768,4 @@ DEFAULTS: Mapping[str, Fill] = {
     ),
     "ValidatingWebhookConfiguration": _default_webhooks,
 }
-"""Defaulting functions by kind. No defaults are applied to other untyped kinds."""
+"""Defaulting functions by kind."""

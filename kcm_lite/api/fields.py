@@ -58,6 +58,18 @@ TODAY = Reading()
 MISSING = {"pathType": "Required value: pathType must be specified"}
 """Upstream's messages for missing fields, where they differ from the standard message."""
 
+_MAY_BE_ZERO = frozenset(
+    {
+        "resource.v1.DeviceClass.spec",
+        "resource.v1.ResourceClaim.spec",
+        "resource.v1.ResourceClaimTemplate.spec",
+        "resource.v1.ResourceClaimTemplateSpec.spec",
+        "resource.v1.ResourcePool.generation",
+        "storage.v1.CSINode.spec",
+    }
+)
+"""Fields that the OpenAPI schema requires, but whose zero value is valid."""
+
 
 def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[DecodeError]:
     """Return errors for a manifest's unknown fields and values of the wrong type.
@@ -127,7 +139,9 @@ def _checker(name: str, reading: Reading) -> Check:
     if "status" in plan:  # the server owns the status, so do not require it to be complete
         plan["status"] = checks_of(name, reading._replace(complete=False))["status"]
     now = [field for field in manifest_fields(name) if field.releases.has(release)]
-    required = [field.name for field in now if field.required and complete]
+    required = [
+        f.name for f in now if f.required and complete and f"{name}.{f.name}" not in _MAY_BE_ZERO
+    ]
     elsewhere = {
         field.name: field.releases for field in manifest_fields(name) if field.name not in plan
     }

@@ -76,15 +76,29 @@ def is_headless(service: Service) -> bool:
     return service.spec.cluster_ip in ("", HEADLESS)
 
 
+def _is_exposed(spec: ServiceSpec) -> bool:
+    """Return whether clients outside the cluster can reach a Service."""
+    return spec.type in OUTSIDE or (
+        spec.type == "ClusterIP" and bool(spec.extra.get("externalIPs"))
+    )
+
+
+def _has_health_check(spec: ServiceSpec) -> bool:
+    """Return whether a Service needs a ``healthCheckNodePort``."""
+    return spec.type == "LoadBalancer" and spec.extra.get("externalTrafficPolicy") == "Local"
+
+
 def default_service(service: Service) -> Service:
     """Set defaults for a Service's type, protocols, target ports and traffic policies."""
     spec = service.spec
     kind = spec.type or "ClusterIP"
-    outside = kind in OUTSIDE
     extra = dict(spec.extra)
-    if outside:
-        extra.setdefault("externalTrafficPolicy", "Cluster")
-    inside = "Cluster" if kind != "ExternalName" else None
+    if _is_exposed(replace(spec, type=kind)):
+        extra["externalTrafficPolicy"] = extra.get("externalTrafficPolicy") or "Cluster"
+    config = extra.pop("sessionAffinityConfig", None) or {}
+    if spec.session_affinity == "ClientIP":
+        timeout = {"timeoutSeconds": 10_800, **(config.get("clientIP") or {})}
+        extra["sessionAffinityConfig"] = {"clientIP": timeout}
     nodes = True if kind == "LoadBalancer" else None
     spec = replace(
         spec,
@@ -94,7 +108,9 @@ def default_service(service: Service) -> Service:
             replace(p, protocol=p.protocol or "TCP", target_port=p.target_port or p.port)
             for p in spec.ports
         ),
-        internal_traffic_policy=spec.internal_traffic_policy or inside,
+        internal_traffic_policy=None
+        if kind == "ExternalName"
+        else spec.internal_traffic_policy or "Cluster",
         allocate_load_balancer_node_ports=(
             nodes
             if spec.allocate_load_balancer_node_ports is None
@@ -116,20 +132,22 @@ def prepare_service_for_update(new: Service, old: Service) -> Service:
         for field in ("cluster_ip", "cluster_ips", "ip_families", "ip_family_policy"):
             if getattr(spec, field) == getattr(was, field):
                 changes[field] = getattr(ServiceSpec(), field)
-    if was.type in OUTSIDE and spec.type not in OUTSIDE:
-        if [p.node_port for p in spec.ports] == [p.node_port for p in was.ports]:
-            changes["ports"] = tuple(replace(p, node_port=0) for p in spec.ports)
-        policy = spec.extra.get("externalTrafficPolicy")
-        if policy == was.extra.get("externalTrafficPolicy"):
-            rest = {k: v for k, v in spec.extra.items() if k != "externalTrafficPolicy"}
-            changes["extra"] = rest
+    same_ports = [p.node_port for p in spec.ports] == [p.node_port for p in was.ports]
+    if was.type in OUTSIDE and spec.type not in OUTSIDE and same_ports:
+        changes["ports"] = tuple(replace(p, node_port=0) for p in spec.ports)
     if was.type == "LoadBalancer" != spec.type:
         nodes = spec.allocate_load_balancer_node_ports
         if nodes == was.allocate_load_balancer_node_ports:
             changes["allocate_load_balancer_node_ports"] = None
-        if spec.extra.get("loadBalancerClass") == was.extra.get("loadBalancerClass"):
-            extra = changes.get("extra", spec.extra)
-            changes["extra"] = {k: v for k, v in extra.items() if k != "loadBalancerClass"}
+    unused = {
+        "externalTrafficPolicy": _is_exposed(was) and not _is_exposed(spec),
+        "healthCheckNodePort": _has_health_check(was) and not _has_health_check(spec),
+        "loadBalancerClass": was.type == "LoadBalancer" != spec.type,
+    }
+    if any(unused.values()):
+        changes["extra"] = {
+            k: v for k, v in spec.extra.items() if not unused.get(k) or v != was.extra.get(k)
+        }
     status = old.status
     if spec.type != "LoadBalancer" and status.load_balancer:
         status = replace(status, load_balancer={})

@@ -11,12 +11,13 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._warnings import warnings_for
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
+from kcm_lite.api.validation._events import validate_strictly
 from kcm_lite.apiserver._fieldvalidation import patch_error, validate_fields
-from kcm_lite.apiserver.registry import Plugin, Registry, key_of
+from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Sink, new_bookmark
 
@@ -51,6 +52,8 @@ def respond(server: APIServer, request: Request) -> Response:
 def _write(server: APIServer, request: Request) -> Response:
     table = server.store.tables[request.type]
     old = table.objects.get(key_of(request.namespace, request.name))
+    if request.api_version == "events.k8s.io/v1":
+        _check_event(server, request, old)
     try:
         result = server.handle(request)
     except Invalid as error:
@@ -61,6 +64,16 @@ def _write(server: APIServer, request: Request) -> Response:
     if not request.subresource:
         warnings += warnings_for(result, old)
     return Response(result, old is None or request.verb == "create", warnings)
+
+
+def _check_event(server: APIServer, request: Request, old: Object | None) -> None:
+    """Apply the rules of events.k8s.io here, so that controllers do not pay for them."""
+    event = request.body
+    if request.verb == "patch":
+        event = server.handle(replace(request, dry_run=True))
+    before = old if isinstance(old, Event) and request.verb != "create" else None
+    if causes := validate_strictly(event, before):
+        raise invalid(Event, event.metadata.name, causes)
 
 
 def _pod_log(server: APIServer, request: Request) -> str:

@@ -15,7 +15,7 @@ from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.serial import convert, format_time
-from kcm_lite.api.services import Endpoints, EndpointSlice, Service
+from kcm_lite.api.services import HEADLESS, Endpoints, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver.admission import WRITE
@@ -104,10 +104,19 @@ def _create(
 
 
 def _check_cluster_ip(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
-    """Reject a new cluster IP that is in no ServiceCIDR."""
+    """Reject a new cluster IP that is in no ServiceCIDR, and IPv6, which is not configured."""
     assert isinstance(obj, Service)
-    text = obj.spec.cluster_ip
+    spec, text = obj.spec, obj.spec.cluster_ip
     address = parse_address(text)
+    if (address and address.version == 4) or (text == HEADLESS and spec.selector):
+        if spec.ip_family_policy == "RequireDualStack":
+            why = "this cluster is not configured for dual-stack services"
+            cause = invalid_value("spec.ipFamilyPolicy", spec.ip_family_policy, why)
+            raise invalid(Service, obj.metadata.name, [cause])
+        if "IPv6" in spec.ip_families:
+            path = f"spec.ipFamilies[{spec.ip_families.index('IPv6')}]"
+            cause = invalid_value(path, "IPv6", "not configured on this cluster")
+            raise invalid(Service, obj.metadata.name, [cause])
     if address is None or address in NETWORK or value_at(old, "spec.clusterIP") == text:
         return
     for ranges in reg.store.tables[SERVICE_CIDR].objects.values():

@@ -17,7 +17,14 @@ from zlib import crc32
 from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.services import HEADLESS, OUTSIDE, Service, ServicePort, ServiceSpec
+from kcm_lite.api.services import (
+    HEADLESS,
+    OUTSIDE,
+    Service,
+    ServicePort,
+    ServiceSpec,
+    _has_health_check,
+)
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.api.validation.service import NODE_PORTS
 from kcm_lite.apiserver.registry import Registry, invalid
@@ -25,6 +32,8 @@ from kcm_lite.apiserver.registry import Registry, invalid
 NETWORK = IPv4Network("10.96.0.0/12")
 FIRST_ADDRESS, FIRST_PORT = 256, 30_086
 """The start of the dynamic ranges. Lower values are left for explicit requests."""
+
+_HEALTH_PORT = "healthCheckNodePort"
 
 
 def reserve(reg: Registry, objects: Iterable[object]) -> None:
@@ -45,14 +54,24 @@ def allocate_addresses(reg: Registry, request: Request, obj: Object, old: Object
     own, stored = object_key(obj), reg.store.tables[Service].objects
     others = [s.spec for key, s in stored.items() if key != own and isinstance(s, Service)]
     address = _address(reg, obj, before, others)
+    # A headless Service without a selector has no addresses, so it can have both IP families.
+    unlimited = address == HEADLESS and not spec.selector
+    policy = spec.ip_family_policy or before.ip_family_policy
+    policy = policy or ("RequireDualStack" if unlimited else "SingleStack")
+    families = spec.ip_families or ("IPv6" if ":" in address else "IPv4",)
+    if unlimited and policy != "SingleStack" and len(families) == 1:
+        families += ("IPv4" if families[0] == "IPv6" else "IPv6",)
     spec = replace(
         spec,
         cluster_ip=address,
         cluster_ips=spec.cluster_ips or (address,),
-        ip_families=spec.ip_families or ("IPv6" if ":" in address else "IPv4",),
-        ip_family_policy=spec.ip_family_policy or "SingleStack",
+        ip_families=families,
+        ip_family_policy=policy,
         ports=_on_nodes(reg, obj, before, others) if spec.type in OUTSIDE else spec.ports,
     )
+    if _has_health_check(spec) and not spec.extra.get(_HEALTH_PORT):
+        port = before.extra.get(_HEALTH_PORT) or _free_port(reg, obj, _node_ports([spec, *others]))
+        spec = replace(spec, extra={**spec.extra, _HEALTH_PORT: port})
     return obj if spec == obj.spec else replace(obj, spec=spec)
 
 
@@ -86,7 +105,7 @@ def _on_nodes(
     reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
 ) -> tuple[ServicePort, ...]:
     """Give each port its requested node port, its existing one, or a newly allocated one."""
-    spec, taken = service.spec, {p.node_port for other in others for p in other.ports} - {0}
+    spec, taken = service.spec, _node_ports(others)
     for i, port in enumerate(spec.ports):
         if port.node_port in taken:
             why = "provided port is already allocated"
@@ -98,17 +117,24 @@ def _on_nodes(
     had = {p.name: p.node_port for p in before.ports if p.node_port not in asked}
     ports = [replace(p, node_port=p.node_port or had.get(p.name, 0)) for p in spec.ports]
     taken.update(p.node_port for p in ports)
-    wide = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
-    numbers = chain((n for n in wide if n not in reg.reserved), NODE_PORTS)
     # TCP and UDP entries with the same port number share a node port.
     shared = {p.port: p.node_port for p in reversed(ports) if p.node_port}
     for port in ports:
         if port.port not in shared:
-            free = next((number for number in numbers if number not in taken), None)
-            if free is None:
-                raise InternalError(
-                    "Internal error occurred: failed to allocate a nodePort: range is full"
-                )
-            shared[port.port] = free
-            taken.add(free)
+            shared[port.port] = _free_port(reg, service, taken)
+            taken.add(shared[port.port])
     return tuple(replace(p, node_port=p.node_port or shared[p.port]) for p in ports)
+
+
+def _node_ports(specs: list[ServiceSpec]) -> set[int]:
+    """Return the node ports that Services use."""
+    ports = {port.node_port for spec in specs for port in spec.ports}
+    return (ports | {spec.extra.get(_HEALTH_PORT, 0) for spec in specs}) - {0}
+
+
+def _free_port(reg: Registry, service: Service, taken: set[int]) -> int:
+    wide = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
+    for number in chain((n for n in wide if n not in reg.reserved), NODE_PORTS):
+        if number not in taken:
+            return number
+    raise InternalError("Internal error occurred: failed to allocate a nodePort: range is full")

@@ -115,7 +115,12 @@ async def dispatch(live: Live, call: Call) -> Reply:
     """
     resource = call.place.resource
     entry = live.server.kinds.entry_at(resource.api_version, resource.plural) or entry_of(resource)
-    if call.place.subresource not in ("", *entry.subresources):
+    in_url = (
+        live.server.kinds.entry_at(call.place.api_version, resource.plural)
+        if resource._versions
+        else None
+    )
+    if call.place.subresource not in ("", *(in_url or entry).subresources):
         raise NotFound(NOT_FOUND)
     request, warnings = _parse(call)
     if is_review(request):

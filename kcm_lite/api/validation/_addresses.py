@@ -1,4 +1,4 @@
-"""Validate IP addresses, and the DNS settings and host aliases of pods.
+"""Validate IP addresses and networks, and the DNS settings and host aliases of pods.
 
 See: kubernetes ``pkg/apis/core/validation``.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from functools import lru_cache
-from ipaddress import IPv4Address, IPv6Address, ip_address
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_interface
 from typing import Any
 
 from kcm_lite.api.validation.content import is_dns1123_subdomain
@@ -18,6 +18,7 @@ from kcm_lite.api.validation.meta import all_invalid
 _Raw = Mapping[str, Any]
 
 NO_ADDRESS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
+NO_NETWORK = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 _MAX_NAMESERVERS, _MAX_SEARCHES = 3, 32
 
 
@@ -32,6 +33,15 @@ def parse_address(text: str) -> IPv4Address | IPv6Address | None:
 def validate_address(text: str | None, path: str) -> Causes:
     """Check an IP address of either family."""
     return [] if parse_address(text or "") else [invalid(path, text or "", NO_ADDRESS)]
+
+
+def validate_network(text: str, path: str) -> Causes:
+    """Check a CIDR, such as ``10.0.0.0/8``."""
+    try:
+        ip_interface(text if "/" in text else "")
+    except ValueError:
+        return [invalid(path, text, NO_NETWORK)]
+    return []
 
 
 @lru_cache(16_384)  # controllers write the same addresses again with each change to a Service

@@ -31,3 +31,9 @@ def validate_immutable_fields(new: OpenObject, old: OpenObject) -> Causes:
         for path in _FIELDS.get(new.KIND, ())
         for cause in immutable(value_at(new, path), value_at(old, path), path)
     ]
+
+
+def validate_service_cidr_update(new: OpenObject, old: OpenObject) -> Causes:
+    """Allow only the addition of a range for the second IP family."""
+    now, was = (list(value_at(obj, "spec.cidrs") or ()) for obj in (new, old))
+    return [] if now[: len(was)] == was else immutable(now, was, "spec.cidrs")

@@ -1,7 +1,5 @@
 """Validate the containers in pods and pod templates.
 
-Resize policies and restart rules are not validated, because the simulator does not use them.
-
 See: kubernetes ``pkg/apis/core/validation``.
 """
 

@@ -6,6 +6,7 @@ See: kubernetes ``pkg/apis/core/validation``.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 from kcm_lite.api.core import (
     ConfigMap,
@@ -23,6 +24,9 @@ from kcm_lite.api.core import (
 from kcm_lite.api.meta import replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.selectors import selector_from_set
+from kcm_lite.api.serial import to_wire
+from kcm_lite.api.validation._values.rules import check
+from kcm_lite.api.validation._values.storage import DATA_SOURCES
 from kcm_lite.api.validation.apps import validate_template_of
 from kcm_lite.api.validation.content import (
     is_config_map_key,
@@ -235,12 +239,34 @@ def check_quota_spec(quota: ResourceQuota) -> Causes:
                 detail = "unsupported scope applied to resource"
                 causes.append(invalid("spec.scopes", spec.scopes, detail))
     for expression in (spec.scope_selector or {}).get("matchExpressions") or ():
-        if (scope := expression.get("scopeName", "")) not in SCOPES:
-            path = "spec.scopeSelector.matchExpressions.scopeName"
-            causes.append(invalid(path, scope, "unsupported scope"))
+        causes += _validate_scope(expression, spec.hard)
     for pair in _CONFLICTING:
         if pair <= set(spec.scopes):
             causes.append(invalid("spec.scopes", spec.scopes, "conflicting scopes"))
+    return causes
+
+
+def _validate_scope(expression: Mapping[str, Any], hard: Amounts) -> Causes:
+    """Check one expression of a quota's scope selector."""
+    causes: Causes = []
+    path, scope = "spec.scopeSelector.matchExpressions", expression.get("scopeName", "")
+    operator, values = expression.get("operator", ""), expression.get("values")
+    if scope not in SCOPES:
+        causes.append(invalid(f"{path}.scopeName", scope, "unsupported scope"))
+    elif not scope.endswith("Class") and operator != "Exists":
+        causes.append(
+            invalid(f"{path}.operator", operator, f"must be 'Exists' when scope is {scope}")
+        )
+    if any(is_standard_quota_resource(name) and not _scope_fits(scope, name) for name in hard):
+        causes.append(invalid(path, expression, "unsupported scope applied to resource"))
+    if operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
+        causes.append(invalid(f"{path}.operator", operator, "not a valid selector operator"))
+    elif operator.endswith("In") and not values:
+        detail = "must be at least one value when `operator` is 'In' or 'NotIn' for scope selector"
+        causes.append(required(f"{path}.values", detail))
+    elif values and not operator.endswith("In"):
+        detail = "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope selector"
+        causes.append(invalid(f"{path}.values", values, detail))
     return causes
 
 
@@ -405,6 +431,16 @@ def _check_item(item: LimitRangeItem, path: str) -> Causes:
         if ratio is not None and ratio < parse_quantity(1):
             detail = f"ratio {ratio} is less than 1"
             causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
+        least, most = amounts["min"].get(name), amounts["max"].get(name)
+        if (
+            ratio
+            and most
+            and least
+            and least.nanos
+            and ratio.nanos / 1e9 > (bound := most.nanos / least.nanos)
+        ):
+            detail = f"ratio {ratio} is greater than max/min = {bound:f}"
+            causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
     return causes
 
 
@@ -449,6 +485,8 @@ def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
             causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
     if spec.volume_mode is not None and spec.volume_mode not in VOLUME_MODES:
         causes.append(not_supported(f"{path}.volumeMode", spec.volume_mode, VOLUME_MODES))
+    if spec.data_source is not None or spec.data_source_ref is not None:
+        causes += check(DATA_SOURCES, to_wire(spec), path)
     return causes
 
 

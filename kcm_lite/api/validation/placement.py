@@ -67,7 +67,8 @@ def _validate_node_affinity(affinity: Raw, path: str) -> Causes:
     for i, preferred in enumerate(affinity.get(PREFERRED) or ()):
         at = f"{path}.{PREFERRED}[{i}]"
         causes += _validate_weight(preferred, at)
-        causes += _validate_node_term(preferred.get("preference") or {}, f"{at}.preference")
+        found = _validate_node_term(preferred.get("preference") or {}, f"{at}.preference")
+        causes += [cause for cause in found if ".values[" not in cause.field]  # may be any string
     return causes
 
 
@@ -78,6 +79,14 @@ def _validate_node_term(term: Raw, path: str) -> Causes:
         if field.get("key") != "metadata.name":
             where, key = f"{path}.matchFields[{i}].key", field.get("key") or ""
             causes.append(invalid(where, key, "not a valid field selector key"))
+        if (operator := field.get("operator") or "") not in ("In", "NotIn"):
+            where = f"{path}.matchFields[{i}].operator"
+            causes.append(invalid(where, operator, "not a valid selector operator"))
+        elif len(field.get("values") or ()) != 1:
+            detail = (
+                "must be only one value when `operator` is 'In' or 'NotIn' for node field selector"
+            )
+            causes.append(required(f"{path}.matchFields[{i}].values", detail))
     return causes
 
 

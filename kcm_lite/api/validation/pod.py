@@ -1,7 +1,7 @@
 """Validate pods, pod templates and pod updates.
 
-Validation covers the fields that kcm-lite's controllers, scheduler and kubelet read, plus related
-fields that are cheap to check.
+The functions here cover the fields that most pods have. The rules in `_values.pods` cover the rest.
+They are slower, so they skip a workload's pods, whose template has passed them.
 
 See: kubernetes ``pkg/apis/core/validation``.
 """
@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcm_lite.api.core import (
+    _WORKLOADS,
     Container,
     ContainerStatus,
     Pod,
@@ -19,12 +20,14 @@ from kcm_lite.api.core import (
     PodTemplateSpec,
     Toleration,
 )
+from kcm_lite.api.defaults import _as_decoded
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.validation._addresses import validate_dns_config, validate_host_alias
 from kcm_lite.api.validation._security import validate_pod_security
+from kcm_lite.api.validation._values.pods import validate_pod_values
 from kcm_lite.api.validation.container import (
     validate_containers,
     validate_ids,
@@ -235,6 +238,7 @@ def validate_pod_template(template: PodTemplateSpec, path: str) -> Causes:
     causes += validate_annotations(annotations, f"{path}.annotations")
     causes += validate_pod_annotations(annotations, template.spec, f"{path}.annotations")
     causes += validate_pod_spec(template.spec, f"{path}.spec", False)
+    causes += validate_pod_values(template.spec, f"{path}.spec")
     if template.spec.extra.get("ephemeralContainers"):
         detail = "ephemeral containers not allowed in pod template"
         causes.append(forbidden(f"{path}.spec.ephemeralContainers", detail))
@@ -254,6 +258,9 @@ def validate_pod_content(pod: Pod) -> Causes:
 def validate_pod(pod: Pod) -> Causes:
     """Check a new pod."""
     causes = validate_pod_content(pod)
+    owners = pod.metadata.owner_references
+    if not owners or owners[0].kind not in _WORKLOADS:
+        causes += validate_pod_values(pod.spec, "spec")
     if pod.spec.extra.get("ephemeralContainers"):
         causes.append(forbidden("spec.ephemeralContainers", "cannot be set on create"))
     if pod.spec.node_name and pod.spec.scheduling_gates:
@@ -295,7 +302,7 @@ def validate_pod_update(new: Pod, old: Pod) -> Causes:
     causes += _validate_added_tolerations(new.spec, old.spec)
     causes += _validate_deleted_gates(new.spec, old.spec)
     munged = _munge(new.spec, old.spec)
-    if munged != old.spec:
+    if munged != old.spec and _as_decoded(munged) != _as_decoded(old.spec):
         diff = diff_pod_specs(old.spec, munged)
         detail = f"pod updates may not change fields other than {_UPDATABLE}\n{diff}"
         causes.append(forbidden("spec", detail))

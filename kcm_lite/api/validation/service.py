@@ -6,18 +6,21 @@ See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from ipaddress import ip_interface
 from typing import Any
 
 from kcm_lite.api.serial import encode
 from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import NO_ADDRESS as NO_ADDRESS
+from kcm_lite.api.validation._addresses import NO_NETWORK as NO_NETWORK
 from kcm_lite.api.validation._addresses import is_endpoint_address, validate_address
+from kcm_lite.api.validation._addresses import validate_network as validate_network
 from kcm_lite.api.validation._endpoints import (
     is_managed,
     validate_slice_addresses,
     validate_slice_ports,
 )
+from kcm_lite.api.validation._values.network import SERVICE_SPEC
+from kcm_lite.api.validation._values.rules import check
 from kcm_lite.api.validation.container import PROTOCOLS
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 from kcm_lite.api.validation.field import (
@@ -31,6 +34,7 @@ from kcm_lite.api.validation.field import (
     too_many,
 )
 from kcm_lite.api.validation.meta import (
+    IMMUTABLE,
     all_invalid,
     immutable,
     validate_labels,
@@ -46,7 +50,6 @@ DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 POLICIES = ("Cluster", "Local")
 SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 NODE_PORTS = range(30_000, 32_768)
-NO_NETWORK = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 
 
 def check_service(service: Service) -> Causes:
@@ -61,8 +64,8 @@ def check_slice(found: EndpointSlice) -> Causes:
 
 def _validate_slice_update(new: EndpointSlice, old: EndpointSlice) -> Causes:
     """Check an updated EndpointSlice."""
-    check = _check_slice_size if is_managed(new, old) else check_slice
-    return validate_meta_update(new.metadata, old.metadata) + check(new) + same_type(new, old)
+    rule = _check_slice_size if is_managed(new, old) else check_slice
+    return validate_meta_update(new.metadata, old.metadata) + rule(new) + same_type(new, old)
 
 
 def _check_slice_size(found: EndpointSlice) -> Causes:
@@ -83,6 +86,12 @@ def _same_balancer_class(new: Service, old: Service) -> Causes:
     if now == was or not new.spec.type == old.spec.type == "LoadBalancer":
         return []
     return [invalid("spec.loadBalancerClass", now, "may not change once set")]
+
+
+def _same_health_check(new: Service, old: Service) -> Causes:
+    """Check that a Service keeps its ``healthCheckNodePort`` for as long as it needs one."""
+    now, was = (service.spec.extra.get("healthCheckNodePort") for service in (new, old))
+    return [forbidden("spec.healthCheckNodePort", IMMUTABLE)] if now and was and now != was else []
 
 
 def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
@@ -115,6 +124,7 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
         detail = "may only be used when `type` is 'LoadBalancer'"
         causes.append(forbidden(f"{path}.loadBalancerClass", detail))
     causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
+    causes += check(SERVICE_SPEC, spec, path)
     return causes + _validate_traffic(spec, path, kind)
 
 
@@ -179,12 +189,3 @@ def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
     if nearby := spec.get("trafficDistribution"):
         causes += one_of(nearby, DISTRIBUTIONS, f"{path}.trafficDistribution")
     return causes
-
-
-def validate_network(text: str, path: str) -> Causes:
-    """Check a CIDR, such as ``10.0.0.0/8``."""
-    try:
-        ip_interface(text if "/" in text else "")
-    except ValueError:
-        return [invalid(path, text, NO_NETWORK)]
-    return []

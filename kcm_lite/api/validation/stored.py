@@ -28,6 +28,7 @@ from kcm_lite.api.validation._extensions import (
 )
 from kcm_lite.api.validation._storage import NO_SOURCE as NO_SOURCE
 from kcm_lite.api.validation._storage import validate_volume_spec
+from kcm_lite.api.validation._values.kinds import validate_values
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,
@@ -88,7 +89,7 @@ def validate_rest(raw: Raw, meta: ObjectMeta) -> Causes:
     causes = rule(raw.get("spec") or {}, "spec") if (rule := RULES.get(kind)) else []
     if whole := WHOLE.get(kind):
         causes += whole(raw, meta)
-    return causes
+    return causes + validate_values(raw)
 
 
 # --- the network --------------------------------------------------------------------------------
@@ -205,7 +206,7 @@ def _validate_secret(raw: Raw, meta: ObjectMeta) -> Causes:
     if kind == "kubernetes.io/basic-auth" and not data.keys() & {"username", "password"}:
         needed = ("username", "password")
     for key in needed:
-        if key not in data:
+        if key not in data or (key == "ssh-privatekey" and not data[key]):
             causes.append(required(f"data[{key}]"))
         elif key.startswith(".docker") and not _is_json_object(raw, key):
             detail = "must be a JSON object"
