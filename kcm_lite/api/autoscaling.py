@@ -37,6 +37,7 @@ class Scale(Object, frozen=True, kw_only=True):
     """A workload's replica count, in a format common to all scalable kinds."""
 
     API_VERSION: ClassVar[str] = "autoscaling/v1"
+    KEPT: ClassVar[tuple[str, ...]] = ("spec",)
 
     spec: ScaleSpec = ScaleSpec()
     status: ScaleStatus = ScaleStatus()

@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._custom.tree import EMBEDDED
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import field_types, is_struct
 from kcm_lite.api.autoscaling import Scale
@@ -53,7 +52,7 @@ def check_manifest(request: Request) -> None:
     if body.get("kind", kind.KIND) != kind.KIND:
         return  # decoding has the better message
     errors = [f".{path}: {_UNDECLARED}" for path in unknown_fields(body, schema)] if schema else []
-    errors += _errors(body, FieldType({**schema, EMBEDDED: True}) if schema else root_of(kind), "")
+    errors += _errors(body, root_of(kind, version), "")
     if errors := [*dict.fromkeys(errors)]:  # both checks find an unknown field in the metadata
         name = f"{request.namespace}/{request.name}"
         group, _, short = (version or kind.API_VERSION).rpartition("/")

@@ -16,8 +16,8 @@ from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 
 
 def _check(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
-    # Every HTTP request has a field manager, and the built-in controllers have none.
-    if request.field_manager or request.agent == "user":
+    # Every HTTP request names an API version, and the built-in controllers do not.
+    if request.api_version or request.agent == "user":
         skipped = STRATEGIES[request.type].validate(new) if old and is_managed(new, old) else []
         if causes := skipped + validate_values(encode(new)):
             raise invalid(request.type, new.metadata.name, causes)

@@ -19,6 +19,7 @@ from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
 from kcm_lite.api.validation.field import aggregate, invalid
+from kcm_lite.apiserver._applynulls import reject_nulls
 from kcm_lite.apiserver._fieldmanager import FieldManager
 from kcm_lite.apiserver._jsonpatch import edit_wire_form
 from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_of, update, write
@@ -346,6 +347,7 @@ def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     old = find(table, request.namespace, request.name) if exists or request.subresource else None
     new = FieldManager(request, reg.clock.timestamp()).apply(old)
     check_name(new, request.name, request.namespace)
+    reject_nulls(request, new)
     request = replace(request, body=new, field_manager="")  # ownership is already recorded
     if old is None:
         return create(reg, table, replace(request, verb="create"))

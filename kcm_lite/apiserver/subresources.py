@@ -12,10 +12,11 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._paths import value_at
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
 from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
-from kcm_lite.api.errors import BadRequest, NotFound
+from kcm_lite.api.errors import BadRequest, InternalError, NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import (
@@ -53,14 +54,19 @@ from kcm_lite.apiserver.store import Table, commit
 # %% book/04b_admission_and_the_wire.ipynb#855360f5
 def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Handle a GET request for the scale subresource."""
-    return scale_of(find(table, request.namespace, request.name))
+    obj = find(table, request.namespace, request.name)
+    if isinstance(obj, OpenObject):
+        path = _scale_paths(obj, request.api_version).wanted
+        if value_at(obj, path) is None:
+            raise InternalError(f'the spec replicas field ".{path}" does not exist')
+    return scale_of(obj, request.api_version)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#f5d714d5
-def scale_of(obj: Any) -> Scale:
+def scale_of(obj: Any, api_version: str = "") -> Scale:
     """Return the Scale object for a workload or a scalable custom resource."""
     if isinstance(obj, OpenObject):
-        paths = _scale_paths(obj)
+        paths = _scale_paths(obj, api_version)
         desired, current = value_at(obj, paths.wanted), value_at(obj, paths.actual)
         selector = (paths.selector and value_at(obj, paths.selector)) or ""
     else:
@@ -84,19 +90,19 @@ def scale_of(obj: Any) -> Scale:
 
 
 # %% book/04b_admission_and_the_wire.ipynb#a61c9e37
-def with_replicas(obj: Any, replicas: int) -> Any:
+def with_replicas(obj: Any, replicas: int, api_version: str = "") -> Any:
     """Return a copy of a workload or custom resource with a new desired replica count."""
     if not isinstance(obj, OpenObject):
         return replace(obj, spec=replace(obj.spec, replicas=replicas))
     change: Any = replicas
-    for name in reversed(_scale_paths(obj).wanted.split(".")):
+    for name in reversed(_scale_paths(obj, api_version).wanted.split(".")):
         change = {name: change}
     return replace(obj, extra=merge_patch(obj.extra, change))
 
 
-def _scale_paths(obj: OpenObject) -> Scaling:
+def _scale_paths(obj: OpenObject, api_version: str) -> Scaling:
     """Return the field paths that a CRD declares for its scale subresource."""
-    paths = resource_of(obj).scaling
+    paths = in_version(resource_of(obj), api_version).scaling
     if paths is None:
         raise NotFound("the server could not find the requested resource")
     return paths
@@ -108,7 +114,7 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     old: Any = find(table, request.namespace, request.name)
     if request.verb == "patch":
         how = "merge" if request.patch_type == "apply" else request.patch_type
-        scale = patched(scale_of(old), how, request.body)
+        scale = patched(scale_of(old, request.api_version), how, request.body)
     else:
         scale = request.body
     meta, replicas = scale.metadata, scale.spec.replicas
@@ -123,10 +129,10 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
             f" UID in object meta: {old.metadata.uid}",
         )
     metadata = replace(old.metadata, resource_version=meta.resource_version)
-    new = replace(with_replicas(old, replicas), metadata=metadata)
+    new = replace(with_replicas(old, replicas, request.api_version), metadata=metadata)
     if old.metadata.managed_fields:
         new = record_scaling(request, old, new, reg.clock.timestamp())
-    return scale_of(write(reg, table, request, old, new))
+    return scale_of(write(reg, table, request, old, new), request.api_version)
 
 
 # %% book/04b_admission_and_the_wire.ipynb#1f707f80

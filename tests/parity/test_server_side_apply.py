@@ -7,7 +7,7 @@ from kcm_lite.api.errors import Conflict
 from kcm_lite.api.request import Request
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import CONTAINER, autoscaler, crd, manifest, widget, workload
-from tests.support.serve import collection_of
+from tests.support.serve import JSON_PATCH, collection_of
 
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 YAML = {"Content-Type": "application/yaml"}
@@ -185,3 +185,18 @@ def test_a_custom_resource_needs_values_of_the_right_type(both, namespace):
     for server in both:
         server.create(crd(namespace, {"properties": {"size": {"type": "integer"}}}))
     assert apply(both, namespace, widget(namespace, size="1")).status == 500
+
+
+def test_a_json_patch_can_scale_up_from_zero(api, namespace):
+    path = api.create(workload("Deployment", replicas=0), namespace)
+    patch = [{"op": "add", "path": "/spec/replicas", "value": 1}]
+    assert api.request("PATCH", f"{path}/scale", patch, JSON_PATCH).status == 200
+
+
+def test_applied_addresses_of_managed_endpoints_are_checked(api, namespace):
+    labels = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"}
+    body = manifest("v1", "Endpoints", metadata={"name": "a", "labels": labels})
+    path = api.create(body, namespace)
+    body["subsets"] = [{"addresses": [{"ip": "x"}]}]
+    headers = APPLY | {"User-Agent": "endpoint-controller"}
+    assert api.request("PATCH", f"{path}?fieldManager=a", body, headers).status == 422

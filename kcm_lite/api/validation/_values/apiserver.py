@@ -261,7 +261,7 @@ KINDS: dict[str, Rule] = {
         ),
     ),
     "MutatingAdmissionPolicy": {
-        "spec!": (_POLICY, {"mutations!": ANY, "reinvocationPolicy": _REINVOCATION})
+        "spec!": (_POLICY, {"mutations!": ANY, "reinvocationPolicy!": _REINVOCATION})
     },
     "MutatingAdmissionPolicyBinding": {"spec!": _BINDING},
     "MutatingWebhookConfiguration": _WEBHOOKS,

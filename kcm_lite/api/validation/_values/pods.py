@@ -28,7 +28,6 @@ from kcm_lite.api.validation._values.rules import (
     must,
     needs,
     never,
-    one_field,
     unique,
     when,
 )
@@ -322,11 +321,11 @@ _POD: Rule = (
                         "resourceClaimName": SUBDOMAIN,
                         "resourceClaimTemplateName": SUBDOMAIN,
                     },
-                    one_field(
-                        "resourceClaimName",
-                        "resourceClaimTemplateName",
-                        detail="must specify one of:"
-                        " `resourceClaimName`, `resourceClaimTemplateName`",
+                    must(
+                        lambda claim: (
+                            len({"resourceClaimName", "resourceClaimTemplateName"} & {*claim}) == 1
+                        ),
+                        "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`",
                     ),
                 )
             ],
