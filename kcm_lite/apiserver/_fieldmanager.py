@@ -34,6 +34,7 @@ Type = str | Mapping[str, Any]
 
 ABSENT: Any = object()
 ATOMIC = ("atomic",)
+_ROOT = "x-kcm-lite-root"  # marks the schema of a whole custom resource
 KEY_DEFAULTS = {"protocol": "TCP"}
 NOT_OWNED = frozenset(
     {("f:apiVersion",), ("f:kind",)}
@@ -229,7 +230,7 @@ def apply(
     kept = frozenset[Path]().union(*others.values())
     gone = before - wanted - kept
     gone = frozenset(p for p in gone if not any(o[: len(p)] == p for o in wanted | kept))
-    merged = without(merged, gone, root)
+    merged = _with_nulls(without(merged, gone, root), config)
     there = frozenset(paths_in(merged, root))
     out = {other: (paths - differing) & there for other, paths in others.items()}
     return merged, out | {who: wanted}
@@ -252,6 +253,14 @@ def merge(live: Any, config: Any, part: FieldType) -> Any:
     new = {s: merge(there[s], one, of) if s in there else one for s, (one, of) in inner.items()}
     items = {**there, **new}
     return [items[step] for step in _merged_order(there, new)]
+
+
+def _with_nulls(merged: Any, config: Any) -> Any:
+    """Restore a manifest's nulls where the apply has removed the live value."""
+    if not (isinstance(merged, Mapping) and isinstance(config, Mapping)):
+        return merged
+    nulls = {key: None for key, one in config.items() if one is None}
+    return nulls | {key: _with_nulls(one, config.get(key)) for key, one in merged.items()}
 
 
 def _merged_order(live: JSON, config: JSON) -> Iterator[str]:
@@ -320,7 +329,7 @@ def root_of(kind: type[Object], api_version: str = "") -> FieldType:
     """Return the type information for a kind's fields."""
     name = type_of(kind.API_VERSION, kind.KIND)
     schema = {} if name else in_version(resource_of(kind), api_version).schema
-    return FieldType(name or (schema and {**schema, EMBEDDED: True}), always=True)
+    return FieldType(name or (schema and {**schema, _ROOT: True}), always=True)
 
 
 def field_type(whole: Type, name: str) -> FieldType:
@@ -334,8 +343,8 @@ def field_type(whole: Type, name: str) -> FieldType:
         atomic = item.is_struct and is_atomic(item.kind)
         return FieldType(item.kind, ATOMIC if atomic else item.keys, item.always)
     schema = (whole.get("properties") or {}).get(name) or whole.get("additionalProperties")
-    if name == "metadata" and whole.get(EMBEDDED):
-        return FieldType("meta.v1.ObjectMeta", always=True)
+    if name == "metadata" and (_ROOT in whole or whole.get(EMBEDDED)):
+        return FieldType("meta.v1.ObjectMeta", always=_ROOT in whole)
     if not isinstance(schema, Mapping):
         return FieldType({})
     kind = schema.get("x-kubernetes-list-type") or schema.get("x-kubernetes-map-type")
