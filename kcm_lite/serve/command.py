@@ -30,6 +30,7 @@ from kcm_lite.serve._generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve._live import GuardedLive
+from kcm_lite.serve._nodeleases import restore_node_leases
 from kcm_lite.serve._retention import Compactor, expire_events
 from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
@@ -112,6 +113,7 @@ def begin(
         cluster.put(_manager_lease(now))
     NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
     cluster.kubelets.events.begin()
+    restore_node_leases(cluster)
     expire_events(cluster.server, cluster.clock)
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)

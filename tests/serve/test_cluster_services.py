@@ -107,6 +107,18 @@ def test_a_pod_stays_pending_if_its_namespace_is_deleted_before_it_is_bound():
     assert not cluster.object("pod/lone", namespace="a").spec.node_name
 
 
+@pytest.mark.parametrize("deleted", ["namespace/kube-node-lease", "lease/node-1"])
+def test_nodes_stay_ready_if_their_leases_are_deleted(deleted):
+    cluster = serve()
+    cluster.run_for(1)
+    cluster.delete(deleted, namespace="kube-node-lease")
+    cluster.apply(manifest("v1", "Node"))
+    cluster.run_for(600)
+    for name in ("node-1", "a"):
+        assert not cluster.object(f"node/{name}").spec.taints
+        assert cluster.object(f"lease/{name}", namespace="kube-node-lease")
+
+
 def test_the_example_of_system_workloads():
     cluster = serve("example:kube-system")
     cluster.run_for(10)

@@ -14,7 +14,7 @@ from datetime import timedelta
 
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import Node
-from kcm_lite.api.errors import StatusError
+from kcm_lite.api.errors import Forbidden, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OwnerReference, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
@@ -131,4 +131,5 @@ class Heartbeats:
         if old is not None:
             version = old.metadata.resource_version
             lease = replace(lease, metadata=replace(meta, resource_version=version))
-        self.server.update(lease, agent=KUBELET)  # updating a missing Lease creates it
+        with suppress(NotFound, Forbidden):  # the namespace has been deleted
+            self.server.update(lease, agent=KUBELET)  # updating a missing Lease creates it
