@@ -8,13 +8,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api._paths import value_at
 from kcm_lite.api._wire import wire_form
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import resource_of
+from kcm_lite.api.validation._security import APPARMOR, SECCOMP
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
+from kcm_lite.api.validation.placement import REQUIRED
+from kcm_lite.api.validation.service import _TOPOLOGY_HINTS
+from kcm_lite.api.validation.stored import INGRESS_CLASS
 
 JSON = Mapping[str, Any]
 
@@ -74,6 +80,8 @@ def warnings_for(obj: Object, old: Object | None) -> list[str]:
     """
     if resource_of(obj).schema:
         return list(_about_finalizers(obj, old))
+    if obj.KIND in _IGNORED_OR_DEPRECATED and (obj.API_VERSION, obj.KIND) in BUILT_IN:
+        return list(_IGNORED_OR_DEPRECATED[obj.KIND](wire_form(obj), old is None))
     place, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
     if place is None or (old is not None and (not place or before == obj.metadata.generation)):
         return []
@@ -81,7 +89,12 @@ def warnings_for(obj: Object, old: Object | None) -> list[str]:
     for name in filter(None, place.split(".")):
         found = found.get(name) or {}
     names = _about_name(obj) if old is None else ()
-    return [*names, *_about_pod(found.get("spec") or {}, f"{place}.spec".lstrip("."))]
+    notes, at = (found.get("metadata") or {}).get("annotations") or {}, f"{place}.".lstrip(".")
+    return [
+        *names,
+        *_about_annotations(notes, f"{at}metadata.annotations"),
+        *_about_pod(found.get("spec") or {}, f"{at}spec"),
+    ]
 
 
 def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
@@ -107,7 +120,26 @@ def _about_name(obj: Object) -> Iterator[str]:
         )
 
 
+def _about_annotations(annotations: JSON, at: str) -> Iterator[str]:
+    for key in annotations:
+        if key.partition("/")[0] in SECCOMP:
+            yield f'{at}[{key}]: non-functional in v1.27+; use the "seccompProfile" field instead'
+        elif key.partition("/")[0] == APPARMOR:
+            yield f'{at}[{key}]: deprecated since v1.30; use the "appArmorProfile" field instead'
+        elif key == "scheduler.alpha.kubernetes.io/critical-pod":
+            yield f"{at}[{key}]: non-functional in v1.16+; use the "
+
+
+'"priorityClassName" field instead'
+
+
 def _about_pod(spec: JSON, at: str) -> Iterator[str]:
+    terms_at = f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"
+    for i, term in enumerate(value_at(spec, terms_at) or ()):
+        for j, expression in enumerate(term.get("matchExpressions") or ()):
+            if (key := expression.get("key")) in DEPRECATED_LABELS:
+                here = f"{at}.{terms_at}[{i}].matchExpressions[{j}].key"
+                yield f"{here}: {key} is {DEPRECATED_LABELS[key]}"
     for key in spec.get("nodeSelector") or ():
         if key in DEPRECATED_LABELS:
             yield f"{at}.nodeSelector[{key}]: {DEPRECATED_LABELS[key]}"
@@ -153,8 +185,10 @@ def _about_secrets(secrets: Any, at: str) -> Iterator[str]:
     )
 
 
-def _about_memory(resources: JSON, at: str) -> Iterator[str]:
-    for name in ("memory", "ephemeral-storage"):
+def _about_memory(
+    resources: JSON, at: str, names: tuple[str, ...] = ("memory", "ephemeral-storage")
+) -> Iterator[str]:
+    for name in names:
         for part in ("limits", "requests"):
             amount = (resources.get(part) or {}).get(name)
             if amount is not None and parse_quantity(amount).nanos % 10**9:
@@ -211,3 +245,45 @@ def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
     for i, one in enumerate(terms.get(name) or ()):
         if (one.get("podAffinityTerm") or {}).get("labelSelector") is None:
             yield f"{at}.{name}[{i}].podAffinityTerm.labelSelector: {NULL_SELECTOR}"
+
+
+def _about_service(service: JSON, is_new: bool) -> Iterator[str]:
+    spec = service["spec"]
+    if _TOPOLOGY_HINTS in service["metadata"].get("annotations", ()):
+        mode = "service.kubernetes.io/topology-mode"
+        yield f"annotation {_TOPOLOGY_HINTS} is deprecated, please use {mode} instead"
+    if spec.get("clusterIP") == "None":
+        for field in ("loadBalancerIP", "externalIPs"):
+            if field in spec:
+                yield f"spec.{field} is ignored for headless services"
+        if spec.get("sessionAffinity") != "None":
+            yield "spec.SessionAffinity is ignored for headless services"
+    if spec.get("type") == "ExternalName" and "externalIPs" in spec:
+        yield 'spec.externalIPs is ignored when spec.type is "ExternalName"'
+    elif "externalIPs" in spec and spec.get("clusterIP") != "None":
+        yield "spec.externalIPs is deprecated and may no longer be implemented in some clusters"
+    if spec.get("type") != "ExternalName" and "externalName" in spec:
+        yield 'spec.externalName is ignored when spec.type is not "ExternalName"'
+
+
+def _about_ingress(ingress: JSON, is_new: bool) -> Iterator[str]:
+    annotated = INGRESS_CLASS in ingress["metadata"].get("annotations", ())
+    if is_new and annotated and "ingressClassName" not in ingress["spec"]:
+        advice = "please use 'spec.ingressClassName' instead"
+        yield f"annotation {quote(INGRESS_CLASS)} is deprecated, {advice}"
+
+
+def _about_claim(claim: JSON, is_new: bool) -> Iterator[str]:
+    if (key := "volume.beta.kubernetes.io/storage-class") in claim["metadata"].get(
+        "annotations", ()
+    ):
+        advice = 'use "storageClassName" attribute instead'
+        yield f"metadata.annotations[{key}]: deprecated since v1.8; {advice}"
+    yield from _about_memory(claim["spec"]["resources"], "spec.resources", ("storage",))
+
+
+_IGNORED_OR_DEPRECATED = {
+    "Ingress": _about_ingress,
+    "PersistentVolumeClaim": _about_claim,
+    "Service": _about_service,
+}

@@ -94,6 +94,10 @@ def image_tag(image: str) -> str:
     return match["tag"] or ("" if match["digest"] else "latest")
 
 
+def _pull_policy(image: str) -> str:
+    return "Always" if image_tag(image) == "latest" else "IfNotPresent"
+
+
 def _filled(part: S, **values: Any) -> S:
     """Return the struct with these values set, or the same instance if nothing changes."""
     changes = {
@@ -116,10 +120,9 @@ def _or(value: T | None, default: T) -> T:
 
 def default_container(container: Container) -> Container:
     """Set defaults for the pull policy, termination message, port protocols, probes and env."""
-    policy = "Always" if image_tag(container.image) == "latest" else "IfNotPresent"
     return _filled(
         container,
-        image_pull_policy=container.image_pull_policy or policy,
+        image_pull_policy=container.image_pull_policy or _pull_policy(container.image),
         termination_message_path=container.termination_message_path or "/dev/termination-log",
         termination_message_policy=container.termination_message_policy or "File",
         ports=_each(container.ports, lambda port: _filled(port, protocol=port.protocol or "TCP")),
@@ -572,6 +575,8 @@ def _default_raw(value: Any, kind: str) -> Any:
             changes[name] = default
     if kind == "core.v1.Volume" and value.keys() == {"name"}:
         changes["emptyDir"] = {}
+    elif kind == "core.v1.ImageVolumeSource" and not value.get("pullPolicy"):
+        changes["pullPolicy"] = _pull_policy(value.get("reference") or "")
     elif kind in _DEVICE_REQUESTS and value.get("allocationMode") in (None, "", "ExactCount"):
         changes |= {"allocationMode": "ExactCount", "count": value.get("count") or 1}
     return {**value, **changes} if changes else value
@@ -722,10 +727,9 @@ def _default_csi_driver(driver: JSON) -> None:
 
 
 def _default_role_binding(binding: JSON) -> None:
-    _set_defaults(binding.get("roleRef") or {}, apiGroup=RBAC)
-    for subject in binding.get("subjects") or ():
-        if subject.get("kind") in ("User", "Group"):
-            _set_defaults(subject, apiGroup=RBAC)
+    people = [s for s in binding.get("subjects") or () if s.get("kind") in ("User", "Group")]
+    for reference in (binding.get("roleRef") or {}, *people):
+        reference["apiGroup"] = reference.get("apiGroup") or RBAC
 
 
 def _default_network_policy(policy: JSON) -> None:

@@ -61,6 +61,8 @@ def allocate_addresses(reg: Registry, request: Request, obj: Object, old: Object
     families = spec.ip_families or ("IPv6" if ":" in address else "IPv4",)
     if unlimited and policy != "SingleStack" and len(families) == 1:
         families += ("IPv4" if families[0] == "IPv6" else "IPv6",)
+    elif policy == "SingleStack" != before.ip_family_policy and families == before.ip_families:
+        families = families[:1]
     spec = replace(
         spec,
         cluster_ip=address,

@@ -21,6 +21,9 @@ CASES = yaml.safe_load("""
   mistakes:
   - spec.hostNetwork: true
   - spec.hostUsers: false
+  - metadata.annotations: {container.apparmor.security.beta.kubernetes.io/b: default}
+  - metadata.annotations: {seccomp.security.alpha.kubernetes.io/pod: RuntimeDefault}
+  - spec.containers.0.resources.limits: {hugepages-2Mi: 3Mi}
   - spec.os: {name: windows}
   - spec.resources: {requests: {cpu: 500m}}
   - spec.resources: {limits: {ephemeral-storage: 1Gi}}
@@ -48,6 +51,7 @@ CASES = yaml.safe_load("""
 - valid: {apiVersion: v1, kind: Service, spec: {ports: [{port: 80}], sessionAffinity: ClientIP}}
   mistakes:
   - spec.ports.0.appProtocol: a b
+  - metadata.annotations: {service.beta.kubernetes.io/load-balancer-source-ranges: a}
   - spec.ipFamilies: [ipv4]
   - spec.ipFamilies: [IPv6]
   - spec.ipFamilyPolicy: RequireDualStack
@@ -126,7 +130,7 @@ CASES = yaml.safe_load("""
 - valid:
     apiVersion: rbac.authorization.k8s.io/v1
     kind: RoleBinding
-    roleRef: {kind: Role, name: a}
+    roleRef: {apiGroup: "", kind: Role, name: a}
     subjects: [{kind: ServiceAccount, name: a}]
   mistakes: [roleRef.apiGroup: rbac.authorization.k8s.io/v1, subjects.0.name: "system:a"]
 - valid:
@@ -286,3 +290,39 @@ def test_only_the_series_of_an_event_can_change(api, namespace):
     series = {"count": 2, "lastObservedTime": "2026-01-01T00:00:01.000000Z"}
     assert api.request("PATCH", path, {"series": series}, MERGE).status == 200
     assert api.request("PATCH", path, {"note": "a"}, MERGE).status == 422
+
+
+def test_the_node_affinity_of_a_gated_pod_can_only_be_narrowed(api, namespace):
+    spec = {"containers": [CONTAINER], "schedulingGates": [{"name": "a"}]}
+    path = api.create(manifest("v1", "Pod", spec=spec), namespace)
+    for keys, code in [("a", 200), ("ab", 200), ("b", 422)]:
+        term = {"matchExpressions": [{"key": key, "operator": "Exists"} for key in keys]}
+        nodes = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}
+        patch = {"spec": {"affinity": {"nodeAffinity": nodes}}}
+        assert api.request("PATCH", path, patch, MERGE).status == code
+
+
+def test_a_headless_service_can_drop_an_ip_family(api, namespace):
+    path = api.create(manifest("v1", "Service", spec={"clusterIP": "None"}), namespace)
+    response = api.request("PATCH", path, {"spec": {"ipFamilyPolicy": "SingleStack"}}, MERGE)
+    assert response.json()["spec"]["ipFamilies"] == ["IPv4"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "mistake"),
+    [
+        (
+            "Pod",
+            {"metadata.annotations": {"seccomp.security.alpha.kubernetes.io/pod": "unconfined"}},
+        ),
+        ("Service", {"spec.clusterIP": "None"}),
+        ("Service", {"spec.externalName": "a"}),
+        ("Ingress", {"metadata.annotations": {"kubernetes.io/ingress.class": "a"}}),
+        ("PersistentVolumeClaim", {"spec.resources.requests.storage": "100m"}),
+    ],
+)
+def test_ignored_and_deprecated_fields_get_a_warning(both, namespace, kind, mistake):
+    valid = next(case["valid"] for case in CASES if case["valid"]["kind"] == kind)
+    body = changed({"metadata": {"name": "a"}} | valid, mistake)
+    path = f"{collection_of(body, namespace)}?dryRun=All"
+    assert both.compare("POST", path, body, view=lambda r: r.headers["Warning"]).headers["Warning"]

@@ -9,10 +9,16 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api.core import PodSpec
+from kcm_lite.api.golang import quote
 from kcm_lite.api.validation.field import Causes, duplicate, invalid, one_of, required
 from kcm_lite.api.validation.paths import descending
 
 _Raw = Mapping[str, Any]
+
+APPARMOR = "container.apparmor.security.beta.kubernetes.io"
+SECCOMP = ("seccomp.security.alpha.kubernetes.io", "container.seccomp.security.alpha.kubernetes.io")
+"""The prefixes of the deprecated profile annotations."""
 
 _PROFILE_TYPES = ("Localhost", "RuntimeDefault", "Unconfined")
 _POD_ENUMS = {
@@ -82,4 +88,26 @@ def _validate_sysctls(sysctls: Sequence[_Raw | None], path: str) -> Causes:
         elif name in seen:
             causes.append(duplicate(at, name))
         seen.add(name)
+    return causes
+
+
+def validate_profile_annotations(
+    annotations: Mapping[str, str], spec: PodSpec, path: str
+) -> Causes:
+    """Check the annotations that preceded ``appArmorProfile`` and ``seccompProfile``."""
+    causes: Causes = []
+    for key, value in sorted(annotations.items()):
+        prefix, _, name = key.partition("/")
+        if prefix == APPARMOR:
+            if all(
+                name != container.name for container in (*spec.containers, *spec.init_containers)
+            ):
+                causes.append(invalid(f"{path}[{key}]", name, "container not found"))
+            if not re.fullmatch("|runtime/default|unconfined|localhost/.*", value):
+                detail = f"invalid AppArmor profile name: {quote(value)}"
+                causes.append(invalid(f"{path}[{key}]", value, detail))
+        elif prefix in SECCOMP and not re.fullmatch(
+            "(runtime|docker)/default|unconfined|localhost/.*", value
+        ):
+            causes.append(invalid(f"{path}.{key}", value, "must be a valid seccomp profile"))
     return causes

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._paths import value_at
 from kcm_lite.api.core import (
     _WORKLOADS,
     Container,
@@ -26,7 +27,7 @@ from kcm_lite.api.golang import parse_int
 from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.validation._addresses import validate_dns_config, validate_host_alias
-from kcm_lite.api.validation._security import validate_pod_security
+from kcm_lite.api.validation._security import validate_pod_security, validate_profile_annotations
 from kcm_lite.api.validation._values.pods import validate_pod_values
 from kcm_lite.api.validation.container import (
     validate_containers,
@@ -59,7 +60,7 @@ from kcm_lite.api.validation.meta import (
     validate_meta,
     validate_meta_update,
 )
-from kcm_lite.api.validation.placement import validate_affinity, validate_spread
+from kcm_lite.api.validation.placement import REQUIRED, validate_affinity, validate_spread
 from kcm_lite.api.validation.podspecdiff import diff_pod_specs
 from kcm_lite.api.validation.volumes import validate_volumes
 
@@ -237,6 +238,7 @@ def validate_pod_template(template: PodTemplateSpec, path: str) -> Causes:
     annotations = template.metadata.annotations
     causes += validate_annotations(annotations, f"{path}.annotations")
     causes += validate_pod_annotations(annotations, template.spec, f"{path}.annotations")
+    causes += validate_profile_annotations(annotations, template.spec, f"{path}.annotations")
     causes += validate_pod_spec(template.spec, f"{path}.spec", False)
     causes += validate_pod_values(template.spec, f"{path}.spec")
     if template.spec.extra.get("ephemeralContainers"):
@@ -261,6 +263,9 @@ def validate_pod(pod: Pod) -> Causes:
     owners = pod.metadata.owner_references
     if not owners or owners[0].kind not in _WORKLOADS:
         causes += validate_pod_values(pod.spec, "spec")
+        causes += validate_profile_annotations(
+            pod.metadata.annotations, pod.spec, "metadata.annotations"
+        )
     if pod.spec.extra.get("ephemeralContainers"):
         causes.append(forbidden("spec.ephemeralContainers", "cannot be set on create"))
     if pod.spec.node_name and pod.spec.scheduling_gates:
@@ -365,8 +370,12 @@ def _munge(new: PodSpec, old: PodSpec) -> PodSpec:
     selector = new.node_selector
     if old.scheduling_gates and old.node_selector.items() <= selector.items():
         selector = old.node_selector  # a gated pod may be narrowed to fewer nodes
+    affinity = new.affinity
+    if old.scheduling_gates and _narrows(affinity or {}, old.affinity or {}):
+        affinity = old.affinity
     return replace(
         new,
+        affinity=affinity,
         containers=_with_images_of(new.containers, old.containers),
         init_containers=_with_images_of(new.init_containers, old.init_containers),
         active_deadline_seconds=old.active_deadline_seconds,
@@ -374,6 +383,23 @@ def _munge(new: PodSpec, old: PodSpec) -> PodSpec:
         tolerations=old.tolerations,
         termination_grace_period_seconds=grace,
         node_selector=selector,
+    )
+
+
+def _narrows(new: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
+    """Whether only the node affinity changes, and its required terms only gain requirements."""
+    if any(new.get(kind) != old.get(kind) for kind in ("podAffinity", "podAntiAffinity")):
+        return False
+    now, was = (
+        value_at(one, f"nodeAffinity.{REQUIRED}.nodeSelectorTerms") or () for one in (new, old)
+    )
+    return not was or (
+        len(now) == len(was)
+        and all(
+            list(after.get(field) or ())[: len(kept)] == list(kept)
+            for after, before in zip(now, was, strict=True)
+            for field, kept in before.items()
+        )
     )
 
 

@@ -49,12 +49,28 @@ AFFINITIES = ("ClientIP", "None")
 DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 POLICIES = ("Cluster", "Local")
 SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
+_TOPOLOGY_HINTS = "service.kubernetes.io/topology-aware-hints"
 NODE_PORTS = range(30_000, 32_768)
 
 
 def check_service(service: Service) -> Causes:
     """Check a Service."""
-    return validate_service_spec(encode(service).get("spec") or {}, "spec")
+    causes = validate_service_spec(encode(service).get("spec") or {}, "spec")
+    notes = service.metadata.annotations
+    ranges, mode = (
+        "service.beta.kubernetes.io/load-balancer-source-ranges",
+        "service.kubernetes.io/topology-mode",
+    )
+    if ranges in notes and not service.spec.extra.get("loadBalancerSourceRanges"):
+        at = f"metadata.annotations[{ranges}]"
+        if service.spec.type != "LoadBalancer":
+            causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
+        for cidr in notes[ranges].split(",") if notes[ranges].strip() else ():
+            causes += validate_network(cidr.strip(), at)
+    if mode in notes and notes.get(_TOPOLOGY_HINTS, notes[mode]) != notes[mode]:
+        detail = f"must match annotations[{_TOPOLOGY_HINTS}] when both are specified"
+        causes.append(invalid(f"metadata.annotations[{mode}]", notes[mode], detail))
+    return causes
 
 
 def check_slice(found: EndpointSlice) -> Causes:

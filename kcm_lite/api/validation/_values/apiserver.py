@@ -26,7 +26,7 @@ from kcm_lite.api.validation._values.rules import (
     when,
     wildcard_alone,
 )
-from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.api.validation.content import is_dns1123_label, is_path_segment
 from kcm_lite.api.validation.field import invalid, required
 from kcm_lite.api.validation.meta import all_invalid, nonnegative
 
@@ -135,7 +135,10 @@ def _api_service(raw: Raw, path: str) -> Errors:
 
 
 _ROLE_BINDING: Rule = {
-    "roleRef": {"apiGroup": when(bool, enum("rbac.authorization.k8s.io"))},
+    "roleRef": {
+        "apiGroup": when(bool, enum("rbac.authorization.k8s.io")),
+        "name": text(is_path_segment),
+    },
     "subjects": [
         when(lambda subject: subject.get("kind") == "ServiceAccount", {"name": SUBDOMAIN})
     ],

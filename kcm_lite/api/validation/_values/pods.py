@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from kcm_lite.api._fields import normalize
 from kcm_lite.api._paths import value_at
@@ -183,6 +184,20 @@ def _references(spec: Raw, path: str) -> Errors:
                     yield invalid(where, name, "referenced volume must be of type emptyDir")
 
 
+def _whole_pages(amounts: Raw, path: str) -> Errors:
+    for name, amount in amounts.items():
+        with suppress(ValueError):  # the name does not end with a page size
+            size = (
+                parse_quantity(name.removeprefix("hugepages-")).nanos if is_huge_page(name) else 0
+            )
+            if size and parse_quantity(amount).nanos % size:
+                yield invalid(
+                    f"{path}[{name}]",
+                    amount,
+                    f"{amount} is not positive integer multiple of {name}",
+                )
+
+
 _WINDOWS_OPTIONS: Rule = {
     "windowsOptions": {
         "gmsaCredentialSpecName": SUBDOMAIN,
@@ -196,7 +211,11 @@ _CONTAINER: Rule = (
     ),
     {
         "env": [{"valueFrom": {"resourceFieldRef": _divisor}}],
-        "resources": {"claims": (unique(), [{"request": LABEL}])},
+        "resources": {
+            "claims": (unique(), [{"request": LABEL}]),
+            "limits": _whole_pages,
+            "requests": _whole_pages,
+        },
         "restartPolicyRules": [
             {
                 "action!": enum("Restart", "RestartAllContainers"),
