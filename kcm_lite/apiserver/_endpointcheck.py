@@ -11,7 +11,7 @@ from kcm_lite.api.serial import encode
 from kcm_lite.api.services import Endpoints, EndpointSlice
 from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation._endpoints import is_managed
-from kcm_lite.api.validation._values.kinds import validate_values
+from kcm_lite.api.validation._kindrules import validate_values
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 
 

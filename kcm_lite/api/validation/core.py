@@ -24,9 +24,9 @@ from kcm_lite.api.core import (
 from kcm_lite.api.meta import replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.selectors import selector_from_set
-from kcm_lite.api.serial import to_wire
-from kcm_lite.api.validation._values.rules import check
-from kcm_lite.api.validation._values.storage import DATA_SOURCES
+from kcm_lite.api.validation._values.storage import ACCESS_MODES as ACCESS_MODES
+from kcm_lite.api.validation._values.storage import VOLUME_MODES as VOLUME_MODES
+from kcm_lite.api.validation._values.storage import check_claim_spec as check_claim_spec
 from kcm_lite.api.validation.apps import validate_template_of
 from kcm_lite.api.validation.content import (
     is_config_map_key,
@@ -41,7 +41,6 @@ from kcm_lite.api.validation.field import (
     each,
     forbidden,
     invalid,
-    not_supported,
     one_of,
     required,
     too_long,
@@ -53,7 +52,6 @@ from kcm_lite.api.validation.meta import (
     nonnegative,
     validate_finalizer_is_known,
     validate_generic_meta,
-    validate_label_selector,
     validate_meta,
     validate_meta_update,
 )
@@ -447,47 +445,12 @@ def _check_item(item: LimitRangeItem, path: str) -> Causes:
 # --- PersistentVolumeClaims ----------------------------------------------------------------------
 
 
-ACCESS_MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
-VOLUME_MODES = ("Block", "Filesystem")
 BOUND = "Bound"
 
 
 def check_claim(claim: PersistentVolumeClaim) -> Causes:
     """Check a PVC's spec."""
     return check_claim_spec(claim.spec, "spec")
-
-
-def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
-    """Check the spec of a PVC or of a StatefulSet's volume claim template."""
-    causes: Causes = []
-    if not spec.access_modes:
-        causes.append(required(f"{path}.accessModes", "at least 1 access mode is required"))
-    causes += validate_label_selector(spec.selector, f"{path}.selector")
-    causes += [
-        not_supported(f"{path}.accessModes", mode, ACCESS_MODES)
-        for mode in spec.access_modes
-        if mode not in ACCESS_MODES
-    ]
-    known = {mode for mode in spec.access_modes if mode in ACCESS_MODES}
-    if "ReadWriteOncePod" in known and len(known) > 1:
-        detail = "may not use ReadWriteOncePod with other access modes"
-        causes.append(forbidden(f"{path}.accessModes", detail))
-    asked = spec.resources.requests.get("storage")
-    if asked is None:
-        causes.append(required(f"{path}.resources[storage]"))
-    elif parse_quantity(asked).nanos <= 0:
-        causes.append(invalid(f"{path}.resources[storage]", asked, "must be greater than zero"))
-    for name, field in (
-        (spec.storage_class_name, "storageClassName"),
-        (spec.volume_attributes_class_name, "volumeAttributesClassName"),
-    ):
-        if name:
-            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
-    if spec.volume_mode is not None and spec.volume_mode not in VOLUME_MODES:
-        causes.append(not_supported(f"{path}.volumeMode", spec.volume_mode, VOLUME_MODES))
-    if spec.data_source is not None or spec.data_source_ref is not None:
-        causes += check(DATA_SOURCES, to_wire(spec), path)
-    return causes
 
 
 def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim) -> Causes:

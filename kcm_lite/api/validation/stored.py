@@ -26,9 +26,9 @@ from kcm_lite.api.validation._extensions import (
     validate_storage_class,
     validate_webhooks,
 )
+from kcm_lite.api.validation._kindrules import validate_values
 from kcm_lite.api.validation._storage import NO_SOURCE as NO_SOURCE
 from kcm_lite.api.validation._storage import validate_volume_spec
-from kcm_lite.api.validation._values.kinds import validate_values
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from kcm_lite.api.core import PersistentVolumeClaimSpec
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.serial import convert
+from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.api.validation._values.rules import (
     ANY,
     DRIVER,
@@ -19,6 +16,7 @@ from kcm_lite.api.validation._values.rules import (
     Raw,
     Rule,
     between,
+    check,
     enum,
     must,
     needs,
@@ -29,16 +27,21 @@ from kcm_lite.api.validation._values.rules import (
     unique,
     when,
 )
-from kcm_lite.api.validation.content import is_qualified_name
-from kcm_lite.api.validation.field import invalid
+from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import (
     NEGATIVE,
+    all_invalid,
     nonnegative,
     validate_annotations,
+    validate_label_selector,
     validate_labels,
 )
 from kcm_lite.api.validation.paths import no_steps_back
 from kcm_lite.api.validation.volumes import HOST_PATH_TYPES
+
+ACCESS_MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
+VOLUME_MODES = ("Block", "Filesystem")
 
 _PARTITION: Rule = {"partition": between(0, 255, "must be between 1 and 255, inclusive")}
 _ISCSI_NAME = must(
@@ -87,12 +90,43 @@ def _same_source(spec: Raw, path: str) -> Errors:
 
 
 _DATA_SOURCE: Rule = ({"name!": ANY, "kind!": ANY, "apiGroup": SUBDOMAIN}, _core_source)
-DATA_SOURCES: Rule = ({"dataSource": _DATA_SOURCE, "dataSourceRef": _DATA_SOURCE}, _same_source)
+_DATA_SOURCES: Rule = ({"dataSource": _DATA_SOURCE, "dataSourceRef": _DATA_SOURCE}, _same_source)
 
 
-def _claim_spec(template: Raw, path: str) -> Iterable[Cause]:
-    from kcm_lite.api.validation.core import check_claim_spec  # which imports the pod rules
+def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
+    """Check the spec of a PVC or of a StatefulSet's volume claim template."""
+    causes: Causes = []
+    if not spec.access_modes:
+        causes.append(required(f"{path}.accessModes", "at least 1 access mode is required"))
+    causes += validate_label_selector(spec.selector, f"{path}.selector")
+    causes += [
+        not_supported(f"{path}.accessModes", mode, ACCESS_MODES)
+        for mode in spec.access_modes
+        if mode not in ACCESS_MODES
+    ]
+    known = {mode for mode in spec.access_modes if mode in ACCESS_MODES}
+    if "ReadWriteOncePod" in known and len(known) > 1:
+        detail = "may not use ReadWriteOncePod with other access modes"
+        causes.append(forbidden(f"{path}.accessModes", detail))
+    asked = spec.resources.requests.get("storage")
+    if asked is None:
+        causes.append(required(f"{path}.resources[storage]"))
+    elif parse_quantity(asked).nanos <= 0:
+        causes.append(invalid(f"{path}.resources[storage]", asked, "must be greater than zero"))
+    for name, field in (
+        (spec.storage_class_name, "storageClassName"),
+        (spec.volume_attributes_class_name, "volumeAttributesClassName"),
+    ):
+        if name:
+            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
+    if spec.volume_mode is not None and spec.volume_mode not in VOLUME_MODES:
+        causes.append(not_supported(f"{path}.volumeMode", spec.volume_mode, VOLUME_MODES))
+    if spec.data_source is not None or spec.data_source_ref is not None:
+        causes += check(_DATA_SOURCES, to_wire(spec), path)
+    return causes
 
+
+def _claim_spec(template: Raw, path: str) -> Causes:
     return check_claim_spec(
         convert(template.get("spec"), PersistentVolumeClaimSpec), f"{path}.spec"
     )
