@@ -72,10 +72,17 @@ STORED: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     ),
     (
         "/apis/networking.k8s.io/v1/ipaddresses",
-        {"spec": {"parentRef": {"resource": "services", "namespace": "default", "name": "web"}}},
+        {
+            "metadata": {"name": "10.0.0.1"},
+            "spec": {"parentRef": {"resource": "services", "namespace": "default", "name": "web"}},
+        },
         {"ParentRef": "services/default/web"},
     ),
-    ("/apis/networking.k8s.io/v1/servicecidrs", {"spec": {"cidrs": ["a", "b"]}}, {"CIDRs": "a,b"}),
+    (
+        "/apis/networking.k8s.io/v1/servicecidrs",
+        {"spec": {"cidrs": ["10.0.0.0/24", "fd00::/64"]}},
+        {"CIDRs": "10.0.0.0/24,fd00::/64"},
+    ),
     (
         "/apis/storage.k8s.io/v1/csidrivers",
         {"spec": {"podInfoOnMount": True}},
@@ -89,7 +96,13 @@ STORED: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     ),
     (
         "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings",
-        {"spec": {"policyName": "p", "paramRef": {"name": "n"}, "validationActions": ["Deny"]}},
+        {
+            "spec": {
+                "policyName": "p",
+                "paramRef": {"name": "n", "parameterNotFoundAction": "Deny"},
+                "validationActions": ["Deny"],
+            }
+        },
         {"PolicyName": "p", "ParamRef": "*/n"},
     ),
     (
