@@ -69,8 +69,8 @@ def test_rules_that_a_user_writes_are_replaced(cluster):
     assert resources(cluster, "all") == ["pods"]
 
 
-def test_an_invalid_selector_does_not_affect_other_roles(cluster):
+def test_an_invalid_selector_is_rejected(cluster):
     selector = {"matchExpressions": [{"key": "x", "operator": "Near"}]}
     bad = role("bad") | {"aggregationRule": {"clusterRoleSelectors": [selector]}}
-    cluster.apply([bad, role("all", selects="x"), role("a", "pods", labels="x")])
-    assert (resources(cluster, "bad"), resources(cluster, "all")) == ([], ["pods"])
+    with pytest.raises(ValueError, match="not a valid selector operator"):
+        cluster.apply([bad])
