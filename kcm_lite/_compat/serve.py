@@ -18,10 +18,11 @@ from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR
 from kcm_lite.apiserver._fieldmanager import FieldManager, Manager
-from kcm_lite.apiserver._paging import check_resource_version
+from kcm_lite.apiserver._paging import ContinueExpired, check_resource_version, rewind
 from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.apiserver.store import Table
 from kcm_lite.serve._live import Live
 from kcm_lite.serve._rest import (
     Call,
@@ -73,6 +74,13 @@ def check_write(kind: str, query: Mapping[str, str], *, applies: bool = False) -
 def check_version(server: APIServer, text: str) -> int:
     """Parse and validate a ``resourceVersion`` parameter."""
     return check_resource_version(server.store, text)
+
+
+def objects_at(table: Table, version: int) -> dict[str, Object]:
+    """Return the objects of a kind as of a ``resourceVersion`` that is still in the history."""
+    if version < table.forgotten:
+        raise ContinueExpired("")
+    return rewind(table, version)
 
 
 def dry_run(server: APIServer, request: Request) -> Any:

@@ -377,7 +377,7 @@ def children(value: Any, part: FieldType) -> dict[str, tuple[Any, FieldType]] | 
     return {f"k:{_dumped(item_key(one, part.keys, inner.type))}": (one, inner) for one in value}
 
 
-def item_key(item: Any, keys: tuple[str, ...], whole: Type) -> dict[str, Any]:
+def item_key(item: Any, keys: tuple[str, ...], whole: Type = "") -> dict[str, Any]:
     """Return the key fields that identify a list item."""
     fields = {} if isinstance(whole, str) else properties(whole)
     defaults = {key: fields[key].get("default") for key in keys if key in fields} or KEY_DEFAULTS

@@ -258,7 +258,7 @@ def _new_volume(
         "volumeAttributesClassName": claim.spec.volume_attributes_class_name,
         "persistentVolumeReclaimPolicy": storage_class.extra.get("reclaimPolicy"),
         "mountOptions": storage_class.extra.get("mountOptions"),
-        "csi": {"driver": provisioner.replace("/", "."), "volumeHandle": name},
+        "csi": {"driver": provisioner.replace("/", ".").replace("_", "-"), "volumeHandle": name},
         "nodeAffinity": affinity if topology else None,
     }
     raw = {
