@@ -13,6 +13,7 @@ from kcm_lite.api._custom.formats import known_format
 from kcm_lite.api._custom.rules import VersionRules
 from kcm_lite.api._custom.tree import subschemas
 from kcm_lite.api._custom.versions import version_priority
+from kcm_lite.api._equality import retyped
 from kcm_lite.api._notices import warn
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
@@ -104,7 +105,7 @@ def _check_state(obj: OpenObject) -> list[Cause]:
 
 def _validate_update(new: OpenObject, old: OpenObject) -> list[Cause]:
     spec, was = new.extra["spec"], old.extra["spec"]
-    if spec == was:  # validating a large schema takes long
+    if spec == was and not retyped(spec, was):  # validating a large schema takes long
         return _check_state(new)
     causes = validate_crd_spec(spec, "spec", internal_paths=True)
     # Upstream lets the scope and kind change until the CRD is established, and here a kind is
@@ -190,6 +191,7 @@ def resource_of_definition(spec: JSON) -> Resource:
         _in_version(base, storage, unconditional_update=True),
         _served=tuple(_api_resource(base, names, version) for version in served),
         _versions=versions,
+        _list_kind=names.get("listKind") or "",
         _conversion_webhook=(spec.get("conversion") or {}).get("strategy") == "Webhook",
     )
     return resource

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
 from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._equality import retyped
 from kcm_lite.api._fields import fields_of, is_atomic, type_of
 from kcm_lite.api._paths import value_at
 from kcm_lite.api._wire import read_object
@@ -401,7 +402,7 @@ def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterato
     """Yield the paths of the fields in ``new`` that are missing or different in ``old``."""
     inner = children(new, part)
     if inner is None:
-        if old is ABSENT or old != new:
+        if old is ABSENT or old != new or (not isinstance(part.type, str) and retyped(new, old)):
             yield at
         return
     before = children(old, part) if old is not ABSENT else {}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._equality import retyped
 from kcm_lite.api._wire import wire_form
 from kcm_lite.api.meta import Object
 from kcm_lite.api.serial import encode
@@ -19,5 +20,9 @@ def edit_wire_form(old: Object, edit: Callable[[Any], Any]) -> Any:
     new = edit(shown)
     if not isinstance(new, Mapping):
         return new
-    changed = {key: value for key, value in new.items() if (key, value) not in shown.items()}
+    changed = {
+        key: value
+        for key, value in new.items()
+        if (key, value) not in shown.items() or retyped(value, shown[key])
+    }
     return {key: value for key, value in stored.items() if key in new or key not in shown} | changed

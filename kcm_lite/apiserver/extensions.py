@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._custom.versions import as_stored
+from kcm_lite.api._equality import retyped
 from kcm_lite.api._kinds import plain
 from kcm_lite.api.customresources import resource_of_definition
 from kcm_lite.api.errors import Forbidden
@@ -99,7 +100,7 @@ class Extensions:
         old, before = self.by_name.get(name, (None, None))
         if spec != before and self._conflict(definition) is not None:
             spec = before and {**spec, "names": before["names"]}
-        if spec == before:
+        if spec == before and not retyped(spec, before):
             return
         made = resource_of_definition(spec)
         if old is not None:  # existing objects keep their Python class

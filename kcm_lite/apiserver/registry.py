@@ -17,6 +17,7 @@ from typing import Any
 
 from kcm_lite.api._csr import is_request, update_request
 from kcm_lite.api._custom.versions import as_stored
+from kcm_lite.api._equality import retyped
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -381,7 +382,8 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
         commit(reg.store, table, key, old, None)
         record(reg, request, was.name, old, None)
         return new
-    new = old if new == old else commit(reg.store, table, key, old, new)
+    unchanged = new == old and not retyped(new, old)  # in Python, True == 1
+    new = old if unchanged else commit(reg.store, table, key, old, new)
     record(reg, request, was.name, old, new)
     return new
 

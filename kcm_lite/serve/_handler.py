@@ -239,12 +239,13 @@ class ApiHandler:
             meta["remainingItemCount"] = page.remaining_item_count
         if form.shape == "Table":
             return self._table(page.items, call, meta)
-        kind, version = f"{call.place.resource.kind}List", call.place.api_version
+        resource, version = call.place.resource, call.place.api_version
+        kind = resource._list_kind or f"{resource.kind}List"
         items = [_in_requested_version(obj, call) for obj in page.items]
         if form.shape == "PartialObjectMetadataList":
             kind, version = form.shape, "meta.k8s.io/v1"
             items = [partial_metadata(item) for item in items]
-        elif call.place.resource.schema:  # upstream encodes custom resources as plain maps
+        elif resource.schema:  # upstream encodes custom resources as plain maps
             meta = {"continue": "", **meta}
         else:
             items = [_without_type_meta(item) for item in items]

@@ -63,6 +63,23 @@ def children(value: Any, schema: Schema, path: str) -> Iterator[tuple[Any, Any, 
             yield i, child, items, f"{path}[{i}]"
 
 
+def undeclared(value: Any, schema: Schema, path: str = "") -> Iterator[str]:
+    """Yield the paths of the unknown fields that server-side apply rejects, outside metadata.
+
+    It accepts more fields than pruning keeps: any field of an object that declares none, and any
+    field at any depth below an object that preserves unknown fields.
+    """
+    if schema.get(PRESERVE):
+        return
+    head = HEAD if not path or schema.get(EMBEDDED) else ()
+    known = properties(schema)
+    if isinstance(value, Mapping) and (head or known) and not schema.get("additionalProperties"):
+        yield from (join(path, key) for key in value if key not in known and key not in head)
+    for key, child, inner, where in children(value, schema, path):
+        if key not in head:
+            yield from undeclared(child, inner, join(path, key) if isinstance(key, str) else where)
+
+
 def subschemas(schema: Schema, path: str = "") -> Iterator[tuple[Schema, str]]:
     """Yield a schema and every schema in it, with its path."""
     yield schema, path
