@@ -36,6 +36,14 @@ TARGET, CURRENT = "targetCPUUtilizationPercentage", "currentCPUUtilizationPercen
 def to_storage_version(resource: Resource, api_version: str, raw: Any) -> Any:
     """Convert a serialized object from ``api_version`` to the storage version."""
     storage = resource.api_version
+    if isinstance(raw, list):  # a JSON patch can test the version
+        return [
+            {**step, "value": storage}
+            if isinstance(step, Mapping)
+            and (step.get("path"), step.get("value")) == ("/apiVersion", api_version)
+            else step
+            for step in raw
+        ]
     if (
         api_version == storage
         or not isinstance(raw, Mapping)

@@ -7,9 +7,10 @@ their own. Each is parsed into steps, which `follow` takes.
 from __future__ import annotations
 
 import json
+import operator
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cache, lru_cache
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache, lru_cache, partial
 from typing import Any
 
 import msgspec
@@ -75,12 +76,23 @@ def has_field(empty: msgspec.Struct, path: str) -> bool:
     return True
 
 
-# ---- JSONPath (k8s.io/client-go util/jsonpath): only fields, indexes and equality filters
+# ---- JSONPath (k8s.io/client-go util/jsonpath), without unions and wildcard fields
 
 _STEP = re.compile(
-    r"\.(?P<field>(?:\\.|[^.\[\]])+)|\[\?\(@\.(?P<key>[\w.]+)\s*==\s*(?P<value>[^)]*)\)\]"
-    r"|\[(?P<index>-?\d{1,18}|\*)\]|\[['\"](?P<quoted>[^'\"]*)['\"]\]"
+    r"\.(?P<field>(?:\\.|[^.\[\]])+)|(?P<descend>\.(?=\.\w))"
+    r"|\[\?\(@\.(?P<key>[\w.]+)\s*(?:(?P<operator>[=!]=|[<>]=?)(?P<value>[^)]*))?\)\]"
+    r"|\[(?P<index>-?\d{1,18})\]|\[(?P<slice>\*|(?:-?\d{1,18})?(?::(?:-?\d{1,18})?){1,2})\]"
+    r"|\[['\"](?P<quoted>[^'\"]*)['\"]\]"
 )
+_OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
+    "==": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+_Selector = Callable[[Any], Iterable[Any]]
 
 
 def jsonpath(value: Any, path: str) -> list[Any]:
@@ -93,15 +105,12 @@ def jsonpath(value: Any, path: str) -> list[Any]:
         return []
     found = [value]
     for step in steps:
-        if callable(step):  # in JSONPath, a filter selects every match
-            found = [item for v in found if isinstance(v, list | tuple) for item in v if step(item)]
-        else:
-            found = [follow(v, (step,)) for v in found]
+        found = [match for v in found for match in step(v)]
     return [v for v in found if v is not None]
 
 
 @lru_cache(maxsize=1024)
-def _parse(path: str) -> Sequence[Step] | None:
+def _parse(path: str) -> Sequence[_Selector] | None:
     steps, position = [], 0
     while match := _STEP.match(path, position):
         steps.append(_step(match))
@@ -109,15 +118,47 @@ def _parse(path: str) -> Sequence[Step] | None:
     return steps if position == len(path) else None
 
 
-def _step(match: re.Match[str]) -> Step:
+def _step(match: re.Match[str]) -> _Selector:
+    if match["descend"]:
+        return _descendants
     if match["key"]:
-        key, expected = match["key"].split("."), _literal(match["value"])
-        return lambda item: bool(follow(item, key) == expected)
-    if match["index"] == "*":
-        return lambda item: True
-    if match["index"]:
-        return int(match["index"])
-    return re.sub(r"\\(.)", r"\1", match["field"] or match["quoted"])
+        expected = _literal(match["value"] or "")
+        return partial(_filter, match["key"].split("."), match["operator"], expected)
+    if match["slice"]:
+        bounds = [int(n) if n else None for n in match["slice"].strip("*").split(":")]
+        return lambda value: _slice(value, *bounds)
+    name = re.sub(r"\\(.)", r"\1", match["field"] or match["quoted"] or "")
+    step = int(match["index"]) if match["index"] else name
+    return lambda value: [follow(value, (step,))]
+
+
+def _items(value: Any) -> Sequence[Any]:
+    return value if isinstance(value, list | tuple) else ()
+
+
+def _descendants(value: Any) -> Iterator[Any]:
+    yield value
+    for child in value.values() if isinstance(value, Mapping) else _items(value):
+        yield from _descendants(child)
+
+
+def _filter(key: Sequence[str], comparison: str | None, expected: Any, value: Any) -> Iterator[Any]:
+    """Yield the items whose field passes a comparison or, if there is none, exists."""
+    for item in _items(value):
+        if (found := follow(item, key)) is None:
+            continue
+        comparable = type(found) is type(expected) and isinstance(found, str | int | float)
+        if comparison is None or (comparable and _OPERATORS[comparison](found, expected)):
+            yield item
+
+
+def _slice(
+    value: Any, start: int | None, end: int | None = None, step: int | None = None
+) -> Sequence[Any]:
+    """Unlike in Python, a slice that is out of range selects nothing."""
+    items = _items(value)
+    in_range = all(abs(bound or 0) <= len(items) for bound in (start, end))
+    return items[start:end:step] if in_range and (step is None or step > 0) else ()
 
 
 def _literal(text: str) -> Any:

@@ -46,7 +46,8 @@ def default_definition(obj: OpenObject) -> OpenObject:
     names["singular"] = names.get("singular") or kind.lower()
     names["listKind"] = names.get("listKind") or (f"{kind}List" if kind else "")
     spec["names"] = names
-    spec["conversion"] = spec.get("conversion") or {"strategy": "None"}
+    if spec.get("conversion") is None:
+        spec["conversion"] = {"strategy": "None"}
     webhook = spec["conversion"].get("webhook") or {}
     config = webhook.get("clientConfig") or {}
     if "service" in config:

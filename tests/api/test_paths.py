@@ -26,6 +26,6 @@ def test_a_scenario_selects_the_first_item_and_jsonpath_selects_all():
     assert jsonpath(items, '[?(@.k=="a")].v') == [0, 2]
 
 
-@pytest.mark.parametrize("path", [".a[1]", ".a[-2]", ".a[0][0]", ".a[0:1]", "..a", ".a["])
+@pytest.mark.parametrize("path", [".a[1]", ".a[-2]", ".a[0][0]", ".a[0:2]", ".a[0,1]", ".*", ".a["])
 def test_a_missing_or_unsupported_jsonpath_matches_nothing(path):
     assert jsonpath({"a": ["text"]}, path) == []

@@ -184,6 +184,9 @@ TYPED = fields(
     i=INTEGER, s=SHORT, u=STRING, l=array(SHORT) | FEW, long=LONG, o=AB, p=NAMED, t=TIME, d=DURATION
 )
 WELL_TYPED = [
+    *("quantity(self.s) == quantity('1')", "string(ip(self.s)) == 'a'", "self.l.min() == 'a'"),
+    *("{'a': self.s, 'b': 'c'}.size() == 2", "[self.d].sum() > self.d", "[self.t].isSorted()"),
+    *("cidr('::/0').ip() == ip(self.s)", "quantity('1').add(1).isInteger()", "{}.size() == 0"),
     *("self.i > 1.5", "self.o != null", "self.o == oldSelf.o", "self.l.indexOf('a') == 1"),
     *("self.t + self.d > self.t", "self.?l[0].orValue('') == 'a'", "string(self.i) == self.s"),
     *("self.s.split(',').all(x, x.matches('a'))", "self.l.join(',').contains('a')"),
@@ -191,6 +194,10 @@ WELL_TYPED = [
     *("self.?o.a.optMap(x, x + 1).hasValue()", "self.?p.value().name.contains(self.u)"),
 ]
 REJECTED = [
+    *("quantity(self.s) > quantity('1')", "quantity(self.s) == 1", "ip(self.s) != '::1'"),
+    *("size(url(self.s)) > 0", "quantity('1') + quantity('1') == quantity('2')"),
+    *("self.l.sum() == 'a'", "[self.o].isSorted()", "self.l.indexOf(1) == 0"),
+    *("{'a': 1, 'b': 'c'}.size() == 2", "{'a': 1, 2: 1}.size() == 2"),
     *("self.l.contains('a')", "self.s.startsWith(1)", "size(self.i) > 0", "!self.s", "self.l.a"),
     *(
         "self.i in self.l",
@@ -313,7 +320,7 @@ def test_rules_are_announced_as_skipped_without_the_library(monkeypatch):
 
 
 def test_the_arguments_of_functions_are_only_partly_checked(both, namespace):
-    definition = crd(namespace, fields(f=ruled(INTEGER, "quantity('1') > quantity('0')")))
+    definition = crd(namespace, fields(f=ruled(INTEGER, "url('https://a').major() == 1")))
     path = f"{collection_of(definition)}?dryRun=All"
     assert [client.request("POST", path, definition).status for client in both] == [201, 422]
 

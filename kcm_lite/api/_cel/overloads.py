@@ -26,12 +26,19 @@ _LITERALS = {
 _NAMESPACES = ("sets", "lists", "strings", "optional", "format", "ip")
 _ORDERINGS = ("_<_", "_<=_", "_>_", "_>=_")
 _NEVER_NULL = ("bool", "int", "double", "string", "bytes", "list", "map")
+_OPAQUE = ("quantity", "semver", "url", "ip", "cidr")  # the functions that return such a type
+_UNSUPPORTED_ITEMS = {
+    "sum": ("bool", "string", "bytes", "timestamp", "list", "map", "object"),
+    **dict.fromkeys(("min", "max", "isSorted"), ("list", "map", "object")),
+}
 
 
 def result_type(node: Node) -> str | None:
     """Return the type of a call's result (``dyn`` if unknown), or None if no overload fits."""
     function, operands = node.function, node.children
     types = ["" if one.optional else type_name(one.schema) for one in operands]
+    if _misuses_kubernetes_library(function, operands, types):
+        return None
     if function in ("_==_", "_!=_") and "null" in types:
         return None if set(types) & set(_NEVER_NULL) else "bool"
     if function in ("_==_", "_!=_") and types == ["object", "object"]:
@@ -52,6 +59,18 @@ def result_type(node: Node) -> str | None:
     if node.get(syntax.TARGET) is not None:
         function = f"{texts.pop(0)}.{function}"
     return _check(f"{function}({', '.join(texts)})")
+
+
+def _misuses_kubernetes_library(function: str, operands: list[Node], types: list[str]) -> bool:
+    """Find the type errors that the checker misses, as we declare these functions loosely."""
+    if any(one.function in _OPAQUE for one in operands):
+        if function in ("_==_", "_!=_"):
+            return bool(set(types) & set(_NEVER_NULL))
+        return function in (*_ORDERINGS, "_+_", "_-_", "_*_", "_/_", "size")
+    item = type_name(elements(operands[0].schema)) if types[0] == "list" else ""
+    if function in ("indexOf", "lastIndexOf") and item in _NEVER_NULL:
+        return types[-1] in _NEVER_NULL and types[-1] != item
+    return item in _UNSUPPORTED_ITEMS.get(function, ())
 
 
 def _operand(node: Node) -> str:

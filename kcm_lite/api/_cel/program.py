@@ -116,7 +116,7 @@ def _at(source: str, offset: int, problem: str) -> str:
 
 
 def _invalid_literals(node: Node, *, mixed: bool = False) -> Iterator[Mistake]:
-    """Yield the constants that do not parse, and the list literals that mix types."""
+    """Yield the constants that do not parse, and the list and map literals that mix types."""
     function, operands = node.function, node.children
     if operands and operands[-1].kind == syntax.CONSTANT and operands[-1].schema.get("enum"):
         text = operands[-1].text(syntax.STRING)
@@ -124,8 +124,11 @@ def _invalid_literals(node: Node, *, mixed: bool = False) -> Iterator[Mistake]:
             yield operands[-1], f"invalid {function} argument"
         if function in ("duration", "timestamp") and not _parses(function, text):
             yield operands[-1], f"invalid {function} argument"
-    if node.kind == syntax.LIST and not mixed:
-        known = [one for one in operands if type_name(one.schema) not in ("", "null")]
+    groups = [operands] if node.kind == syntax.LIST else []
+    if node.kind == syntax.MAP:  # the keys, and the values
+        groups = [[entry.children[i] for entry in operands] for i in (0, 1)]
+    for group in () if mixed else groups:
+        known = [one for one in group if type_name(one.schema) not in ("", "null")]
         types = [type_name(one.schema) for one in known]
         for one, name in zip(known, types, strict=True):
             if name != types[0]:

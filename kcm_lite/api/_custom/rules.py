@@ -82,11 +82,13 @@ class VersionRules:
     def _validate(self, obj: OpenObject) -> Causes:
         causes = validate_generic_meta(obj.metadata, self.namespaced, is_dns1123_subdomain)
         wire = self._wire(obj)
-        return self._finish(causes + validate_value(wire, self.schema), wire, None)
+        causes += [*validate_value(wire, self.schema), *validate_embedded(wire, self.schema)]
+        return self._finish(causes, wire, None)
 
     def _validate_update(self, new: OpenObject, old: OpenObject) -> Causes:
         wire, previous = self._wire(new), Previous(self._wire(old), self.schema)
-        return self._finish(validate_value(wire, self.schema, old=previous), wire, previous)
+        causes = validate_value(wire, self.schema, old=previous)
+        return self._finish([*causes, *validate_embedded(wire, self.schema)], wire, previous)
 
     def _validate_status_update(self, new: OpenObject, old: OpenObject) -> Causes:
         wire, previous = self._wire(new), Previous(self._wire(old), self.schema)
@@ -94,12 +96,13 @@ class VersionRules:
         if new.status is not None and (schema := properties(self.schema).get("status")):
             before = previous.child("status", new.status)
             causes = validate_value(new.status, schema, old=before, under="status")
+        # Upstream does not validate embedded resources here, but their metadata must decode.
+        causes += [c for c in validate_embedded(wire, self.schema) if c.field.endswith(".metadata")]
         return self._finish(causes, wire, previous)
 
     def _finish(self, causes: Causes, wire: Mapping[str, Any], old: Previous | None) -> Causes:
         """Add the errors that OpenAPI keywords cannot express."""
         causes += self._validate_replicas(wire)
-        causes += validate_embedded(wire, self.schema)
         duplicates = list(validate_lists(wire, self.schema))
         if duplicates and (old is None or not any(validate_lists(old.value, self.schema))):
             causes += duplicates

@@ -94,7 +94,8 @@ def validate_crd_spec(spec: JSON, path: str, *, internal_paths: bool = False) ->
     causes += [required(f"{path}.names.{key}") for key in needed if not names.get(key)]
     causes += validate_names(names, f"{path}.names")
     causes += shared
-    causes += _validate_conversion(spec.get("conversion") or {"strategy": "None"}, path)
+    if (conversion := spec.get("conversion")) is not None:
+        causes += _validate_conversion(conversion, path)
     if spec.get("preserveUnknownFields"):
         remedy = "set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema"
         detail = f"cannot set to true, {remedy} instead"
