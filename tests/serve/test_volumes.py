@@ -3,6 +3,7 @@
 from kcm_lite.api._storage import VOLUME_ATTACHMENT
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
+from tests.support.manifests import manifest
 from tests.support.storage import claim
 from tests.support.volumes import node_of, user, why_pending
 
@@ -40,6 +41,19 @@ def test_without_the_attacher_a_pod_waits_for_a_client_to_attach():
     )
     cluster.run_for(5)
     assert node_of(cluster)
+
+
+def test_a_volume_is_attached_only_when_it_exists():
+    cluster = begin(Scenario("default"))
+    spec = {"attacher": "a.io", "nodeName": "node-1", "source": {"persistentVolumeName": "disk"}}
+    cluster.apply(manifest("storage.k8s.io/v1", "VolumeAttachment", spec=spec))
+    cluster.run_for(5)
+    assert not cluster.object("volumeattachment/a").status
+    spec = {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}}
+    spec["csi"] = {"driver": "a.io", "volumeHandle": "disk"}
+    cluster.apply(manifest("v1", "PersistentVolume", "disk", spec=spec))
+    cluster.run_for(5)
+    assert cluster.object("volumeattachment/a").status == {"attached": True}
 
 
 def test_without_the_scheduler_pods_are_left_alone():

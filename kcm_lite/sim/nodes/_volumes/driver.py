@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, cast
 
+from kcm_lite.api._paths import value_at
 from kcm_lite.api._storage import (
     DEFAULT_CLASS,
     PERSISTENT_VOLUME,
@@ -81,6 +82,7 @@ class Driver:
         self._turn = 0  # spreads volumes with immediate binding across zones
         self._places: tuple[object, list[Labels]] = None, []  # for the last class and nodes
         self._failed: dict[str, str] = {}  # the error, by PVC
+        self._missing: dict[str, str] = {}  # the volume that each attachment is waiting for
         storage.on_claim.append(self._on_claim)
         server.subscribe(PERSISTENT_VOLUME, self._on_volume)
         server.subscribe(VOLUME_ATTACHMENT, self._on_attachment)
@@ -195,6 +197,9 @@ class Driver:
     # ---- deleting and attaching
 
     def _on_volume(self, event: WatchEvent) -> None:
+        for attachment, name in self._missing.items():
+            if name == event.object.metadata.name:
+                self._later(self._attach, attachment)
         volume = cast(OpenObject, event.object)
         if self.provisions and event.type != "DELETED" and _needs_deletion(volume):
             self._later(self._delete, volume.metadata.name)
@@ -207,10 +212,17 @@ class Driver:
     def _on_attachment(self, event: WatchEvent) -> None:
         if self.attaches and event.type == "ADDED":
             self._later(self._attach, event.object.metadata.name)
+        elif event.type == "DELETED":
+            self._missing.pop(event.object.metadata.name, None)
 
     def _attach(self, name: str) -> None:
         with suppress(StatusError):  # it has been deleted
             attachment = self._server.get(VOLUME_ATTACHMENT, "", name)
+            volume = value_at(attachment, "spec.source.persistentVolumeName")
+            if volume and volume not in self._storage.volumes:
+                self._missing[name] = volume
+                return
+            self._missing.pop(name, None)
             attached = replace(attachment, status={"attached": True})
             self._server.update(attached, subresource="status", agent=ATTACHER)
 
