@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 from kcm_lite.api import defaults
 from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api._equality import retyped
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     DaemonSet,
@@ -149,7 +150,7 @@ def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
     """Increment the new object's generation if any field in ``parts`` has changed."""
     for part in parts:
         now, was = getattr(new, part), getattr(old, part)
-        if now is not was and now != was:
+        if now is not was and (now != was or retyped(now, was)):
             generation = old.metadata.generation + 1
             return replace(new, metadata=replace(new.metadata, generation=generation))
     return new

@@ -11,13 +11,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._custom.tree import undeclared
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._fields import field_types, is_struct
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.request import Request
-from kcm_lite.api.schemas import unknown as unknown_fields
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._fieldmanager import (
     FieldType,
@@ -51,9 +51,10 @@ def check_manifest(request: Request) -> None:
         schema = in_version(resource_of(kind), version).schema
     if body.get("kind", kind.KIND) != kind.KIND:
         return  # decoding has the better message
-    errors = [f".{path}: {_UNDECLARED}" for path in unknown_fields(body, schema)] if schema else []
+    unknown = sorted(undeclared(body, schema)) if schema else []
+    errors = [f".{path}: {_UNDECLARED}" for path in unknown]
     errors += _errors(body, root_of(kind, version), "")
-    if errors := [*dict.fromkeys(errors)]:  # both checks find an unknown field in the metadata
+    if errors:
         name = f"{request.namespace}/{request.name}"
         group, _, short = (version or kind.API_VERSION).rpartition("/")
         about = f"{name}; {group}/{short}, Kind={kind.KIND}"

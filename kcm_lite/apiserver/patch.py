@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._equality import retyped
 from kcm_lite.api._fields import type_of
 from kcm_lite.api._patchmeta import patch_meta
 from kcm_lite.api.errors import BadRequest, Invalid
@@ -236,7 +237,7 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
                 found = get_at(document, source)
                 document = set_at(remove_at(document, source), path, found, insert=True)
             case "test":
-                if get_at(document, path) != value:
+                if (found := get_at(document, path)) != value or retyped(found, value):
                     raise JSONPatchError(f"testing value {step['path']} failed")
             case _:
                 raise JSONPatchError(f"unexpected kind: {op}")
@@ -351,7 +352,8 @@ def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     request = replace(request, body=new, field_manager="")  # ownership is already recorded
     if old is None:
         return create(reg, table, replace(request, verb="create"))
-    return old if new == old else update(reg, table, replace(request, verb="update"))
+    unchanged = new == old and not retyped(new, old)
+    return old if unchanged else update(reg, table, replace(request, verb="update"))
 
 
 def patched(old: Object, patch_type: str, body: Any) -> Any:

@@ -1,5 +1,7 @@
 """Writes to the untyped parts of a custom resource, and the responses that a CRD configures."""
 
+import pytest
+
 from tests.parity.custom import (
     ANYTHING,
     INTEGER,
@@ -9,6 +11,7 @@ from tests.parity.custom import (
     error_fields,
     fields,
     install,
+    mismatches,
     outcome,
     try_create,
 )
@@ -24,6 +27,72 @@ def define(both, namespace, schema, **version):
     definition = crd(namespace, schema)
     definition["spec"]["versions"][0] |= version
     install(both, definition)
+
+
+@pytest.mark.parametrize("part", ["spec", "status"])
+@pytest.mark.parametrize("how", ["update", "merge", "json", "apply"])
+def test_a_boolean_differs_from_a_number(both, namespace, how, part):
+    define(both, namespace, fields(spec=ANYTHING, status=ANYTHING), subresources=STATUS)
+    obj = widget(namespace, spec={})
+    path = install(both, obj, namespace) + ("/status" if part == "status" else "")
+    for client in both:
+        seen = []
+        for value in (1, True, 1, [{"a": 0}], [{"a": False}], [{"a": False}]):
+            change, stored = {part: {"x": value}}, client.request("GET", path).json()
+            method, body, headers = {
+                "update": ("PUT", stored | change, {}),
+                "merge": ("PATCH", change, MERGE),
+                "json": (
+                    "PATCH",
+                    [{"op": "add", "path": f"/{part}", "value": change[part]}],
+                    JSON_PATCH,
+                ),
+                "apply": ("PATCH", obj | change, APPLY),
+            }[how]
+            assert client.request(method, f"{path}?fieldManager=a", body, headers).status == 200
+            now = client.request("GET", path).json()
+            assert repr(now[part]["x"]) == repr(value)
+            seen.append(now["metadata"]["generation"])
+        assert seen == ([2, 3, 4, 5, 6, 6] if part == "spec" else [1] * 6)
+
+
+def test_a_boolean_conflicts_with_a_number(both, namespace):
+    define(both, namespace, fields(spec=ANYTHING))
+    path = install(both, widget(namespace, spec={"x": 1}), namespace)
+    obj, test = (
+        widget(namespace, spec={"x": True}),
+        [{"op": "test", "path": "/spec/x", "value": True}],
+    )
+    assert (
+        both.compare("PATCH", f"{path}?fieldManager=b", obj, APPLY, view=error_fields).status == 409
+    )
+    assert both.compare("PATCH", path, test, JSON_PATCH, view=error_fields).status == 422
+
+
+def test_apply_accepts_some_fields_that_are_then_pruned(both, namespace):
+    closed = fields(a=INTEGER)
+    schemas = {
+        "open": {"type": "object", "additionalProperties": True},
+        "empty": {"type": "object"},
+        "below": fields(x=closed) | ANYTHING,
+        "embedded": fields(x=closed) | EMBEDDED,
+        "closed": fields(x=closed),
+        "map": {"type": "object", "additionalProperties": closed},
+    }
+    define(both, namespace, fields(spec=fields(**schemas)))
+
+    def compare(name, status):
+        head = {"apiVersion": "v1", "kind": "K"} if name == "embedded" else {}
+        obj = widget(namespace, spec={name: head | {"x": {"a": 1, "b": {"c": 2}}}})
+        path = f"{collection_of(obj, namespace)}/a?fieldManager=a&dryRun=All"
+        assert both.compare("PATCH", path, obj, APPLY, view=view).status == status
+
+    def view(response):
+        body = response.json()
+        return response.status, body.get("spec"), body.get("message", "").partition("): ")[2]
+
+    cases = [(name, 500 if name in ("closed", "map") else 201) for name in schemas]
+    assert not (found := mismatches(cases, compare)), found
 
 
 def test_a_status_update_does_not_validate_embedded_labels(both, namespace):
