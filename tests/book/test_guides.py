@@ -160,8 +160,15 @@ def test_the_readme_reports_the_recorded_results():
     )
     same, different = (sum(call[key] for call in calls.values()) for key in ("passed", "failed"))
     stories = json.loads((guides.BOOK / "data/differential.json").read_bytes())["stories"]
+    groups = json.loads((guides.BOOK / "data/conformance.json").read_bytes())["groups"]
+    groups["all"] = {(g, name): r for g, tests in groups.items() for name, r in tests.items()}
+    score = {
+        g: f"{[*tests.values()].count('passed')} of {len(tests)}" for g, tests in groups.items()
+    }
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
+        f"passes {score['all']} Kubernetes conformance tests",
+        f"{score['sig-apps']} for workloads and {score['sig-api-machinery']} for API machinery",
         f"{same:,} of {same + different:,} calls recorded from Kubernetes {runs['release']}",
         f"{runs['passed']} of {runs['passed'] + runs['failed']} scenarios",
         f"In {sum(bool(run.get('exempt')) for run in runs['runs'])} of them",
