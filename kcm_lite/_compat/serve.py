@@ -11,6 +11,7 @@ from msgspec.structs import astuple
 
 from kcm_lite.api._catalog import ALL_VERBS, BUILT_IN
 from kcm_lite.api._timestamps import add_seconds
+from kcm_lite.api.errors import Expired
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.serial import format_time
@@ -18,7 +19,7 @@ from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR
 from kcm_lite.apiserver._fieldmanager import FieldManager, Manager
-from kcm_lite.apiserver._paging import ContinueExpired, check_resource_version, rewind
+from kcm_lite.apiserver._paging import check_resource_version, rewind
 from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
@@ -79,7 +80,8 @@ def check_version(server: APIServer, text: str) -> int:
 def objects_at(table: Table, version: int) -> dict[str, Object]:
     """Return the objects of a kind as of a ``resourceVersion`` that is still in the history."""
     if version < table.forgotten:
-        raise ContinueExpired("")
+        text = "The provided continue parameter is too old to display a consistent list result."
+        raise Expired(text)
     return rewind(table, version)
 
 

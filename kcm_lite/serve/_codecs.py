@@ -23,6 +23,7 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.yamlreader import read_value
+from kcm_lite.apiserver._paging import ContinueExpired
 from kcm_lite.serve import protobuf
 
 JSON, YAML = "application/json", "application/yaml"
@@ -222,10 +223,12 @@ def status_of(error: StatusError) -> dict[str, Any]:
     status: dict[str, Any] = {
         "kind": "Status",
         "apiVersion": "v1",
-        "metadata": {"continue": token} if (token := getattr(error, "continue_token", "")) else {},
+        "metadata": {},
         "status": "Failure",
         "message": error.message,
     }
+    if isinstance(error, ContinueExpired):
+        status["metadata"]["continue"] = error.continue_token
     if error.reason and error.reason != "Unknown":
         status["reason"] = error.reason
     details = _details(error)
