@@ -15,93 +15,87 @@ parts:
   - caption: How Kubernetes does it
     chapters:
       - file: book/kubernetes/00_overview
-      - file: book/kubernetes/01_startup
+      - file: book/kubernetes/01_startup_in_depth
         sections:
-          - file: book/kubernetes/01b_leader_election
-      - file: book/kubernetes/02_options
+          - file: book/kubernetes/02_leader_election
+      - file: book/kubernetes/03_options_in_depth
         sections:
-          - file: book/kubernetes/02b_names_and_gates
-      - file: book/kubernetes/04_api_server
+          - file: book/kubernetes/04_controller_selection
+      - file: book/kubernetes/05_api_server
         sections:
-          - file: book/kubernetes/04a_deletion
-      - file: book/kubernetes/05_informers
+          - file: book/kubernetes/06_deletion
+      - file: book/kubernetes/07_informers
         sections:
-          - file: book/kubernetes/06_work_queue
-      - file: book/kubernetes/07_replicaset
+          - file: book/kubernetes/08_work_queue
+      - file: book/kubernetes/09_replicaset_in_depth
         sections:
-          - file: book/kubernetes/07b_victims
-      - file: book/kubernetes/08_job
+          - file: book/kubernetes/10_scale_down
+      - file: book/kubernetes/11_job_in_depth
         sections:
-          - file: book/kubernetes/08b_job_rules
-      - file: book/kubernetes/09_deployment
+          - file: book/kubernetes/12_job_policies
+      - file: book/kubernetes/13_deployment_in_depth
         sections:
-          - file: book/kubernetes/09a_sets_and_status
-          - file: book/kubernetes/09b_revisions_and_scaling
-          - file: book/kubernetes/09c_rollout_surprises
-      - file: book/kubernetes/10_expectations
-      - file: book/kubernetes/11_owner_references
+          - file: book/kubernetes/14_deployment_status
+          - file: book/kubernetes/15_revisions_and_scaling
+          - file: book/kubernetes/16_rolling_update_pitfalls
+      - file: book/kubernetes/17_expectations_in_depth
+      - file: book/kubernetes/18_owner_references
         sections:
-          - file: book/kubernetes/11a_garbage_collection
-      - file: book/kubernetes/14_more_controllers
+          - file: book/kubernetes/19_garbage_collection
+      - file: book/kubernetes/20_more_controllers
         sections:
-          - file: book/kubernetes/15_statefulset_daemonset
-          - file: book/kubernetes/16_cronjob
-          - file: book/kubernetes/17_autoscaling
-          - file: book/kubernetes/18_node_dies
-          - file: book/kubernetes/19_endpoints
-          - file: book/kubernetes/19a_volumes
-      - file: book/kubernetes/12_cases
+          - file: book/kubernetes/21_statefulset_daemonset
+          - file: book/kubernetes/22_cronjob
+          - file: book/kubernetes/23_autoscaling
+          - file: book/kubernetes/24_when_a_node_dies
+          - file: book/kubernetes/25_endpoints
+          - file: book/kubernetes/26_volumes
+      - file: book/kubernetes/27_case_library
         sections:
-          - file: book/kubernetes/12a_case_list
-          - file: book/kubernetes/13_laboratory
-      - file: book/kubernetes/20_your_own_controller
+          - file: book/kubernetes/28_fault_injection
+          - file: book/kubernetes/29_virtual_time
+      - file: book/kubernetes/30_your_own_controller
         sections:
-          - file: book/kubernetes/21_test_your_operator
-      - file: book/kubernetes/89_appendices
-        sections:
-          - file: book/kubernetes/03_virtual_time
-          - file: book/kubernetes/04b_admission_and_the_wire
-          - file: book/kubernetes/90_clients_events_metrics
-          - file: book/kubernetes/91_pods
-          - file: book/kubernetes/92_code_of_1_22
+          - file: book/kubernetes/31_test_your_operator
+      - file: book/kubernetes/32_summary
   - caption: Use the package
     chapters:
-      - file: book/try_it
-      - file: book/live_cells
-      - file: book/guide_simulate
-      - file: book/guide_scenarios
-      - file: book/guide_pods
-      - file: book/guide_faults
-      - file: book/guide_serve
-      - file: book/guide_pytest
-      - file: book/guide_library
-      - file: book/guide_real_api_server
-      - file: book/guide_publish
-  - caption: Reference
-    chapters:
-      - file: book/reference_cli
-      - file: book/reference_scenario
-      - file: book/reference_json
-      - file: book/reference_pytest
-      - file: book/summary
-      - file: book/lookup_controllers
-      - file: book/lookup_numbers
-      - file: book/lookup_conditions
-      - file: book/glossary
-      - file: book/deviations
-      - file: book/fidelity
-      - file: book/performance
-  - caption: API reference
-    chapters:
-      - file: book/api
+      - file: book/guides/index
         sections:
-          - file: book/api_sim
-          - file: book/api_api
-          - file: book/api_client
-          - file: book/api_reconcile
-          - file: book/api_controllers
-          - file: book/api_manager
-          - file: book/api_apiserver
-          - file: book/api_ground
-          - file: book/api_serve
-          - file: book/api_viz
+          - file: book/guides/paste_your_deployment
+          - file: book/guides/edit_and_export_the_code
+          - file: book/guides/simulate_your_manifests
+          - file: book/guides/write_a_scenario
+          - file: book/guides/how_pods_behave
+          - file: book/guides/inject_faults
+          - file: book/guides/serve_a_cluster
+          - file: book/guides/test_with_pytest
+          - file: book/guides/use_the_python_library
+          - file: book/guides/run_on_a_real_api_server
+          - file: book/guides/build_and_publish_the_book
+      - file: book/reference/index
+        sections:
+          - file: book/reference/command_line
+          - file: book/reference/scenario_file
+          - file: book/reference/json_output
+          - file: book/reference/pytest_plugin
+          - file: book/reference/all_52_controllers
+          - file: book/reference/defaults_and_limits
+          - file: book/reference/conditions_and_reasons
+          - file: book/reference/list_of_cases
+          - file: book/reference/glossary
+          - file: book/reference/deviations
+          - file: book/reference/fidelity
+          - file: book/reference/performance
+      - file: book/reference/api/index
+        sections:
+          - file: book/reference/api/simulation
+          - file: book/reference/api/api_objects
+          - file: book/reference/api/client
+          - file: book/reference/api/reconcile
+          - file: book/reference/api/controllers
+          - file: book/reference/api/manager
+          - file: book/reference/api/api_server
+          - file: book/reference/api/clock_and_trace
+          - file: book/reference/api/http_tests_and_commands
+          - file: book/reference/api/figures_and_notebooks

@@ -34,7 +34,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch, chdir(scratch):
         output("git", "clone", "-q", root, "clone")
         with chdir("clone/book/kubernetes"):
-            notebook = Path("07_replicaset.ipynb")
+            notebook = Path("09_replicaset_in_depth.ipynb")
             notebook.write_bytes(notebook.read_bytes().replace(b"2 * size", b"10 * size"))
             wheel = export_package().resolve()
             assert output("git", "status", "--short") == f"M {notebook}"

@@ -7,7 +7,7 @@ writes (each a task with two sleeps), then sets a timer for the watch event. The
 unless both versions count the same events and finish at the same virtual time. It reports the
 lowest CPU time of each, and alternates between them so that background load affects both equally.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ Each run creates a workload and updates its image with the default client rate l
 change one at a time and every change triggers a sync. Each row compares two runs. The exit status
 is 1 if a ratio exceeds its target.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

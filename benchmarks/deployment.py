@@ -14,7 +14,7 @@ an idle machine.
 SimPy's event rate is measured as a baseline. A write costs more than a SimPy event, because it also
 involves validation, storage, watch delivery, a cache update and a response.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

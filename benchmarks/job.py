@@ -9,7 +9,7 @@ Each run uses a new process, so that its peak memory is measured separately. The
 CPU time is reported. The simulation uses one thread, so CPU time approximates the elapsed time on
 an idle machine.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ Each manager gets a real control plane and kubeadm's command line, as in tests/d
 run concurrently, so that they see the same load. Each creates the pods of several Deployments,
 which have a Service each, and then rolls out a new image. CPU time includes startup.
 
-Requires Linux and the programs in .ci/programs.txt. See book/performance.md for results.
+Requires Linux and the programs in .ci/programs.txt. See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ default of 20 requests per second and a burst of 30. For the second run, "least"
 that the limit allows, at one request per pod creation or deletion. "ratio" is the measured time
 divided by that minimum.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ Each is timed until the default ServiceAccount exists, which a cluster needs bef
 The real control plane is etcd, kube-apiserver and kube-controller-manager, without a scheduler or
 nodes. The two alternate, so that they see the same load.
 
-Requires Unix and the programs in .ci/programs.txt. See book/performance.md for results.
+Requires Unix and the programs in .ci/programs.txt. See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

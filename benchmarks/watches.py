@@ -8,7 +8,7 @@ minute, so the measurement includes a bookmark for every watch. Each watch needs
 in both processes, so the system's hard limit can reduce their number. The table shows how many were
 open.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

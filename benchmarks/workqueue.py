@@ -8,7 +8,7 @@ affects all operations equally. The last column is client-go's rate for the same
 goroutine, 2 vCPUs). It was measured once, in a separate run, so compare only the order of
 magnitude.
 
-See book/performance.md for results.
+See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/03_virtual_time.ipynb by tools/tangle.py; edit it there.
-
 """Virtual time: run ordinary asyncio coroutines on an event loop that skips idle time.
 
 >>> clock = VirtualClock()
@@ -25,11 +23,9 @@ from typing import Any, Protocol, TypeVar
 
 from kcm_lite.eventloop import SECOND, Callback, Loop, entered, spin
 
-# %% book/kubernetes/03_virtual_time.ipynb#2a09ce39
 T = TypeVar("T")
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#71a45c4e
 class Clock(Protocol):
     """The interface for reading the time and scheduling work (``clock.Clock``)."""
 
@@ -58,7 +54,6 @@ class Clock(Protocol):
         """Schedule a callback for time ``when``, or for now if that time has passed."""
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#739d9fd2
 class RunLimit(RuntimeError):
     """A run exceeded its limit on steps or on virtual time."""
 
@@ -84,7 +79,6 @@ def _name(callback: Any) -> str:
     return str(getattr(callback, "__qualname__", type(callback).__qualname__))
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#825f90f5
 class Deadlock(RuntimeError):
     """The main coroutine is blocked, and no timer or callback remains that could unblock it."""
 
@@ -104,7 +98,6 @@ def _waiting(loop: Loop) -> str:
     return f"{len(names)} waiting: {', '.join(names[:10])}{more}"
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#46ec8fc7
 class Driven(Loop):
     """An event loop that advances to a time chosen by the caller."""
 
@@ -146,7 +139,6 @@ class Driven(Loop):
         self._ns = round(when * SECOND)
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#a9737cd2
 class _Left(BaseException):
     """Raised to exit ``spin`` when the main coroutine finishes."""
 
@@ -171,7 +163,6 @@ def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
         main.cancel()  # after an error, the result is no longer needed
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#78288c1f
 class VirtualClock(Driven):
     """A clock that jumps to the next event, and the asyncio event loop that runs on it.
 
@@ -213,7 +204,6 @@ class VirtualClock(Driven):
                 self._closed = True
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#c98a903c
 def _ended(clock: RealClock, task: asyncio.Task[Any]) -> None:
     """If a worker crashed, log its exception and exit the process, like a panic in Go."""
     clock._workers.discard(task)
@@ -226,7 +216,6 @@ def _ended(clock: RealClock, task: asyncio.Task[Any]) -> None:
         raise SystemExit(2) from error
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#dc7cfbb6
 class RealClock:
     """A ``Clock`` that uses real time and the running asyncio loop.
 

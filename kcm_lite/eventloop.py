@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/03_virtual_time.ipynb by tools/tangle.py; edit it there.
-
 """An asyncio event loop whose time advances only when ``spin`` runs.
 
 Each class extends the previous one, and ``kcm_lite.clock`` extends the last class.
@@ -25,7 +23,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
-# %% book/kubernetes/03_virtual_time.ipynb#5047a104
 SECOND = 1_000_000_000
 """Nanoseconds in a second."""
 T = TypeVar("T")
@@ -33,7 +30,6 @@ Callback = Callable[..., object]
 Allowance = Callable[[], Iterable[None]]
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#7086c435
 class Time:
     """The current virtual time, available as elapsed seconds or as a datetime."""
 
@@ -61,7 +57,6 @@ class Time:
         return self._timestamp
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#b1454a6b
 if TYPE_CHECKING:  # a type checker would require every abstract method of AbstractEventLoop
     from asyncio import BaseEventLoop as EventLoop
 else:
@@ -89,7 +84,6 @@ class Handle(msgspec.Struct, eq=False):
         return self.callback is None
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#d8ff24a2
 class Agenda(Time, EventLoop):
     """Pending work: a queue of ready callbacks and two heaps of timers."""
 
@@ -121,7 +115,6 @@ class Agenda(Time, EventLoop):
         return handle
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#72918878
 class Callbacks(Agenda):
     """The scheduling methods that asyncio requires. ``Clock`` declares their precise types."""
 
@@ -141,7 +134,6 @@ class Callbacks(Agenda):
         return self._push(round(when * SECOND), callback, args, context)
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#0001a47e
 class NumberedTask(asyncio.Task[T]):
     """A task that hashes to its number, so that sets of tasks have a deterministic order."""
 
@@ -177,7 +169,6 @@ class Tasks(Callbacks):
         return task
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#a425c62e
 class Loop(Tasks):
     """A complete asyncio event loop. Call the ``spin`` function to run it."""
 
@@ -211,7 +202,6 @@ class Loop(Tasks):
             logging.getLogger("asyncio").error(context.get("message"), exc_info=error)
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#243742b6
 def spin(loop: Loop, until: int, allowance: Allowance, *, settle: bool = False) -> bool:
     """Run everything that is due by ``until`` (nanoseconds), and return whether no work remains.
 
@@ -250,7 +240,6 @@ def spin(loop: Loop, until: int, allowance: Allowance, *, settle: bool = False) 
             _prune(loop)
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#36f82f7f
 def _foreground(timers: list[tuple[int, int, Any]]) -> bool:
     """Whether the heap has a timer that has not been cancelled."""
     while timers and timers[0][2].cancelled():
@@ -266,7 +255,6 @@ def _prune(loop: Loop) -> None:
     loop._crowded = 2 * len(alive) + 1000
 
 
-# %% book/kubernetes/03_virtual_time.ipynb#fc390ce3
 YOUNG = 50_000
 """The number of allocations that triggers Python's garbage collector during a run."""
 

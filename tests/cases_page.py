@@ -9,7 +9,7 @@ from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.viz.cases import read_cases
 
 BOOK = Path(__file__).parents[1] / "book"
-PAGE = BOOK / "kubernetes/12a_case_list.md"
+PAGE = BOOK / "reference/list_of_cases.md"
 GROUPS = {
     "rs": "ReplicaSets",
     "dep": "Deployments",
@@ -34,7 +34,7 @@ In JupyterLab, open the scenario files in <code>book/cases</code>.</p>
 
 Each case is a scenario that reproduces a Kubernetes bug report or a documented behavior.
 This page explains each case and links to its scenario file and its source.
-[The case library](12_cases.ipynb) shows how to run the scenarios.
+[The case library](../kubernetes/27_case_library.ipynb) shows how to run the scenarios.
 """
 
 
@@ -51,7 +51,7 @@ def page() -> str:
 def entry(stem: str, case: Scenario) -> str:
     """Return the section for one case."""
     links = ", ".join(map(linked, case.reference.split(", ")))
-    run = f'<a href="12_cases.html#case={stem}">See it happen</a>'
+    run = f'<a href="../kubernetes/27_case_library.html#case={stem}">See it happen</a>'
     file = f"{{download}}`{stem}.yaml <../cases/{stem}.yaml>` (Kubernetes {case.release})"
     return f"### {case.title}\n\n{case.lesson}\n\n{run} · {file} · Source: {links}\n"
 

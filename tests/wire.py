@@ -31,7 +31,7 @@ TEXTS = frozenset({"description", "gitVersion", "gitCommit", "buildDate", "goVer
 
 PROGRAMS = ("attach", "exec", "portforward", "proxy", "ephemeralcontainers", "resize")
 LEFT_OUT = dict.fromkeys(PROGRAMS, "no program runs in a pod")
-"""Subresources that are not served, and why; book/deviations names them."""
+"""Subresources that are not served, and why; book/reference/deviations names them."""
 
 SHOWN = 20
 """So many differences are printed."""

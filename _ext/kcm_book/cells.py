@@ -20,7 +20,7 @@ EXPLORER = "application/vnd.kcm-explorer.v1+json"
 DATA = re.compile(r'<script type="application/json">[^<]*</script>')
 """Matches the output of `data_html`."""
 
-EXPORT_PAGE = "book/live_cells"
+EXPORT_PAGE = "book/guides/edit_and_export_the_code"
 """The page that explains exported cells."""
 
 # "kcm_lite.", "apiserver.", "patch"; "send", "Initial", "Events"

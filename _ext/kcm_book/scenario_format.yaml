@@ -14,7 +14,7 @@ scenario:
   keys:
     version: >-
       Version of the file format. Use 2 in new files; see
-      [Scenario versions](guide_pods.md#scenario-versions).
+      [Scenario versions](../guides/how_pods_behave.md#scenario-versions).
     id: >-
       Name of the scenario and of the namespace that it runs in. Use at most 63 lowercase letters,
       digits and hyphens.
@@ -52,7 +52,7 @@ scenario:
     kubelet: How pods start, become ready and exit.
     objects: >-
       Kubernetes manifests, applied in order at the start of the run. Include a StorageClass or
-      PersistentVolumes to simulate [volumes](guide_pods.md#volumes).
+      PersistentVolumes to simulate [volumes](../guides/how_pods_behave.md#volumes).
     actions: Changes to make to the cluster at given times.
     faults: Failures to inject.
     load: Metrics for HorizontalPodAutoscalers.
@@ -119,7 +119,7 @@ kubelet:
   text: >-
     The simulator runs no containers, so `kubelet` defines how pods behave. By default, a pod
     starts, becomes ready and runs until it is deleted. The pod's spec can change that; see
-    [How pods behave](guide_pods.md).
+    [How pods behave](../guides/how_pods_behave.md).
   keys:
     scheduleAfter: Time from the pod's creation until it is bound to a node.
     neverSchedule: Never bind the pod to a node.

@@ -8,14 +8,17 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from posixpath import dirname, normpath
 
 from docutils import nodes
 from sphinx import addnodes
 from sphinx.application import Sphinx
 from sphinx.config import Config
 
-GLOSSARY = "book/glossary.md"
-ENTRY = re.compile(r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w/]+)\.\w+\)\.$", re.MULTILINE)
+GLOSSARY = "book/reference/glossary.md"
+ENTRY = re.compile(
+    r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w./]+)\.\w+\)\.$", re.MULTILINE
+)
 
 
 def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
@@ -28,7 +31,7 @@ def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
     entries = [
         ("single", name, section["ids"][0], "main", None)
         for entry in ENTRY.finditer(glossary.read_text(encoding="utf-8"))
-        if f"book/{entry['page']}" == app.env.docname
+        if normpath(f"{dirname(GLOSSARY)}/{entry['page']}") == app.env.docname
         for name in entry["term"].removesuffix(")").split(" (")  # "PodDisruptionBudget (PDB)"
     ]
     section.append(addnodes.index(entries=entries))

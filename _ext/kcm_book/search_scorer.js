@@ -3,7 +3,7 @@ var Scorer = {
   score([page, , , , score]) {
     if (/^book\/api(_|$)/.test(page)) return score - 1000;
     // On a tie, prefer the page that explains a term to its definition.
-    return page === "book/glossary" ? score - 0.5 : score;
+    return page === "book/reference/glossary" ? score - 0.5 : score;
   },
   objNameMatch: 11,
   objPartialMatch: 6,

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/19a_volumes.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/26_volumes.ipynb by tools/tangle.py; edit it there.
 
 """Choose the PersistentVolume for a claim. The binder and the scheduler share these rules.
 
@@ -29,7 +29,7 @@ from kcm_lite.api.scheduling.nodeaffinity import _fits, _term
 from kcm_lite.api.selectors import Labels, label_selector_as_selector
 
 
-# %% book/kubernetes/19a_volumes.ipynb#vol-mismatch
+# %% book/kubernetes/26_volumes.ipynb#vol-mismatch
 def mismatch(volume: OpenObject, claim: PersistentVolumeClaim, *, reserved: bool = False) -> str:
     """Return why a volume cannot satisfy a PVC, or an empty string if it can.
 
@@ -56,7 +56,7 @@ def same_volume_mode(volume: OpenObject, claim: PersistentVolumeClaim) -> bool:
     return (spec_of(volume).get("volumeMode") == "Block") == (claim.spec.volume_mode == "Block")
 
 
-# %% book/kubernetes/19a_volumes.ipynb#vol-candidate
+# %% book/kubernetes/26_volumes.ipynb#vol-candidate
 def is_reserved_for(volume: OpenObject, claim: PersistentVolumeClaim) -> bool:
     """Return whether a volume's ``claimRef`` names this PVC, and not an earlier one of its name."""
     same_name = claim_key_of(volume) == object_key(claim)
@@ -73,7 +73,7 @@ def is_candidate(volume: OpenObject, claim: PersistentVolumeClaim) -> bool:
     return selector is None or label_selector_as_selector(selector).matches(volume.metadata.labels)
 
 
-# %% book/kubernetes/19a_volumes.ipynb#vol-choice
+# %% book/kubernetes/26_volumes.ipynb#vol-choice
 def preference(volume: OpenObject) -> tuple[bool, int, str]:
     """Return a sort key that puts a reserved volume first, and then the smallest."""
     return not claim_key_of(volume), capacity_of(volume).nanos, volume.metadata.name
@@ -90,7 +90,7 @@ def find_volume(
     return min(candidates, key=lambda v: (len(access_modes_of(v)), preference(v)), default=None)
 
 
-# %% book/kubernetes/19a_volumes.ipynb#vol-bound
+# %% book/kubernetes/26_volumes.ipynb#vol-bound
 def bound_to(volume: OpenObject, claim: PersistentVolumeClaim) -> OpenObject:
     """Return a volume with a ``claimRef`` to a PVC, or the same object if it already has one."""
     meta = claim.metadata
@@ -102,7 +102,7 @@ def bound_to(volume: OpenObject, claim: PersistentVolumeClaim) -> OpenObject:
     return with_claim_ref(volume, ref | {"uid": meta.uid, "resourceVersion": meta.resource_version})
 
 
-# %% book/kubernetes/19a_volumes.ipynb#vol-zones
+# %% book/kubernetes/26_volumes.ipynb#vol-zones
 def is_accessible(volume: OpenObject, labels: Labels) -> bool:
     """Return whether a node with these labels satisfies a volume's node affinity."""
     required = (spec_of(volume).get("nodeAffinity") or {}).get("required")

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
-
 """Admission plugins: namespaces, limits, priorities, quotas, default tolerations.
 
 `ADMISSION` lists the plugins.
@@ -53,7 +51,6 @@ from kcm_lite.apiserver.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.store import commit, listing
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#72a46ee4
 def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
     """Return the 403 error for a request that an admission plugin rejects."""
     name = obj.metadata.name or obj.metadata.generate_name or "Unknown"
@@ -61,7 +58,6 @@ def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
     return Forbidden(message, causes=causes)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#3b6689df
 def namespace_lifecycle(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Reject create requests in a namespace that does not exist or is terminating."""
     name = obj.metadata.namespace
@@ -85,7 +81,6 @@ def namespace_lifecycle(reg: Registry, request: Request, obj: Object, old: Objec
     return obj
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#fe4287b2
 NOT_READY = Toleration(
     key="node.kubernetes.io/not-ready",
     operator="Exists",
@@ -115,7 +110,6 @@ def default_tolerations(reg: Registry, request: Request, obj: Object, old: Objec
     return obj if spec is obj.spec else replace(obj, spec=spec)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#b83d27f4
 def _taint_not_ready(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
     """Add the not-ready taint to a new node."""
     assert isinstance(obj, Node)
@@ -125,7 +119,6 @@ def _taint_not_ready(reg: Registry, request: Request, obj: Object, old: Object |
     return replace(obj, spec=replace(obj.spec, taints=(*taints, taint)))
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#d52f14c2
 _PRIORITY_CLASS = cast(Resource, plain(*PRIORITY_CLASS)).type
 
 
@@ -193,7 +186,6 @@ def _single_default(reg: Registry, request: Request, obj: Object, old: Object | 
         raise forbidden(obj, why)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#e25a8b14
 def add_protection_finalizer(
     reg: Registry, request: Request, obj: Object, old: Object | None
 ) -> Object:
@@ -228,7 +220,6 @@ def _may_expand(reg: Registry, request: Request, obj: Object, old: Object | None
         raise forbidden(obj, f"{why}provisions the pvc must support resize")
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#7be0d913
 def ranges_of(reg: Registry, pod: Pod) -> list[LimitRange]:
     """Return the LimitRanges in a pod's namespace."""
     table = reg.store.tables[LimitRange]
@@ -251,7 +242,6 @@ def within_limits(reg: Registry, request: Request, obj: Object, old: Object | No
         raise forbidden(obj, wrong)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#c2b6d3ce
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
     """Recalculate a quota's status from the objects in the server's store."""
     kinds = (kind for kind in reg.store.tables.values() if kind.resource.namespaced)
@@ -259,7 +249,6 @@ def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
     return calculate_status(quota, objects, reg.clock.now())
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#8a41c7d2
 def needs_quota_check(obj: Object, old: Object | None) -> bool:
     """Return whether a write needs a quota check: any create, or an update that can add usage."""
     if isinstance(obj, Pod) and isinstance(old, Pod):
@@ -276,7 +265,6 @@ def charge(
     return {name: amount for name, amount in more.items() if amount > Quantity(0)}
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#0f890331
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
     """Reject a write that exceeds a quota, or record its usage before the object is stored."""
     table, namespace = reg.store.tables[ResourceQuota], obj.metadata.namespace
@@ -298,7 +286,6 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
         record_usage(reg, quota, total)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#c5d1e07b
 def total_of(
     obj: Object, quota: ResourceQuota, asked: Mapping[str, Quantity], names: Sequence[str]
 ) -> dict[str, Quantity]:
@@ -326,7 +313,6 @@ def _listed(names: Iterable[str], amounts: Mapping[str, object]) -> str:
     return ",".join(f"{name}={amounts[name]}" for name in names)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#034bfc27
 def record_usage(reg: Registry, found: ResourceQuota, total: Mapping[str, Quantity]) -> None:
     """Record the new usage in a quota's status."""
     used = {**found.status.used, **{name: str(amount) for name, amount in total.items()}}
@@ -344,7 +330,6 @@ def record_usage(reg: Registry, found: ResourceQuota, total: Mapping[str, Quanti
     record(reg, request, meta.name, found, new)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#5fbcd58f
 CREATE, WRITE = frozenset({"create"}), frozenset({"create", "update"})
 ANY = frozenset({"", "binding", "eviction"})
 PODS: frozenset[type[Object]] = frozenset({Pod})

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/04a_deletion.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/06_deletion.ipynb by tools/tangle.py; edit it there.
 
 """Object deletion, including grace periods, finalizers and propagation policies.
 
@@ -24,7 +24,7 @@ from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_n
 from kcm_lite.apiserver.store import Table, commit, listing
 
 
-# %% book/kubernetes/04a_deletion.ipynb#135e1ce6
+# %% book/kubernetes/06_deletion.ipynb#135e1ce6
 def delete(reg: Registry, table: Table, request: Request) -> Object:
     """Remove an object immediately, or mark it for deletion.
 
@@ -46,7 +46,7 @@ def delete(reg: Registry, table: Table, request: Request) -> Object:
     return mark_or_remove(reg, table, request, old, options)
 
 
-# %% book/kubernetes/04a_deletion.ipynb#5fd1817b
+# %% book/kubernetes/06_deletion.ipynb#5fd1817b
 def mark_or_remove(
     reg: Registry, table: Table, request: Request, old: Object, options: DeleteOptions
 ) -> Object:
@@ -72,7 +72,7 @@ def mark_or_remove(
     return last
 
 
-# %% book/kubernetes/04a_deletion.ipynb#bd9c641c
+# %% book/kubernetes/06_deletion.ipynb#bd9c641c
 def begin(
     reg: Registry, strategy: Strategy[Any], old: Object, options: DeleteOptions
 ) -> tuple[ObjectMeta, bool, bool]:
@@ -103,7 +103,7 @@ def begin(
     return deleting(meta, due, wanted), True, False
 
 
-# %% book/kubernetes/04a_deletion.ipynb#1e08dfd6
+# %% book/kubernetes/06_deletion.ipynb#1e08dfd6
 def deleting(meta: ObjectMeta, due: datetime, grace: int) -> ObjectMeta:
     """Return the metadata with its deletion timestamp and grace period set."""
     return replace(meta, deletion_timestamp=due, deletion_grace_period_seconds=grace)
@@ -119,7 +119,7 @@ def mark(reg: Registry, meta: ObjectMeta) -> ObjectMeta:
     return deleting(meta, due, 0)
 
 
-# %% book/kubernetes/04a_deletion.ipynb#335ae5fd
+# %% book/kubernetes/06_deletion.ipynb#335ae5fd
 ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
 POLICIES = {"Foreground": (FOREGROUND,), "Background": (), "Orphan": (ORPHAN,)}
 """The finalizers that implement each propagation policy."""
@@ -153,7 +153,7 @@ def check_options(options: DeleteOptions) -> None:
         reject_options("DeleteOptions", [cause])
 
 
-# %% book/kubernetes/04a_deletion.ipynb#abd56fed
+# %% book/kubernetes/06_deletion.ipynb#abd56fed
 def check_preconditions(old: Object, wanted: Preconditions | None) -> None:
     """Raise `Conflict` if the UID or resource version does not match the preconditions."""
     if wanted is None:
@@ -172,7 +172,7 @@ def check_preconditions(old: Object, wanted: Preconditions | None) -> None:
             )
 
 
-# %% book/kubernetes/04a_deletion.ipynb#b324604e
+# %% book/kubernetes/06_deletion.ipynb#b324604e
 IMMORTAL = frozenset({"default", "kube-public", "kube-system"})
 
 
@@ -208,7 +208,7 @@ def delete_namespace(
     return mark_or_remove(reg, table, request, old, options)
 
 
-# %% book/kubernetes/04a_deletion.ipynb#delete-crd
+# %% book/kubernetes/06_deletion.ipynb#delete-crd
 _CRD_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
 
 
@@ -234,7 +234,7 @@ def _delete_crd(
     return new
 
 
-# %% book/kubernetes/04a_deletion.ipynb#0bad0612
+# %% book/kubernetes/06_deletion.ipynb#0bad0612
 def delete_collection(reg: Registry, table: Table, request: Request) -> tuple[Object, ...]:
     """Call `delete` for every object that matches the request, and return the objects."""
     gone = []

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
-
 """The patch verb: merge patch, strategic merge patch, JSON patch and server-side apply.
 
 See: chapter *Patches, admission and latency*; RFC 7386, RFC 6902, and upstream
@@ -27,7 +25,6 @@ from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_
 from kcm_lite.apiserver.store import Table
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#ff88f2fe
 def merge_patch(target: Any, patch: Any) -> Any:
     """Apply a merge patch: null deletes a key, maps are merged, and other values are replaced."""
     if not isinstance(patch, Mapping):
@@ -41,7 +38,6 @@ def merge_patch(target: Any, patch: Any) -> Any:
     return merged
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#c169bcdc
 def merge_key(path: str) -> str | None:
     """Return the merge key of the list at ``type.field``, or None if a patch replaces the list.
 
@@ -51,7 +47,6 @@ def merge_key(path: str) -> str | None:
     return patch_meta(parent, name).merge_key
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#5f1d0c3a
 def is_directive(value: Any) -> bool:
     """Return whether a patch value contains a ``$patch`` directive."""
     return isinstance(value, Mapping) and "$patch" in value
@@ -78,7 +73,6 @@ def retained(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     return {key: value for key, value in target.items() if key in keys}
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#0de8bd97
 def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str = "") -> Any:
     """Apply a strategic merge patch.
 
@@ -127,7 +121,6 @@ def strategic_merge(target: Mapping[str, Any], patch: Mapping[str, Any], at: str
     return merged
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#a8258525
 def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[Any]:
     """Apply a list from a strategic merge patch to the target list at ``type.field``."""
     parent, _, field = path.rpartition(".")
@@ -161,7 +154,6 @@ def identity(item: Any, key: str) -> str | int | float | None:
     return item if isinstance(item, str | int | float) else None
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#7c9e21d4
 def ordered(
     items: Sequence[Any], order: Sequence[Any], path: str, live: Sequence[Any] | None = None
 ) -> list[Any]:
@@ -207,7 +199,6 @@ def rank(items: Sequence[Any], key: str) -> dict[str | int | float | None, int]:
     return places
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#2a4c96a3
 class JSONPatchError(ValueError):
     """A JSON patch operation cannot be applied."""
 
@@ -244,7 +235,6 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
     return document
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#97fce4b7
 def pointer(text: Any) -> list[str]:
     """Split a JSON pointer into unescaped segments."""
     if not isinstance(text, str) or (text and text[0] != "/"):
@@ -282,7 +272,6 @@ def get_at(document: Any, path: Sequence[str]) -> Any:
     return document
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#8ca4a1a7
 def set_at(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
     """Return a copy of the document with ``value`` at a path.
 
@@ -325,7 +314,6 @@ def remove_at(document: Any, path: Sequence[str]) -> Any:
     return items
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#ed55af0d
 def patch(reg: Registry, table: Table, request: Request) -> Object:
     """Patch an object or its status.
 
@@ -387,7 +375,6 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
         raise Invalid(f' "" is invalid: {aggregate([cause])}', causes=(cause,)) from None
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#57a702d5
 def part(old: Object, key: str, apply: Apply, change: Mapping[str, Any]) -> Any:
     """Patch an object's metadata, spec or status, reusing the instance if nothing changes."""
     was = getattr(old, key)

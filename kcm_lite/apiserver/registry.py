@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/04_api_server.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/05_api_server.ipynb by tools/tangle.py; edit it there.
 
 """Create, update and remove objects of any kind, with the semantics of the Kubernetes API.
 
@@ -41,7 +41,7 @@ from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace
 
-# %% book/kubernetes/04_api_server.ipynb#72dbb309
+# %% book/kubernetes/05_api_server.ipynb#72dbb309
 Admit = Callable[["Registry", Request, Object, Object | None], Object]
 """A mutating admission function. It receives the request, the new object and the stored one."""
 
@@ -51,7 +51,7 @@ Check = Callable[["Registry", Request, Object, Object | None], None]
 Chain = tuple[tuple[Admit, ...], tuple[Check, ...]]
 
 
-# %% book/kubernetes/04_api_server.ipynb#f2309e1e
+# %% book/kubernetes/05_api_server.ipynb#f2309e1e
 @dataclass(frozen=True, slots=True)
 class Plugin:
     """An admission plugin and the requests that it applies to.
@@ -70,7 +70,7 @@ class Plugin:
     check: Check | None = None
 
 
-# %% book/kubernetes/04_api_server.ipynb#eb45255b
+# %% book/kubernetes/05_api_server.ipynb#eb45255b
 @dataclass(slots=True)
 class Registry:
     """The state of an API server, passed as the first argument to every request handler."""
@@ -101,7 +101,7 @@ def chain(reg: Registry, verb: str, kind: type[Object], subresource: str = "") -
     return found
 
 
-# %% book/kubernetes/04_api_server.ipynb#b6e4a96f
+# %% book/kubernetes/05_api_server.ipynb#b6e4a96f
 MODIFIED = (
     "the object has been modified; please apply your changes to the latest version and try again"
 )
@@ -140,7 +140,7 @@ def already_exists(resource: Resource, taken: Object, *, generated: bool) -> Alr
     return AlreadyExists(message)
 
 
-# %% book/kubernetes/04_api_server.ipynb#4437a483
+# %% book/kubernetes/05_api_server.ipynb#4437a483
 def key_of(namespace: str, name: str) -> str:
     """Return the key under which an object is stored."""
     return f"{namespace}/{name}" if namespace else name
@@ -192,7 +192,7 @@ def record(
     )
 
 
-# %% book/kubernetes/04_api_server.ipynb#23fb7106
+# %% book/kubernetes/05_api_server.ipynb#23fb7106
 def create(reg: Registry, table: Table, request: Request) -> Object:
     """Store a new object.
 
@@ -230,7 +230,7 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
     return new
 
 
-# %% book/kubernetes/04_api_server.ipynb#36d6909b
+# %% book/kubernetes/05_api_server.ipynb#36d6909b
 def in_namespace(resource: Resource, namespace: str, obj: Object) -> Object:
     """Set the object's namespace from the request, or clear it for a cluster-scoped kind.
 
@@ -249,7 +249,7 @@ def in_namespace(resource: Resource, namespace: str, obj: Object) -> Object:
     return replace(obj, metadata=replace(meta, namespace=wanted))
 
 
-# %% book/kubernetes/04_api_server.ipynb#c427a527
+# %% book/kubernetes/05_api_server.ipynb#c427a527
 GENERATE_NAME_ATTEMPTS = 8
 
 
@@ -278,7 +278,7 @@ def dedupe_owner_references(refs: tuple[OwnerReference, ...]) -> tuple[OwnerRefe
     return tuple(dict.fromkeys(refs)) if len(refs) > 1 else refs
 
 
-# %% book/kubernetes/04_api_server.ipynb#f04a7806
+# %% book/kubernetes/05_api_server.ipynb#f04a7806
 def check_uid(resource: Resource, was: ObjectMeta, uid: str) -> None:
     """Raise `Conflict` if the update's UID differs from the stored object's UID."""
     if uid and uid != was.uid:
@@ -324,7 +324,7 @@ def updated_metadata(
     )
 
 
-# %% book/kubernetes/04_api_server.ipynb#9cc0fa4c
+# %% book/kubernetes/05_api_server.ipynb#9cc0fa4c
 def update(reg: Registry, table: Table, request: Request) -> Object:
     """Replace an object, or update its ``status`` or ``finalize`` subresource.
 
@@ -388,7 +388,7 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
     return new
 
 
-# %% book/kubernetes/04_api_server.ipynb#86ff1400
+# %% book/kubernetes/05_api_server.ipynb#86ff1400
 def before_update(
     reg: Registry, request: Request, old: Object, new: Object
 ) -> tuple[Object, Iterable[Cause]]:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/04_api_server.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/05_api_server.ipynb by tools/tangle.py; edit it there.
 
 """The API server's entry point, which handles requests and returns objects or typed errors.
 
@@ -42,14 +42,14 @@ from kcm_lite.apiserver.subresources import SUBRESOURCES
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace
 
-# %% book/kubernetes/04_api_server.ipynb#f83c38cf
+# %% book/kubernetes/05_api_server.ipynb#f83c38cf
 T = TypeVar("T", bound=Object)
 Verb = Callable[[Registry, Table, Request], Any]
 
 NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")  # in every cluster
 
 
-# %% book/kubernetes/04_api_server.ipynb#d92e0daf
+# %% book/kubernetes/05_api_server.ipynb#d92e0daf
 def get(reg: Registry, table: Table, request: Request) -> Object:
     """Return one object."""
     return find(table, request.namespace, request.name)
@@ -79,7 +79,7 @@ VERBS: dict[tuple[str, str], Verb] = {
 }
 
 
-# %% book/kubernetes/04_api_server.ipynb#88a989a0
+# %% book/kubernetes/05_api_server.ipynb#88a989a0
 def serves(resource: Resource, subresource: str) -> bool:
     """Whether objects of this kind have the subresource in any API version."""
     if any(serves(version, subresource) for version in resource._versions.values()):
@@ -122,7 +122,7 @@ def route(kind: type[Object], verb: str, subresource: str) -> Verb:
 ON_LEAVING.append(route.cache_clear)
 
 
-# %% book/kubernetes/04_api_server.ipynb#dcb1b1d8
+# %% book/kubernetes/05_api_server.ipynb#dcb1b1d8
 def serve(reg: Registry, request: Request) -> Any:
     """Handle a request. Writes are recorded in the trace even if they are rejected."""
     if request.dry_run and request.verb not in ("get", "list"):
@@ -166,7 +166,7 @@ def refusal(t: float, request: Request, error: StatusError) -> ApiWrite:
     )
 
 
-# %% book/kubernetes/04_api_server.ipynb#dry-run
+# %% book/kubernetes/05_api_server.ipynb#dry-run
 class _TableCopies(dict[type[Object], Table]):
     """Tables that are copied on first access, without their watchers."""
 
@@ -196,7 +196,7 @@ def _dry_run(reg: Registry, request: Request) -> Any:
     return None if result is None else with_stored_version(result)
 
 
-# %% book/kubernetes/04_api_server.ipynb#cead22d6
+# %% book/kubernetes/05_api_server.ipynb#cead22d6
 class Verbs:
     """Convenience methods that wrap ``handle``. Extra keyword arguments go to `Request`."""
 
@@ -249,7 +249,7 @@ class Verbs:
         return done
 
 
-# %% book/kubernetes/04_api_server.ipynb#ab787323
+# %% book/kubernetes/05_api_server.ipynb#ab787323
 class APIServer(Verbs):
     """An in-memory API server that handles each request atomically and without latency.
 

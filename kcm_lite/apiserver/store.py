@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/04_api_server.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/05_api_server.ipynb by tools/tangle.py; edit it there.
 
 """The object store, which assigns a resource version to every change and notifies watchers.
 
@@ -19,12 +19,12 @@ from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.request import INITIAL_EVENTS_END, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, RESOURCES, Resource
 
-# %% book/kubernetes/04_api_server.ipynb#f05920c4
+# %% book/kubernetes/05_api_server.ipynb#f05920c4
 # A callback that receives watch events one at a time, in resource version order.
 Sink = Callable[[WatchEvent], None]
 
 
-# %% book/kubernetes/04_api_server.ipynb#2f8b8b3f
+# %% book/kubernetes/05_api_server.ipynb#2f8b8b3f
 @dataclass(slots=True)
 class Table:
     """The objects of one kind, and their recent changes.
@@ -75,7 +75,7 @@ def new_store(*, history: int = 10_000) -> Store:
     return Store(Tables(history))
 
 
-# %% book/kubernetes/04_api_server.ipynb#1511a6da
+# %% book/kubernetes/05_api_server.ipynb#1511a6da
 def commit(store: Store, table: Table, key: str, old: Object | None, new: Object | None) -> Object:
     """Store ``new`` under ``key``, or remove the object if ``new`` is None, and notify watchers.
 
@@ -108,7 +108,7 @@ def commit(store: Store, table: Table, key: str, old: Object | None, new: Object
     return last
 
 
-# %% book/kubernetes/04_api_server.ipynb#85bba96e
+# %% book/kubernetes/05_api_server.ipynb#85bba96e
 @dataclass(slots=True, eq=False)
 class Watcher:
     """A subscription to the changes of one kind, with optional filters."""
@@ -152,7 +152,7 @@ def send_filtered(watcher: Watcher, event: WatchEvent, old: Object | None) -> No
         watcher.sink(replace(event, type="DELETED", object=gone))
 
 
-# %% book/kubernetes/04_api_server.ipynb#a2ac5d07
+# %% book/kubernetes/05_api_server.ipynb#a2ac5d07
 def listing(
     table: Table, namespace: str = "", labels: Any = None, fields: Any = None
 ) -> list[Object]:
@@ -161,7 +161,7 @@ def listing(
     return [obj for obj in objects if selects(namespace, labels, fields, obj)]
 
 
-# %% book/kubernetes/04_api_server.ipynb#cd5f18b6
+# %% book/kubernetes/05_api_server.ipynb#cd5f18b6
 def subscribe(
     store: Store,
     table: Table,
@@ -205,7 +205,7 @@ def subscribe(
     return cancel
 
 
-# %% book/kubernetes/04_api_server.ipynb#7d28aaaf
+# %% book/kubernetes/05_api_server.ipynb#7d28aaaf
 def parse_version(table: Table, text: str) -> int:
     """Return a resource version as a number.
 
@@ -232,7 +232,7 @@ def replay(table: Table, watcher: Watcher, version: int) -> None:
             send_filtered(watcher, event, old)
 
 
-# %% book/kubernetes/04_api_server.ipynb#c934f372
+# %% book/kubernetes/05_api_server.ipynb#c934f372
 def new_bookmark(store: Store, table: Table, notes: dict[str, str]) -> WatchEvent:
     """Return a bookmark for the current resource version, with ``notes`` as its annotations."""
     version = str(store.revision)

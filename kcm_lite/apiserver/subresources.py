@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
-
 """The scale, binding, finalize and eviction subresources.
 
 See: chapter *Patches, admission and latency*;
@@ -51,7 +49,6 @@ from kcm_lite.apiserver.registry import (
 from kcm_lite.apiserver.store import Table, commit
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#855360f5
 def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Handle a GET request for the scale subresource."""
     obj = find(table, request.namespace, request.name)
@@ -62,7 +59,6 @@ def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
     return scale_of(obj, request.api_version)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#f5d714d5
 def scale_of(obj: Any, api_version: str = "") -> Scale:
     """Return the Scale object for a workload or a scalable custom resource."""
     if isinstance(obj, OpenObject):
@@ -89,7 +85,6 @@ def scale_of(obj: Any, api_version: str = "") -> Scale:
     )
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#a61c9e37
 def with_replicas(obj: Any, replicas: int, api_version: str = "") -> Any:
     """Return a copy of a workload or custom resource with a new desired replica count."""
     if not isinstance(obj, OpenObject):
@@ -108,7 +103,6 @@ def _scale_paths(obj: OpenObject, api_version: str) -> Scaling:
     return paths
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#e9993606
 def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Set an object's replica count by updating or patching its scale subresource."""
     old: Any = find(table, request.namespace, request.name)
@@ -135,7 +129,6 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     return scale_of(write(reg, table, request, old, new), request.api_version)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#1f707f80
 def with_condition(pod: Pod, condition: Condition) -> Pod:
     """Set a pod condition, keeping its ``lastTransitionTime`` if its status is unchanged."""
     conditions = list(pod.status.conditions)
@@ -158,7 +151,6 @@ def admitted(reg: Registry, request: Request, pod: Object) -> None:
         ask(reg, request, pod, None)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#afd270ab
 def bind(reg: Registry, table: Table, request: Request) -> None:
     """Bind an unscheduled pod to a node.
 
@@ -185,7 +177,6 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
     record(reg, request, name, pod, new)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#a3a83c90
 @by_identity
 def scheduled(status: PodStatus, now: datetime) -> PodStatus:
     """Return the status of a newly bound pod. Pods bound in the same second share the result."""
@@ -213,7 +204,6 @@ def unbindable(pod: Pod, uid: str) -> str:
     return ""
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#64c0bb96
 def evict(reg: Registry, table: Table, request: Request) -> Object:
     """Evict a pod: add the DisruptionTarget condition, then delete the pod.
 

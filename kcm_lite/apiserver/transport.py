@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/04b_admission_and_the_wire.ipynb by tools/tangle.py; edit it there.
-
 """The simulated network between clients and the API server: it adds latency and keeps order.
 
 See: chapter *Patches, admission and latency*.
@@ -25,7 +23,6 @@ from kcm_lite.apiserver.store import Sink
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Delivery, Trace
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#665d5390
 BOOKMARK_SECONDS = 60.0
 """Seconds between bookmarks for watches that request them."""
 
@@ -45,7 +42,6 @@ class Latency(msgspec.Struct, frozen=True):
     watch: float = 0.002
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#4d222223
 @dataclass(slots=True, eq=False)
 class Watch:
     """An open watch. Events committed at the same instant are delivered as one batch.
@@ -86,7 +82,6 @@ class Watch:
         end(self, WatchClosed())
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#b7bceacd
 def begin(watch: Watch, subscribe: Callable[[Sink], Callable[[], None]]) -> None:
     """Subscribe to changes, unless the watch has already been stopped."""
     if watch.ended is not None:
@@ -126,7 +121,6 @@ def hand_over(watch: Watch, batch: list[WatchEvent], late: float = 0.0) -> None:
     wake(watch)
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#fa85b1dc
 def end(watch: Watch, error: Exception) -> None:
     """Close a watch. ``next`` returns any buffered batches, then raises ``error``."""
     if watch.cancel is not None:
@@ -150,7 +144,6 @@ def note(watch: Watch, trace: Trace, batch: list[WatchEvent], lag: float) -> Non
         trace.write(Delivery(now, watch.client, event.type, name, key, version, lag))
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#c34d5939
 def serve(transport: InMemoryTransport, request: Request, reply: Future[Any]) -> None:
     """Handle a request on the server and schedule delivery of the response."""
     answer, error = None, None
@@ -191,7 +184,6 @@ async def send_bookmarks(transport: InMemoryTransport) -> None:
             wait -= round((clock.time() - start) % BOOKMARK_SECONDS, 9)  # keep the schedule
 
 
-# %% book/kubernetes/04b_admission_and_the_wire.ipynb#ba2c5e2c
 class InMemoryTransport:
     """A ``Transport`` that connects a client to an API server in the same process.
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/05_informers.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/07_informers.ipynb by tools/tangle.py; edit it there.
 
 """The informer cache: look up objects by key or index without calling the API server.
 
@@ -24,11 +24,11 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import Selector
 
-# %% book/kubernetes/05_informers.ipynb#80b33d7b
+# %% book/kubernetes/07_informers.ipynb#80b33d7b
 T = TypeVar("T", bound=Object)
 
 
-# %% book/kubernetes/05_informers.ipynb#b665c09a
+# %% book/kubernetes/07_informers.ipynb#b665c09a
 class Tombstone(msgspec.Struct, Generic[T], frozen=True):
     """A deletion that the watch missed and a relist revealed (``DeletedFinalStateUnknown``).
 
@@ -51,7 +51,7 @@ def last_state(obj: T | Tombstone[T]) -> T:
     return obj.obj if isinstance(obj, Tombstone) else obj
 
 
-# %% book/kubernetes/05_informers.ipynb#1f3d7698
+# %% book/kubernetes/07_informers.ipynb#1f3d7698
 Objects = list[T]
 """An alias of ``list[T]`` for classes whose ``list`` method shadows the built-in type."""
 
@@ -85,7 +85,7 @@ class Store(Generic[T]):
         return [*self.items.values()]
 
 
-# %% book/kubernetes/05_informers.ipynb#3b3f69bd
+# %% book/kubernetes/07_informers.ipynb#3b3f69bd
 IndexFunc = Callable[[Any], tuple[str, ...]]
 """A function that returns zero or more index values for an object."""
 
@@ -104,7 +104,7 @@ def index_by_controller_uid(obj: Object) -> tuple[str, ...]:
     return () if ref is None else (ref.uid,)
 
 
-# %% book/kubernetes/05_informers.ipynb#890cce4c
+# %% book/kubernetes/07_informers.ipynb#890cce4c
 class Index(Generic[T]):
     """Objects grouped by the values that an index function returns.
 
@@ -145,7 +145,7 @@ class Index(Generic[T]):
                 self.groups.pop(value, None)
 
 
-# %% book/kubernetes/05_informers.ipynb#b8cadbfc
+# %% book/kubernetes/07_informers.ipynb#b8cadbfc
 class IndexedStore(Store[T]):
     """A store with indexes. Each index is built on first use, then updated on every write."""
 
@@ -188,7 +188,7 @@ class IndexedStore(Store[T]):
         return [*group.values()] if group else []
 
 
-# %% book/kubernetes/05_informers.ipynb#0e23f521
+# %% book/kubernetes/07_informers.ipynb#0e23f521
 class Indexer(IndexedStore[T]):
     """The cache that an informer populates and controllers read (``cache.Indexer``)."""
 
@@ -226,7 +226,7 @@ class Indexer(IndexedStore[T]):
             self.indices[name] = Index(old.function, self.items)
 
 
-# %% book/kubernetes/05_informers.ipynb#9770b8c6
+# %% book/kubernetes/07_informers.ipynb#9770b8c6
 class Lister(Generic[T]):
     """A controller's read-only view of an informer cache. It never calls the API server.
 

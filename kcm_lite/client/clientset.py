@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
-
 """A typed, rate-limited client for the Kubernetes API.
 
 See: chapter *Clients, events, metrics*; upstream ``k8s.io/client-go/rest`` and ``kubernetes``.
@@ -18,7 +16,6 @@ from kcm_lite.client.ratelimit import TokenBucket
 from kcm_lite.client.transport import Transport, Watch
 from kcm_lite.clock import Clock
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#e8623610
 T = TypeVar("T", bound=Object)
 Patch = Mapping[str, Any] | Sequence[Mapping[str, Any]]
 """A merge patch, a strategic merge patch, or a list of JSON Patch operations."""
@@ -40,7 +37,6 @@ class RequestMetrics(Protocol):
         """Record a request's total latency, including throttling and retries."""
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#60cf7a7a
 class Caller:
     """Sends rate-limited API requests on behalf of one user agent.
 
@@ -82,7 +78,6 @@ class Caller:
         return sent if self.metrics is None else timed(sent, verb, self.clock, self.metrics)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#cdea56e2
 MAX_RETRIES = 10
 
 
@@ -97,7 +92,6 @@ def pause_before_retry(request: Request, error: Exception) -> float:
     return 1.0 if again else 0.0
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7e3dd604
 async def counted(transport: Transport, request: Request, metrics: RequestMetrics) -> Any:
     """Send a request and record its status code."""
     try:
@@ -125,7 +119,6 @@ async def timed(
         metrics.took(verb, round(clock.time() - start, 9))
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#c3d1e9b2
 async def send(caller: Caller, request: Request) -> Any:
     """Send a request, retrying if appropriate. Each attempt waits for the rate limiter."""
     left, metrics = MAX_RETRIES, caller.metrics
@@ -149,7 +142,6 @@ async def send(caller: Caller, request: Request) -> Any:
         await caller.clock.sleep(pause)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#a1a564e8
 class Reader(Caller):
     """The client's read operations: get, list and watch."""
 
@@ -190,7 +182,6 @@ class Reader(Caller):
         )
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7e350827
 class Writer(Reader):
     """The client's create and update operations. Each returns the stored object."""
 
@@ -225,7 +216,6 @@ class Writer(Reader):
         return await self.update(obj, subresource="status")
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#81dcbf86
 class Client(Writer):
     """An API client for one user agent. All requests except watches share one token bucket."""
 
@@ -266,7 +256,6 @@ class Client(Writer):
         )
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#c6825024
 async def get_scale(client: Client, kind: type[Object], namespace: str, name: str) -> Scale:
     """Return the replica counts of a workload."""
     found = await client.call("get", kind, namespace=namespace, name=name, subresource="scale")

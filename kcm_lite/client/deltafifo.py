@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/92_code_of_1_22.ipynb by tools/tangle.py; edit it there.
-
 """The 1.22 queue between the reflector and the cache, which groups changes by object.
 
 See: chapter *Legacy code from 1.22*; client-go ``tools/cache/delta_fifo.go``.
@@ -15,7 +13,6 @@ from kcm_lite.api.request import WatchEvent
 from kcm_lite.client.cache import Indexer, Tombstone, key_of, last_state
 from kcm_lite.client.processor import SharedProcessor, notify_added, notify_deleted, notify_updated
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#04a5a51a
 T = TypeVar("T", bound=Object)
 
 
@@ -26,7 +23,6 @@ class Delta(NamedTuple, Generic[T]):
     object: T | Tombstone[T]
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#c564188e
 class DeltaFIFO(Generic[T]):
     """A queue of objects, each with the deltas that have accumulated since it was last popped.
 
@@ -67,7 +63,6 @@ class DeltaFIFO(Generic[T]):
         return self._deltas.pop(next(iter(self._deltas)))
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#e0a687ba
 DELTA_TYPES = {"ADDED": "Added", "MODIFIED": "Updated", "DELETED": "Deleted"}
 
 

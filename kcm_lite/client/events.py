@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
-
 """Record Kubernetes Events, with deduplication, aggregation and spam filtering.
 
 See: chapter *Clients, events, metrics*; client-go ``tools/record``.
@@ -25,7 +23,6 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.ratelimit import TokenBucket
 from kcm_lite.clock import Clock
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#f60b9c73
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -51,7 +48,6 @@ class EventNames:
         return full if len(full) <= 253 else sha256(full.encode()).hexdigest()
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#4a582c0d
 class Occurrence(msgspec.Struct, frozen=True, gc=False):
     """One occurrence of an event, as passed to `EventRecorder.event`.
 
@@ -87,7 +83,6 @@ class AggregateRecord(msgspec.Struct):
     last: float
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#aee27436
 V = TypeVar("V")
 
 
@@ -113,7 +108,6 @@ class LRUCache(Generic[V]):
             self._values.popitem(last=False)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#d7f95f1f
 @dataclass
 class Correlator:
     """The state used to deduplicate, aggregate and filter events (upstream's ``EventCorrelator``).
@@ -131,7 +125,6 @@ class Correlator:
     buckets: LRUCache[TokenBucket] = field(default_factory=LRUCache)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#a4df71bb
 MAX_SIMILAR = 10  # aggregation starts at this many distinct messages
 SIMILAR_SECONDS = 600.0  # a longer gap between similar events resets aggregation
 
@@ -161,7 +154,6 @@ def combine(correlator: Correlator, told: Occurrence) -> tuple[Occurrence, Hasha
     return combined, group
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#a876b4a8
 SPAM_BURST = 25  # per source, object and event type
 SPAM_QPS = 1 / 300  # one token every five minutes
 
@@ -194,7 +186,6 @@ def correlate(correlator: Correlator, told: Occurrence) -> tuple[Occurrence, Eve
     return None if is_spam(correlator, told) else (told, seen)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7c88dd37
 QUEUE_LENGTH = 1000
 
 
@@ -234,7 +225,6 @@ class EventRecorder:
         submit(self, Occurrence(about, obj, type, reason, message, name, self.clock.timestamp()))
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#1bc88e79
 def submit(recorder: EventRecorder, told: Occurrence) -> None:
     """Start writing an event, or queue it if another write is in progress."""
     if recorder.busy:
@@ -257,7 +247,6 @@ async def write_all(recorder: EventRecorder, told: Occurrence, seen: EventLog) -
     recorder.busy = False
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#df0eed2d
 MAX_TRIES = 12
 RETRY_SECONDS = 10.0
 
@@ -292,7 +281,6 @@ async def create_or_patch(recorder: EventRecorder, told: Occurrence, seen: Event
     await recorder.client.create(event)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#b0afd543
 def make_event(component: str, told: Occurrence, seen: EventLog) -> Event:
     """Build the Event object to send to the API server."""
     obj, meta = told.obj, told.obj.metadata

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/05_informers.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/07_informers.ipynb by tools/tangle.py; edit it there.
 
 """Shared informers: one cache and one watch per kind, shared by all controllers.
 
@@ -34,11 +34,11 @@ from kcm_lite.client.transport import Watch
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Trace
 
-# %% book/kubernetes/05_informers.ipynb#00db3227
+# %% book/kubernetes/07_informers.ipynb#00db3227
 T = TypeVar("T", bound=Object)
 
 
-# %% book/kubernetes/05_informers.ipynb#934bcda4
+# %% book/kubernetes/07_informers.ipynb#934bcda4
 class Cache(Generic[T]):
     """The read side of a shared informer.
 
@@ -77,7 +77,7 @@ class Cache(Generic[T]):
             self.indexer.add_indexer(name, function)
 
 
-# %% book/kubernetes/05_informers.ipynb#ffaf7817
+# %% book/kubernetes/07_informers.ipynb#ffaf7817
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Options:
     """Informer settings.
@@ -99,7 +99,7 @@ class Options:
     trace: Trace | None = None
 
 
-# %% book/kubernetes/05_informers.ipynb#0407b051
+# %% book/kubernetes/07_informers.ipynb#0407b051
 class SharedInformer(Cache[T]):
     """A cache of one kind, kept in sync by a single watch that all subscribers share.
 
@@ -141,7 +141,7 @@ class SharedInformer(Cache[T]):
         return subscribe(self, (on_add, on_update, on_delete), resync, owner, needs)
 
 
-# %% book/kubernetes/05_informers.ipynb#eaaccee8
+# %% book/kubernetes/07_informers.ipynb#eaaccee8
 def subscribe(
     informer: SharedInformer[T],
     handlers: tuple[OnAdd[T] | None, OnUpdate[T] | None, OnDelete[T] | None],
@@ -175,7 +175,7 @@ def resync_period(informer: SharedInformer[T], wanted: float) -> float:
     return max(wanted, informer.check)
 
 
-# %% book/kubernetes/05_informers.ipynb#e5a1355a
+# %% book/kubernetes/07_informers.ipynb#e5a1355a
 def start(informer: SharedInformer[T]) -> None:
     """Start listing and watching, unless the informer has already started."""
     if not informer.tasks:
@@ -202,7 +202,7 @@ async def resync_periodically(informer: SharedInformer[T]) -> None:
                 notify_updated(registrations, obj, obj)
 
 
-# %% book/kubernetes/05_informers.ipynb#44a607ad
+# %% book/kubernetes/07_informers.ipynb#44a607ad
 class ListWatch(Generic[T]):
     """Lists and watches one type of object through a client."""
 
@@ -220,7 +220,7 @@ class ListWatch(Generic[T]):
         )
 
 
-# %% book/kubernetes/05_informers.ipynb#00637caa
+# %% book/kubernetes/07_informers.ipynb#00637caa
 class SharedInformerFactory:
     """Creates one informer per kind and shares it among controllers.
 

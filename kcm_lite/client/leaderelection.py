@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/01b_leader_election.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/02_leader_election.ipynb by tools/tangle.py; edit it there.
 
 """Leader election: one process is active while the others stand by to take over.
 
@@ -27,7 +27,7 @@ from kcm_lite.api.names import new_uid
 from kcm_lite.client.resourcelock import LeaderElectionRecord, Lock, timeout
 from kcm_lite.clock import Clock
 
-# %% book/kubernetes/01b_leader_election.ipynb#6f06e285
+# %% book/kubernetes/02_leader_election.ipynb#6f06e285
 JITTER_FACTOR = 1.2
 """The maximum random delay that a candidate adds to each retry, in retry periods."""
 
@@ -47,7 +47,7 @@ class LeaderCallbacks:
     on_new_leader: Callable[[str], None] | None = None
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#5fa0ffcd
+# %% book/kubernetes/02_leader_election.ipynb#5fa0ffcd
 class LeaderMetrics(Protocol):
     """The interface for recording leader election metrics."""
 
@@ -61,7 +61,7 @@ class LeaderMetrics(Protocol):
         """Record that the leader had to read the lock before it could renew."""
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#ed9b3210
+# %% book/kubernetes/02_leader_election.ipynb#ed9b3210
 @dataclass(frozen=True)
 class LeaderElectionConfig:
     """The settings of an elector. Durations are in seconds.
@@ -100,7 +100,7 @@ def check_durations(lease_duration: float, renew_deadline: float, retry_period: 
             raise ValueError(f"{name} must be greater than zero")
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#71fe0965
+# %% book/kubernetes/02_leader_election.ipynb#71fe0965
 NOTHING = LeaderElectionRecord()
 
 
@@ -129,7 +129,7 @@ class LeaderElector:
         return self.observed_record.holder_identity == self.config.lock.identity
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#91656102
+# %% book/kubernetes/02_leader_election.ipynb#91656102
 def new_leader_elector(
     config: LeaderElectionConfig, clock: Clock, rng: random.Random | None = None
 ) -> LeaderElector:
@@ -146,7 +146,7 @@ def new_leader_elector(
     return LeaderElector(config, clock, rng or random.Random(config.lock.identity))
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#16e55ea5
+# %% book/kubernetes/02_leader_election.ipynb#16e55ea5
 def observe(elector: LeaderElector, record: LeaderElectionRecord) -> None:
     """Store a record and the local time at which it was observed."""
     elector.observed_record, elector.observed_time = record, elector.clock.time()
@@ -168,7 +168,7 @@ def raw(record: LeaderElectionRecord) -> LeaderElectionRecord:
     )
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#89411fa8
+# %% book/kubernetes/02_leader_election.ipynb#89411fa8
 async def try_acquire_or_renew(elector: LeaderElector) -> bool:
     """Try once to acquire or renew the lease, and return whether that succeeded."""
     try:
@@ -203,7 +203,7 @@ async def _try(elector: LeaderElector) -> bool:
     return await _write(elector, _follow(mine, found))
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#b0e28e9e
+# %% book/kubernetes/02_leader_election.ipynb#b0e28e9e
 def _follow(mine: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
     """Return the successor of ``old``, counting a transition if the holder changes."""
     if old.holder_identity == mine.holder_identity:
@@ -228,7 +228,7 @@ def report_transition(elector: LeaderElector) -> None:
             elector.clock.call_soon(tell, leader)
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#d0af456a
+# %% book/kubernetes/02_leader_election.ipynb#d0af456a
 async def acquire(elector: LeaderElector) -> None:
     """Retry until this process becomes the leader."""
     config = elector.config
@@ -244,7 +244,7 @@ async def acquire(elector: LeaderElector) -> None:
         config.metrics.leader_on(config.name)
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#796b77a1
+# %% book/kubernetes/02_leader_election.ipynb#796b77a1
 @contextmanager
 def ending(callback: Callable[[], object]) -> Iterator[None]:
     """Call ``callback`` when the block returns, fails or is cancelled.
@@ -259,7 +259,7 @@ def ending(callback: Callable[[], object]) -> Iterator[None]:
     callback()
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#12068023
+# %% book/kubernetes/02_leader_election.ipynb#12068023
 async def renew(elector: LeaderElector) -> None:
     """Keep renewing the lease until a renewal misses the renew deadline."""
     with ending(partial(_stopped, elector.config)):
@@ -288,7 +288,7 @@ async def _renew_once(elector: LeaderElector) -> bool:
     return True
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#4bd5c725
+# %% book/kubernetes/02_leader_election.ipynb#4bd5c725
 async def release(elector: LeaderElector) -> bool:
     """Release the lease by clearing its holder and setting its duration to one second.
 
@@ -309,7 +309,7 @@ async def release(elector: LeaderElector) -> bool:
         return False
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#c108282d
+# %% book/kubernetes/02_leader_election.ipynb#c108282d
 async def run(elector: LeaderElector) -> None:
     """Acquire the lease, then act as leader until the lease is lost or the task is cancelled."""
     config = elector.config
@@ -332,7 +332,7 @@ async def _give_back(elector: LeaderElector, work: asyncio.Task[None]) -> None:
         await release(elector)
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#128b4b16
+# %% book/kubernetes/02_leader_election.ipynb#128b4b16
 def check(elector: LeaderElector, tolerance: float) -> None:
     """Check that a leader has renewed within the lease duration plus ``tolerance`` seconds.
 
@@ -358,7 +358,7 @@ class LeaderHealthzAdaptor:
             check(elector, self.timeout)
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#90b8ea6f
+# %% book/kubernetes/02_leader_election.ipynb#90b8ea6f
 def new_identity(hostname: str, rng: random.Random) -> str:
     """Return ``hostname_uuid``, which is unique even among processes on the same host."""
     return f"{hostname}_{new_uid(rng)}"

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
-
 """Prometheus metric types, and the metrics for work queues, clients and leader election.
 
 See: chapter *Clients, events, metrics*; upstream ``k8s.io/component-base/metrics``.
@@ -16,7 +14,6 @@ from typing import Any, ClassVar, Generic, Protocol, TypeVar
 from kcm_lite.clock import Clock
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#1bcabe89
 class Counter:
     """A metric whose value only increases."""
 
@@ -41,7 +38,6 @@ class Counter:
         yield "", "", self.value
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#c7a8f0bd
 class Gauge:
     """A metric whose value can go up or down."""
 
@@ -64,7 +60,6 @@ class Gauge:
         yield "", "", self.value
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7bb91179
 def escape(text: str) -> str:
     """Escape a help string."""
     return text.replace("\\", "\\\\").replace("\n", "\\n")
@@ -82,7 +77,6 @@ def number_text(value: float) -> str:
     return "NaN" if isnan(value) else "+Inf" if value > 0 else "-Inf"
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#9b4cba38
 class Histogram:
     """A metric that counts observations in buckets and tracks their sum.
 
@@ -123,7 +117,6 @@ def exponential_buckets(start: float, factor: float, number: int) -> tuple[float
     return tuple(bounds)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7d5f403e
 class Metric(Protocol):
     """A counter, a gauge or a histogram."""
 
@@ -136,7 +129,6 @@ class Metric(Protocol):
 M = TypeVar("M", bound=Metric)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#9f1f4db4
 class Family(Generic[M]):
     """A metric family, with one counter, gauge or histogram per combination of label values."""
 
@@ -179,7 +171,6 @@ class Family(Generic[M]):
                 yield f"{self.name}{suffix}{braces} {number_text(value)}"
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#13578712
 class Registry:
     """The collection of metrics that a process exposes."""
 
@@ -217,7 +208,6 @@ class Registry:
         return "\n".join([*lines, ""])
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#71ca7eaa
 BOUNDS = exponential_buckets(10e-9, 10, 10)
 HELP = {
     "depth": "Current depth of workqueue",
@@ -259,7 +249,6 @@ def queue_metrics(registry: Registry | None, name: str, clock: Clock) -> Measure
     return None if registry is None else WorkQueueMetrics(registry, clock).queue(name)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#e94d8c90
 class MeasuredQueue:
     """Records one work queue's metrics. Implements `kcm_lite.client.workqueue.QueueMetrics`."""
 
@@ -301,7 +290,6 @@ class MeasuredQueue:
         self._longest.set(round(max(ages, default=0.0), 9))
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#190f6266
 METHODS = {
     "create": "POST",
     "update": "PUT",
@@ -326,7 +314,6 @@ def code_text(code: int) -> str:
     return str(code) if code else "<error>"
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#190f6201
 class ClientMetrics:
     """Records a client's request counts by status code, and its request latencies."""
 
@@ -356,7 +343,6 @@ class ClientMetrics:
         self._time.with_labels(METHODS.get(verb, "GET"), self._host).observe(seconds)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#840e2dfd
 class ElectionMetrics:
     """Records leader election metrics. Implements `LeaderMetrics` in ``client.leaderelection``."""
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/05_informers.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/07_informers.ipynb by tools/tangle.py; edit it there.
 
 """An informer's event handlers, and the FIFO that updates its cache and notifies them.
 
@@ -16,7 +16,7 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.client.cache import Indexer, Tombstone, last_state
 
-# %% book/kubernetes/05_informers.ipynb#a4434bf1
+# %% book/kubernetes/07_informers.ipynb#a4434bf1
 T = TypeVar("T", bound=Object)
 
 OnAdd = Callable[[T, bool], object]
@@ -24,7 +24,7 @@ OnUpdate = Callable[[T, T], object]
 OnDelete = Callable[[T | Tombstone[T]], object]
 
 
-# %% book/kubernetes/05_informers.ipynb#dbdf4253
+# %% book/kubernetes/07_informers.ipynb#dbdf4253
 @dataclass(slots=True, eq=False)
 class Registration(Generic[T]):
     """One subscriber of a shared informer.
@@ -58,7 +58,7 @@ class Registration(Generic[T]):
         return self.synced.is_set()
 
 
-# %% book/kubernetes/05_informers.ipynb#6d0e2439
+# %% book/kubernetes/07_informers.ipynb#6d0e2439
 Registrations = tuple[Registration[T], ...]
 
 
@@ -119,7 +119,7 @@ def notify_deleted(registrations: Registrations[T], obj: T | Tombstone[T]) -> No
             registration.on_delete(obj)
 
 
-# %% book/kubernetes/05_informers.ipynb#a7d1e4c0
+# %% book/kubernetes/07_informers.ipynb#a7d1e4c0
 class Audience(Generic[T]):
     """Selects a batch's subscribers, reusing them for consecutive objects with the same owner."""
 
@@ -153,7 +153,7 @@ class Audience(Generic[T]):
                 on_update(old, new)
 
 
-# %% book/kubernetes/05_informers.ipynb#e0fb2f23
+# %% book/kubernetes/07_informers.ipynb#e0fb2f23
 class InOrder(Generic[T]):
     """The FIFO queue of v1.36, which applies events in order and applies a list atomically."""
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/06_work_queue.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/08_work_queue.ipynb by tools/tangle.py; edit it there.
 
 """Rate limiters: how long a failed key waits before it is retried.
 
@@ -22,7 +22,7 @@ from typing import Generic, Protocol, TypeVar
 from kcm_lite.clock import Clock
 from kcm_lite.eventloop import SECOND
 
-# %% book/kubernetes/06_work_queue.ipynb#ef7167e7
+# %% book/kubernetes/08_work_queue.ipynb#ef7167e7
 T = TypeVar("T", bound=Hashable)
 T_contra = TypeVar("T_contra", contravariant=True)
 
@@ -40,7 +40,7 @@ class RateLimiter(Protocol[T_contra]):
         """Return the failure count of ``item``."""
 
 
-# %% book/kubernetes/06_work_queue.ipynb#3b97d0da
+# %% book/kubernetes/08_work_queue.ipynb#3b97d0da
 class _PerItem(Generic[T]):
     """Counts failures by key."""
 
@@ -62,7 +62,7 @@ class _PerItem(Generic[T]):
         return failures
 
 
-# %% book/kubernetes/06_work_queue.ipynb#6d32466d
+# %% book/kubernetes/08_work_queue.ipynb#6d32466d
 LONGEST = 2**63 - 1
 """The longest delay in nanoseconds (292 years), the maximum of Go's ``time.Duration``."""
 
@@ -95,7 +95,7 @@ def _int64(value: float) -> int:
     return int(value) if -(2.0**63) <= value < 2.0**63 else -(2**63)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#535e7b14
+# %% book/kubernetes/08_work_queue.ipynb#535e7b14
 class ItemFastSlowRateLimiter(_PerItem[T]):
     """Gives a key a fixed number of quick retries, then slow ones.
 
@@ -116,7 +116,7 @@ class ItemFastSlowRateLimiter(_PerItem[T]):
         return self._fast if self._count(item) <= self._max_fast else self._slow
 
 
-# %% book/kubernetes/06_work_queue.ipynb#5741700d
+# %% book/kubernetes/08_work_queue.ipynb#5741700d
 class MaxOfRateLimiter(Generic[T]):
     """Combines several limiters by using the longest delay."""
 
@@ -144,7 +144,7 @@ class MaxOfRateLimiter(Generic[T]):
         return max((limiter.num_requeues(item) for limiter in self._limiters), default=0)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#59f3ced4
+# %% book/kubernetes/08_work_queue.ipynb#59f3ced4
 class TokenBucket:
     """Allows ``qps`` events per second, with bursts of up to ``burst`` after an idle period.
 
@@ -180,7 +180,7 @@ class TokenBucket:
             await self._clock.sleep(delay)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#427b2dde
+# %% book/kubernetes/08_work_queue.ipynb#427b2dde
 def _take(bucket: TokenBucket, patience: int) -> int:
     """Reserve a token and return the wait in nanoseconds.
 
@@ -208,7 +208,7 @@ def _time_for(tokens: float, qps: float) -> int:
     return LONGEST if duration > float(LONGEST) else _int64(duration)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#79e3fd2c
+# %% book/kubernetes/08_work_queue.ipynb#79e3fd2c
 class BucketRateLimiter(Generic[T]):
     """Limits the overall retry rate with one token bucket. It keeps no per-key state."""
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/05_informers.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/07_informers.ipynb by tools/tangle.py; edit it there.
 
 """The reflector lists and watches to keep a store in sync with the API server.
 
@@ -19,11 +19,11 @@ from kcm_lite.client.transport import Watch
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, Trace
 
-# %% book/kubernetes/05_informers.ipynb#dd880c49
+# %% book/kubernetes/07_informers.ipynb#dd880c49
 T = TypeVar("T", bound=Object)
 T_contra = TypeVar("T_contra", bound=Object, contravariant=True)
 
-# %% book/kubernetes/05_informers.ipynb#766e37e9
+# %% book/kubernetes/07_informers.ipynb#766e37e9
 INITIAL_DELAY, MAXIMUM_DELAY = 0.8, 30.0
 RESET_SECONDS = 120.0
 
@@ -54,7 +54,7 @@ class Backoff:
         return delay * (1 + self._rng.random())
 
 
-# %% book/kubernetes/05_informers.ipynb#5fce1668
+# %% book/kubernetes/07_informers.ipynb#5fce1668
 class Source(Protocol[T]):
     """The client interface that a reflector uses to list and watch one type."""
 
@@ -75,7 +75,7 @@ class Sink(Protocol[T_contra]):
         """Apply watch events in order."""
 
 
-# %% book/kubernetes/05_informers.ipynb#efde9191
+# %% book/kubernetes/07_informers.ipynb#efde9191
 class Reflector(Generic[T]):
     """Keeps a sink in sync with a source, and recovers from watch failures.
 
@@ -120,7 +120,7 @@ class Reflector(Generic[T]):
             await self.clock.sleep(self.backoff.step())
 
 
-# %% book/kubernetes/05_informers.ipynb#6ed0cfec
+# %% book/kubernetes/07_informers.ipynb#6ed0cfec
 async def list_and_watch(reflector: Reflector[T]) -> None:
     """Bring the sink up to date, then watch for changes until a relist is required."""
     watch = None
@@ -142,7 +142,7 @@ def note(reflector: Reflector[T], text: str) -> None:
         reflector.trace.write(Note(reflector.clock.time(), "reflector", line))
 
 
-# %% book/kubernetes/05_informers.ipynb#4727a1bf
+# %% book/kubernetes/07_informers.ipynb#4727a1bf
 def sync_with(reflector: Reflector[T], items: Sequence[T], resource_version: str) -> None:
     """Replace the sink's contents with a full list. Raises the same errors as `deliver`."""
     reflector._failing = False
@@ -167,7 +167,7 @@ def deliver(reflector: Reflector[T], events: Sequence[WatchEvent]) -> None:
     reflector.last_sync_resource_version = events[-1].resource_version
 
 
-# %% book/kubernetes/05_informers.ipynb#89de9992
+# %% book/kubernetes/07_informers.ipynb#89de9992
 async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
     """Deliver watch events, and resume from the last resourceVersion when a watch closes.
 
@@ -200,7 +200,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
         watch = None
 
 
-# %% book/kubernetes/05_informers.ipynb#b0d9b615
+# %% book/kubernetes/07_informers.ipynb#b0d9b615
 async def stream(reflector: Reflector[T]) -> Watch:
     """Stream the initial state up to its closing bookmark, and return the open watch."""
     watch = reflector.source.watch(reflector.last_sync_resource_version, send_initial_events=True)

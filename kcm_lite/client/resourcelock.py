@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/01b_leader_election.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/02_leader_election.ipynb by tools/tangle.py; edit it there.
 
 """Locks for leader election, stored in the API server and updated by compare-and-swap.
 
@@ -23,7 +23,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.clock import Clock
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#64c10b62
+# %% book/kubernetes/02_leader_election.ipynb#64c10b62
 class LeaderElectionRecord(msgspec.Struct, frozen=True):
     """The election state that is stored in the lock.
 
@@ -43,7 +43,7 @@ class LeaderElectionRecord(msgspec.Struct, frozen=True):
     leader_transitions: int = 0
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#7b79b4cd
+# %% book/kubernetes/02_leader_election.ipynb#7b79b4cd
 def record_of(spec: LeaseSpec) -> LeaderElectionRecord:
     """Convert a Lease spec to an election record."""
     return LeaderElectionRecord(
@@ -66,7 +66,7 @@ def spec_of(record: LeaderElectionRecord) -> LeaseSpec:
     )
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#7839c0db
+# %% book/kubernetes/02_leader_election.ipynb#7839c0db
 @asynccontextmanager
 async def timeout(clock: Clock, seconds: float) -> AsyncIterator[None]:
     """Raise ``TimeoutError`` if the block takes longer than ``seconds`` on the given clock."""
@@ -78,7 +78,7 @@ async def timeout(clock: Clock, seconds: float) -> AsyncIterator[None]:
             alarm.cancel()
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#328e0c46
+# %% book/kubernetes/02_leader_election.ipynb#328e0c46
 class Lock(Protocol):
     """A shared record that only one process can update at a time.
 
@@ -100,7 +100,7 @@ class Lock(Protocol):
         """Record a Kubernetes Event about the election."""
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#3d32b979
+# %% book/kubernetes/02_leader_election.ipynb#3d32b979
 @dataclass
 class LeaseLock:
     """A lock backed by a Lease object (``resourcelock.LeaseLock``).

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/06_work_queue.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/08_work_queue.ipynb by tools/tangle.py; edit it there.
 
 """Work queues: the keys that a controller still has to sync.
 
@@ -31,7 +31,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.eventloop import SECOND
 from kcm_lite.trace import QueueOp, Trace
 
-# %% book/kubernetes/06_work_queue.ipynb#4d666de0
+# %% book/kubernetes/08_work_queue.ipynb#4d666de0
 T = TypeVar("T", bound=Hashable)
 T_contra = TypeVar("T_contra", contravariant=True)
 
@@ -40,7 +40,7 @@ class ShutDown(Exception):
     """The queue is shut down and empty, so the worker should exit."""
 
 
-# %% book/kubernetes/06_work_queue.ipynb#8b63247a
+# %% book/kubernetes/08_work_queue.ipynb#8b63247a
 class QueueState(Generic[T]):
     """The three collections of a work queue.
 
@@ -67,7 +67,7 @@ class QueueState(Generic[T]):
         return len(self.order)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#d20d7d20
+# %% book/kubernetes/08_work_queue.ipynb#d20d7d20
 class DedupQueue(QueueState[T]):
     """A queue that deduplicates keys and hands each to one worker at a time."""
 
@@ -110,7 +110,7 @@ class DedupQueue(QueueState[T]):
             self._watch.done(self, item)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#54001803
+# %% book/kubernetes/08_work_queue.ipynb#54001803
 def _wake_one(waiters: deque[asyncio.Future[None]]) -> None:
     """Wake the oldest waiter."""
     while waiters:
@@ -137,7 +137,7 @@ async def _turn(waiters: deque[asyncio.Future[None]]) -> None:
         raise
 
 
-# %% book/kubernetes/06_work_queue.ipynb#a585907a
+# %% book/kubernetes/08_work_queue.ipynb#a585907a
 class BlockingQueue(DedupQueue[T]):
     """A queue with a blocking ``get`` that can be shut down."""
 
@@ -169,7 +169,7 @@ class BlockingQueue(DedupQueue[T]):
             self._watch.record(self, "shut_down", None)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#1acdc569
+# %% book/kubernetes/08_work_queue.ipynb#1acdc569
 class QueueMetrics(Protocol[T_contra]):
     """The hooks that a queue calls to update its metrics."""
 
@@ -207,7 +207,7 @@ async def _tick(watch: _Watch[T], queue: QueueState[T], metrics: QueueMetrics[T]
     watch.ticker = None
 
 
-# %% book/kubernetes/06_work_queue.ipynb#37f91fd6
+# %% book/kubernetes/08_work_queue.ipynb#37f91fd6
 class _Watch(Generic[T]):
     """Reports queue operations to the trace and metrics, with one method per operation."""
 
@@ -250,7 +250,7 @@ class _Watch(Generic[T]):
         self.record(queue, op, item, delay)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#34e0b8ed
+# %% book/kubernetes/08_work_queue.ipynb#34e0b8ed
 class WorkQueue(BlockingQueue[T]):
     """A queue for several workers: no key is lost, and no two workers hold the same key.
 
@@ -277,7 +277,7 @@ class WorkQueue(BlockingQueue[T]):
             self._watch = _Watch(name, clock, trace, metrics)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#e58b20f3
+# %% book/kubernetes/08_work_queue.ipynb#e58b20f3
 class DelayingQueue(WorkQueue[T]):
     """A work queue that can add keys after a delay.
 
@@ -318,7 +318,7 @@ class DelayingQueue(WorkQueue[T]):
         _set_alarm(self)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#01609ec2
+# %% book/kubernetes/08_work_queue.ipynb#01609ec2
 def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
     """Put ``item`` on the heap, unless it is due now or already has an earlier due time."""
     if queue.shutting_down:
@@ -360,7 +360,7 @@ def _ring(queue: DelayingQueue[T], due: int) -> None:
     _set_alarm(queue)
 
 
-# %% book/kubernetes/06_work_queue.ipynb#45de75e5
+# %% book/kubernetes/08_work_queue.ipynb#45de75e5
 class RateLimitingQueue(DelayingQueue[T]):
     """A delaying queue that uses a rate limiter to requeue failed keys with backoff.
 

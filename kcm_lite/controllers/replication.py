@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The ReplicationController controller, which reuses the ReplicaSet controller's code.
 
@@ -13,7 +13,7 @@ from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset.types import WorkloadKind
 from kcm_lite.reconcile.loop import ControllerContext, Run
 
-# %% book/kubernetes/07_replicaset.ipynb#0bdbecd9
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#0bdbecd9
 REPLICATION_CONTROLLER = WorkloadKind(
     type=ReplicationController,
     agent="replication-controller",
@@ -24,7 +24,7 @@ REPLICATION_CONTROLLER = WorkloadKind(
 )
 
 
-# %% book/kubernetes/07_replicaset.ipynb#5e343009
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#5e343009
 def build(context: ControllerContext) -> Run:
     """Build the controller for ReplicationControllers."""
     return replicaset.build(context, REPLICATION_CONTROLLER, "concurrent_rc_syncs")

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08_job.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/11_job_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The TTL-after-finished controller, which deletes finished Jobs when their TTL expires.
 
@@ -25,7 +25,7 @@ from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 
 
-# %% book/kubernetes/08_job.ipynb#c6fa3dbb
+# %% book/kubernetes/11_job_in_depth.ipynb#c6fa3dbb
 def is_expired(tc: TTLController, job: Job) -> bool:
     """Whether a Job's TTL has expired. If it expires later, requeue the Job for that time."""
     if job.metadata.deletion_timestamp is not None or not needs_cleanup(job):
@@ -60,7 +60,7 @@ async def process_job(tc: TTLController, key: str) -> None:
             tc.delays.observe((tc.clock.now() - expires_at(fresh)).total_seconds())
 
 
-# %% book/kubernetes/08_job.ipynb#a18bc3ed
+# %% book/kubernetes/11_job_in_depth.ipynb#a18bc3ed
 AGENT = "ttl-after-finished-controller"
 DELAYS = (
     "ttl_after_finished_controller_job_deletion_duration_seconds",
@@ -84,7 +84,7 @@ class TTLController:
     delays: Histogram | None = None
 
 
-# %% book/kubernetes/08_job.ipynb#a18bc301
+# %% book/kubernetes/11_job_in_depth.ipynb#a18bc301
 def needs_cleanup(job: Job) -> bool:
     """Whether a Job is finished and has a time to live."""
     return job.spec.ttl_seconds_after_finished is not None and is_job_finished(job)
@@ -113,7 +113,7 @@ def decide(tc: TTLController, key: str, reason: str) -> None:
     record_decision(tc, AGENT, key, "ttl", reason)
 
 
-# %% book/kubernetes/08_job.ipynb#3b71aba6
+# %% book/kubernetes/11_job_in_depth.ipynb#3b71aba6
 def build(context: ControllerContext) -> Run:
     """Build the controller that deletes finished Jobs."""
     loop = ControlLoop(context, AGENT, queue="ttl_jobs_to_delete")

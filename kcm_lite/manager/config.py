@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02_options.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/03_options_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Config: the validated copy of the options that the manager runs with.
 
@@ -41,7 +41,7 @@ from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.validation import Names
 
 
-# %% book/kubernetes/02_options.ipynb#da053f1b
+# %% book/kubernetes/03_options_in_depth.ipynb#da053f1b
 def apply_to(
     options: KubeControllerManagerOptions,
     config: Config,
@@ -66,7 +66,7 @@ def apply_to(
     config.controller_shutdown_timeout = options.controller_shutdown_timeout
 
 
-# %% book/kubernetes/02_options.ipynb#3282890d
+# %% book/kubernetes/03_options_in_depth.ipynb#3282890d
 def new_config(
     options: KubeControllerManagerOptions,
     names: Names | None = None,
@@ -102,7 +102,7 @@ def new_config(
     return config
 
 
-# %% book/kubernetes/02_options.ipynb#448674d6
+# %% book/kubernetes/03_options_in_depth.ipynb#448674d6
 @dataclass(frozen=True)
 class CompletedConfig:
     """A config that is ready to use. A manager can be started only from this type."""
@@ -115,7 +115,7 @@ def complete(config: Config) -> CompletedConfig:
     return CompletedConfig(config)
 
 
-# %% book/kubernetes/02_options.ipynb#d7a41c90
+# %% book/kubernetes/03_options_in_depth.ipynb#d7a41c90
 @dataclass(frozen=True)
 class ClientConfig:
     """The settings for API clients.
@@ -150,7 +150,7 @@ class ClientConfig:
         return EventRecorder(client, clock, NAME)
 
 
-# %% book/kubernetes/02_options.ipynb#e29d7bba
+# %% book/kubernetes/03_options_in_depth.ipynb#e29d7bba
 @dataclass(frozen=True)
 class SecureServingInfo:
     """The HTTPS server's settings, and its PEM-encoded certificate and key."""
@@ -179,7 +179,7 @@ class Config:
     _given_flags: dict[str, Any] = field(default_factory=dict)  # as set on the command line
 
 
-# %% book/kubernetes/02_options.ipynb#77d6287a
+# %% book/kubernetes/03_options_in_depth.ipynb#77d6287a
 ELECTION_FLAGS = {
     "leaseDuration": "leader-elect-lease-duration",
     "renewDeadline": "leader-elect-renew-deadline",

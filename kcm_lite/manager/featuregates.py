@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02b_names_and_gates.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/04_controller_selection.ipynb by tools/tangle.py; edit it there.
 
 """Feature gates: their defaults in each release, and overrides from ``--feature-gates``.
 
@@ -21,7 +21,7 @@ from typing import NamedTuple
 from kcm_lite.api._catalog import CURRENT_RELEASE
 from kcm_lite.api.golang import aggregate, parse_bool, quote
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#782f697f
+# %% book/kubernetes/04_controller_selection.ipynb#782f697f
 Release = tuple[int, int]
 """A minor release, such as ``(1, 36)``."""
 
@@ -51,7 +51,7 @@ class Gate(NamedTuple):
         return found[-1] if found else Spec((0, 0), PRE_ALPHA, False)
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#6b577588
+# %% book/kubernetes/04_controller_selection.ipynb#6b577588
 VERSION = re.compile(r"\s*v?([0-9]+(?:\.[0-9]+)*).*", re.DOTALL)
 
 
@@ -78,7 +78,7 @@ def text_of(release: Release) -> str:
     return f"{release[0]}.{release[1]}"
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#fa3d7a35
+# %% book/kubernetes/04_controller_selection.ipynb#fa3d7a35
 def parse_release(text: str) -> Release:
     """Parse a version and return its major and minor numbers."""
     major, minor, *_ = parse_version(text)
@@ -100,7 +100,7 @@ def known_gates() -> Mapping[str, Gate]:
     return {name: read_gate(row) for name, row in rows.items()}
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#0f0cc842
+# %% book/kubernetes/04_controller_selection.ipynb#0f0cc842
 ALL = {"ALPHA": "AllAlpha", "BETA": "AllBeta"}
 
 
@@ -142,7 +142,7 @@ class FeatureGates:
         return replace(self, settings={**self.settings, **parse_settings(text)})
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#fb5da1bb
+# %% book/kubernetes/04_controller_selection.ipynb#fb5da1bb
 class GateError(ValueError):
     """The feature gate settings are invalid.
 
@@ -173,7 +173,7 @@ def parse_settings(text: str) -> dict[str, bool]:
     return out
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#3a08e043
+# %% book/kubernetes/04_controller_selection.ipynb#3a08e043
 def find_refusals(gates: FeatureGates) -> list[str]:
     """Validate the feature gate settings and return the error messages."""
     known, problems = known_gates(), []

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/01b_leader_election.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/02_leader_election.ipynb by tools/tangle.py; edit it there.
 
 """Run a manager's controllers while it holds the lease, and exit when it loses the lease.
 
@@ -33,7 +33,7 @@ from kcm_lite.manager.registry import ControllerDescriptor, new_controller_descr
 from kcm_lite.manager.start import ManagerContext, new_context, run, shut_down
 from kcm_lite.trace import Trace
 
-# %% book/kubernetes/01b_leader_election.ipynb#d6de8562
+# %% book/kubernetes/02_leader_election.ipynb#d6de8562
 RELEASE_ON_EXIT = "ControllerManagerReleaseLeaderElectionLockOnExit"
 
 Descriptors = Mapping[str, ControllerDescriptor]
@@ -72,7 +72,7 @@ class Manager:
     _terminating: bool = False
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#a083d5e9
+# %% book/kubernetes/02_leader_election.ipynb#a083d5e9
 def start(manager: Manager) -> None:
     """Join the election, or start the controllers immediately if leader election is off."""
     config, descriptors = manager.completed.config, new_controller_descriptors()
@@ -100,7 +100,7 @@ def _spawn(manager: Manager, coro: Any, name: str) -> None:
     manager._elections.append(manager.clock.spawn(coro, name=name))
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#c2061546
+# %% book/kubernetes/02_leader_election.ipynb#c2061546
 async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> None:
     """Compete for the migration lease after the main controllers have started.
 
@@ -110,7 +110,7 @@ async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> No
     await _elect(manager, lease, descriptors, "migration leaderelection")
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#ad261e3e
+# %% book/kubernetes/02_leader_election.ipynb#ad261e3e
 async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: str) -> None:
     """Acquire a lease and run the given controllers while holding it."""
     config, clock = manager.completed.config, manager.clock
@@ -153,7 +153,7 @@ async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: s
     await run_elector(elector)
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#79b52b4e
+# %% book/kubernetes/02_leader_election.ipynb#79b52b4e
 async def _work(manager: Manager, lease: str, descriptors: Descriptors) -> None:
     manager.on_leading(lease)
     context = new_context(
@@ -174,7 +174,7 @@ async def _work(manager: Manager, lease: str, descriptors: Descriptors) -> None:
         raise
 
 
-# %% book/kubernetes/01b_leader_election.ipynb#924d8c21
+# %% book/kubernetes/02_leader_election.ipynb#924d8c21
 def migration_split(
     plan: LeaderMigration | None, descriptors: Descriptors
 ) -> tuple[Descriptors, Descriptors]:

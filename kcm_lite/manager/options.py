@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02_options.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/03_options_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Options, which refer to settings in the component config so that flags can overwrite them.
 
@@ -13,12 +13,12 @@ from kcm_lite.manager.groups import (
 )
 from kcm_lite.manager.settings import set_defaults, to_internal
 
-# %% book/kubernetes/02_options.ipynb#options-imports
+# %% book/kubernetes/03_options_in_depth.ipynb#options-imports
 NAME = "kube-controller-manager"
 PORT = 10257
 
 
-# %% book/kubernetes/02_options.ipynb#45ccc3d6
+# %% book/kubernetes/03_options_in_depth.ipynb#45ccc3d6
 def new_options(
     component: KubeControllerManagerConfiguration | None = None,
 ) -> KubeControllerManagerOptions:
@@ -41,7 +41,7 @@ def new_options(
     return options
 
 
-# %% book/kubernetes/02_options.ipynb#46053092
+# %% book/kubernetes/03_options_in_depth.ipynb#46053092
 def new_default_component_config() -> KubeControllerManagerConfiguration:
     """Return a new component config that holds the default values."""
     kind = KubeControllerManagerConfiguration

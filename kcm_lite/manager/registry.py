@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02b_names_and_gates.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/04_controller_selection.ipynb by tools/tangle.py; edit it there.
 
 """The known controllers, their current and v1.22 names, and the rule that enables them.
 
@@ -19,7 +19,7 @@ from kcm_lite.manager.validation import Names
 from kcm_lite.reconcile.loop import ControllerContext, Run
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#d2b59a74
+# %% book/kubernetes/04_controller_selection.ipynb#d2b59a74
 @dataclass(frozen=True)
 class ControllerDescriptor:
     """Information about a controller that is available before it is built.
@@ -47,7 +47,7 @@ class ControllerDescriptor:
         return _ALL_BUILDS.get(self.name)
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#35958e5f
+# %% book/kubernetes/04_controller_selection.ipynb#35958e5f
 MARKS = {"off": "disabled_by_default", "cloud": "cloud_provider", "special": "special_handling"}
 
 
@@ -89,7 +89,7 @@ def disabled_by_default(descriptors: Mapping[str, ControllerDescriptor]) -> list
     return sorted(name for name, d in descriptors.items() if d.disabled_by_default)
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#cbfe9fdc
+# %% book/kubernetes/04_controller_selection.ipynb#cbfe9fdc
 def is_controller_enabled(
     name: str, off_by_default: Iterable[str], controllers: Iterable[str]
 ) -> bool:
@@ -108,7 +108,7 @@ def is_controller_enabled(
     return star and name not in off_by_default
 
 
-# %% book/kubernetes/02b_names_and_gates.ipynb#c35bc64c
+# %% book/kubernetes/04_controller_selection.ipynb#c35bc64c
 def new_controller_initializers(
     gates: FeatureGates, *, cloud_loops: bool = True
 ) -> dict[str, ControllerDescriptor]:

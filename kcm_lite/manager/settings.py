@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02_options.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/03_options_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Settings: configuration fields, each declared with its type, flag and default."""
 
@@ -12,12 +12,12 @@ from typing import Any, ClassVar, Generic, TypeVar, get_type_hints
 
 from kcm_lite.manager.govalues import DURATION, Kind
 
-# %% book/kubernetes/02_options.ipynb#settings-imports
+# %% book/kubernetes/03_options_in_depth.ipynb#settings-imports
 T = TypeVar("T")
 G = TypeVar("G", bound="Group")
 
 
-# %% book/kubernetes/02_options.ipynb#dd4873db
+# %% book/kubernetes/03_options_in_depth.ipynb#dd4873db
 @dataclass(eq=False)
 class Setting(Generic[T]):
     """A field of a `Group`, and the flag that sets it.
@@ -43,7 +43,7 @@ class Setting(Generic[T]):
         group.__dict__[self.name] = value
 
 
-# %% book/kubernetes/02_options.ipynb#c4f1eabf
+# %% book/kubernetes/03_options_in_depth.ipynb#c4f1eabf
 class Group:
     """A collection of related settings and nested groups.
 
@@ -85,7 +85,7 @@ class Group:
             yield from getattr(self, name).walk()
 
 
-# %% book/kubernetes/02_options.ipynb#9cacded3
+# %% book/kubernetes/03_options_in_depth.ipynb#9cacded3
 ACRONYMS = "API CA CIDR CIDRs CPU CSR GC HPA IPAM IPv4 IPv6 NFS PV QPS RC RS SA TTL"
 SPELLED = {word.lower(): word for word in ACRONYMS.split()}
 
@@ -100,7 +100,7 @@ def to_wire(setting: Setting[Any], value: Any) -> Any:
     return setting.kind.format(value) if setting.kind is DURATION else copy.copy(value)
 
 
-# %% book/kubernetes/02_options.ipynb#set-defaults
+# %% book/kubernetes/03_options_in_depth.ipynb#set-defaults
 def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, Any]:
     """Return a versioned configuration with defaults for all omitted fields."""
     out = dict(versioned)
@@ -111,7 +111,7 @@ def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, A
     return out
 
 
-# %% book/kubernetes/02_options.ipynb#15e45843
+# %% book/kubernetes/03_options_in_depth.ipynb#15e45843
 def to_internal(kind: type[G], versioned: Mapping[str, Any]) -> G:
     """Convert a fully defaulted versioned configuration to its internal form."""
     group = kind()

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/01_startup.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/01_startup_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Build, start and stop the controllers that a completed config enables.
 
@@ -39,7 +39,7 @@ from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 from kcm_lite.trace import Note, Trace
 
 
-# %% book/kubernetes/01_startup.ipynb#ab75ed9f
+# %% book/kubernetes/01_startup_in_depth.ipynb#ab75ed9f
 async def run(
     context: ManagerContext,
     descriptors: Mapping[str, ControllerDescriptor] | None = None,
@@ -60,7 +60,7 @@ async def run(
     run_controllers(context, built)
 
 
-# %% book/kubernetes/01_startup.ipynb#a3efc025
+# %% book/kubernetes/01_startup_in_depth.ipynb#a3efc025
 def build_controllers(
     context: ManagerContext,
     descriptors: Mapping[str, ControllerDescriptor] | None = None,
@@ -91,7 +91,7 @@ def build_controllers(
     return built
 
 
-# %% book/kubernetes/01_startup.ipynb#525e9337
+# %% book/kubernetes/01_startup_in_depth.ipynb#525e9337
 def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) -> Run | None:
     """Build one controller and return its start function.
 
@@ -115,7 +115,7 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
     return None
 
 
-# %% book/kubernetes/01_startup.ipynb#6f87e6b5
+# %% book/kubernetes/01_startup_in_depth.ipynb#6f87e6b5
 NOT_BUILT = "not implemented in kcm-lite"
 
 
@@ -135,14 +135,14 @@ def _skip(descriptor: ControllerDescriptor, config: Config) -> str:
     return "" if descriptor.constructor else NOT_BUILT
 
 
-# %% book/kubernetes/01_startup.ipynb#start-informers
+# %% book/kubernetes/01_startup_in_depth.ipynb#start-informers
 def start_informers(context: ManagerContext) -> None:
     """Start every requested informer, without waiting for its cache to sync."""
     context.controllers.informers.start()
     context.informers_started.set()
 
 
-# %% book/kubernetes/01_startup.ipynb#e1c6a9db
+# %% book/kubernetes/01_startup_in_depth.ipynb#e1c6a9db
 START_JITTER = 1.0
 """The maximum extra start delay, as a multiple of the start interval."""
 
@@ -160,7 +160,7 @@ def run_controllers(context: ManagerContext, built: Mapping[str, Run]) -> None:
         context.crew.spawn(start(name), name=name)
 
 
-# %% book/kubernetes/01_startup.ipynb#b84b5518
+# %% book/kubernetes/01_startup_in_depth.ipynb#b84b5518
 T = TypeVar("T")
 
 
@@ -186,7 +186,7 @@ class TaskTrackingClock:
         return task
 
 
-# %% book/kubernetes/01_startup.ipynb#e475e9e0
+# %% book/kubernetes/01_startup_in_depth.ipynb#e475e9e0
 async def shut_down(context: ManagerContext) -> None:
     """Cancel all of the manager's tasks and wait for them to finish.
 
@@ -205,7 +205,7 @@ async def shut_down(context: ManagerContext) -> None:
         raise RuntimeError(f"controller shutdown timeout reached, still running: {late}")
 
 
-# %% book/kubernetes/01_startup.ipynb#c820ebcf
+# %% book/kubernetes/01_startup_in_depth.ipynb#c820ebcf
 @dataclass(frozen=True)
 class ManagerContext:
     """The state that a manager needs to build, run and stop its controllers.
@@ -225,7 +225,7 @@ class ManagerContext:
     skipped: dict[str, str] = field(default_factory=dict)
 
 
-# %% book/kubernetes/01_startup.ipynb#9c016b28
+# %% book/kubernetes/01_startup_in_depth.ipynb#9c016b28
 def new_context(
     completed: CompletedConfig,
     transport: Transport,
@@ -258,7 +258,7 @@ def new_context(
     return ManagerContext(config, controllers, crew)
 
 
-# %% book/kubernetes/01_startup.ipynb#d8adb160
+# %% book/kubernetes/01_startup_in_depth.ipynb#d8adb160
 def _new_informers(
     config: Config,
     transport: Transport,
@@ -273,7 +273,7 @@ def _new_informers(
     return SharedInformerFactory(client, clock, resync=resync, rng=rng, name=name, trace=trace)
 
 
-# %% book/kubernetes/01_startup.ipynb#faab9f23
+# %% book/kubernetes/01_startup_in_depth.ipynb#faab9f23
 # The feature gate that controls each switch. If the behavior never had a gate, or v1.36 no longer
 # has that gate, the entry is the release that introduced the behavior.
 BEHAVIOURS = {
@@ -303,7 +303,7 @@ BEHAVIOURS = {
 }
 
 
-# %% book/kubernetes/01_startup.ipynb#61e5e76f
+# %% book/kubernetes/01_startup_in_depth.ipynb#61e5e76f
 def gates_for(gates: FeatureGates) -> Gates:
     """Translate feature gates into the switches that the controllers read.
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/02_options.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/03_options_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Validation: find every problem with the options before any file or port is opened.
 
@@ -15,7 +15,7 @@ from kcm_lite.api.golang import aggregate, quote, to_json
 from kcm_lite.manager.flags import nearest
 
 
-# %% book/kubernetes/02_options.ipynb#b1b47a1b
+# %% book/kubernetes/03_options_in_depth.ipynb#b1b47a1b
 @dataclass(frozen=True)
 class Problem:
     """A validation error.
@@ -37,7 +37,7 @@ class Problem:
         return f"{text} ({self.hint})" if self.hint else text
 
 
-# %% book/kubernetes/02_options.ipynb#bd327b47
+# %% book/kubernetes/03_options_in_depth.ipynb#bd327b47
 class InvalidOptions(ValueError):
     """An option, or a file that it names, is invalid. Nothing has been started.
 
@@ -68,7 +68,7 @@ class Names:
         return sign + self.aliases.get(name, name)
 
 
-# %% book/kubernetes/02_options.ipynb#f834b57f
+# %% book/kubernetes/03_options_in_depth.ipynb#f834b57f
 Values = Mapping[str, Any]
 """Flag values by flag name."""
 
@@ -104,7 +104,7 @@ def positive(flag: str, text: str = "{flag} must be greater than 0, but got {v}"
     return refuse(flag, lambda v: v < 1, text)
 
 
-# %% book/kubernetes/02_options.ipynb#30e61be9
+# %% book/kubernetes/03_options_in_depth.ipynb#30e61be9
 def between(flag: str, most: int) -> Iterator[Check]:
     """Yield checks that a flag is between 1 and ``most``, inclusive."""
     yield positive(flag, "{flag} must not be less than 1, but got {v}")
@@ -120,7 +120,7 @@ def controllers_are_known(values: Values, names: Names) -> Iterator[Problem]:
             yield Problem(text, "controllers", nearest(name, [*names.known, *names.aliases]))
 
 
-# %% book/kubernetes/02_options.ipynb#9cb326cb
+# %% book/kubernetes/03_options_in_depth.ipynb#9cb326cb
 def insecure_port_is_zero(values: Values, names: Names) -> Iterator[Problem]:
     """Check ``--port`` as Kubernetes 1.22 did; the flag has since been removed."""
     if values["port"] != 0:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/10_expectations.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/17_expectations_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Read your own writes: skip a sync if a cache is older than the controller's last write.
 
@@ -23,7 +23,7 @@ from kcm_lite.api.meta import OwnerReference
 from kcm_lite.client.metrics import Family
 
 
-# %% book/kubernetes/10_expectations.ipynb#98756e21
+# %% book/kubernetes/17_expectations_in_depth.ipynb#98756e21
 class ConsistencyError(Exception):
     """An informer cache does not contain the controller's latest write yet.
 
@@ -46,7 +46,7 @@ def _newer(a: str, b: str) -> bool:
     return a.isdecimal() and b.isdecimal() and int(a) > int(b)
 
 
-# %% book/kubernetes/10_expectations.ipynb#368dec3f
+# %% book/kubernetes/17_expectations_in_depth.ipynb#368dec3f
 class ConsistencyStore:
     """The latest resource version that a controller has written, by owner and resource.
 
@@ -88,7 +88,7 @@ class ConsistencyStore:
         self.clear(owner)
 
 
-# %% book/kubernetes/10_expectations.ipynb#5e1fb0c7
+# %% book/kubernetes/17_expectations_in_depth.ipynb#5e1fb0c7
 def ensure_ready(consistency: ConsistencyStore, key: str, stale_syncs: Family[Any] | None) -> None:
     """Raise ``ConsistencyError`` if a cache is stale, and count the skipped sync."""
     try:

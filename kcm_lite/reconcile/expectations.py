@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/10_expectations.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/17_expectations_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Expectations: the creations and deletions that a controller has not observed yet.
 
@@ -24,7 +24,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.trace import ExpectationChange, Trace
 
 
-# %% book/kubernetes/10_expectations.ipynb#55afbc66
+# %% book/kubernetes/17_expectations_in_depth.ipynb#55afbc66
 @dataclass(slots=True)
 class ControlleeExpectations:
     """The creations and deletions that one object, such as a ReplicaSet, is waiting for.
@@ -45,7 +45,7 @@ class ControlleeExpectations:
         return self.add <= 0 and self.dele <= 0
 
 
-# %% book/kubernetes/10_expectations.ipynb#17f74e31
+# %% book/kubernetes/17_expectations_in_depth.ipynb#17f74e31
 class ExpectationStore:
     """Stores expectations under the owning object's key, and records changes in the trace."""
 
@@ -85,7 +85,7 @@ class ExpectationStore:
             )
 
 
-# %% book/kubernetes/10_expectations.ipynb#af36792b
+# %% book/kubernetes/17_expectations_in_depth.ipynb#af36792b
 class CreationExpectations(ExpectationStore):
     """Expectations for creations, and the check that every sync makes before it acts."""
 
@@ -122,7 +122,7 @@ class CreationExpectations(ExpectationStore):
         return False
 
 
-# %% book/kubernetes/10_expectations.ipynb#4f3543e8
+# %% book/kubernetes/17_expectations_in_depth.ipynb#4f3543e8
 class ControllerExpectations(CreationExpectations):
     """Expectations that count deletions."""
 
@@ -137,7 +137,7 @@ class ControllerExpectations(CreationExpectations):
         self._change(key, 0, -1, "deletion_observed")
 
 
-# %% book/kubernetes/10_expectations.ipynb#7477b974
+# %% book/kubernetes/17_expectations_in_depth.ipynb#7477b974
 class UIDTrackingControllerExpectations(CreationExpectations):
     """Expectations that track which objects are being deleted, so that each counts only once.
 
@@ -173,6 +173,6 @@ class UIDTrackingControllerExpectations(CreationExpectations):
         self._deletions.pop(key, None)
 
 
-# %% book/kubernetes/10_expectations.ipynb#ex-timeout
+# %% book/kubernetes/17_expectations_in_depth.ipynb#ex-timeout
 #: Seconds after which unfulfilled expectations no longer block a sync.
 EXPECTATIONS_TIMEOUT = 300.0

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/91_pods.ipynb by tools/tangle.py; edit it there.
-
 """Create, delete and patch pods on behalf of a controller, and record events.
 
 See: appendix *Pod utilities*; upstream ``RealPodControl`` in ``controller_utils.go``.
@@ -19,7 +17,6 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 
 
-# %% book/kubernetes/91_pods.ipynb#bf61f254
 def new_controller_ref(owner: Object) -> OwnerReference:
     """Return the reference that makes ``owner`` an object's controller."""
     return OwnerReference(
@@ -61,7 +58,6 @@ def get_pod_from_template(
     return Pod(metadata=meta, spec=template.spec)
 
 
-# %% book/kubernetes/91_pods.ipynb#ee887813
 def validate_controller_ref(ref: OwnerReference) -> None:
     """Check that ``ref`` is a valid controller reference.
 
@@ -98,7 +94,6 @@ class PodControl(Protocol):
         """Apply a strategic merge patch to a pod."""
 
 
-# %% book/kubernetes/91_pods.ipynb#1c20f893
 @dataclass(frozen=True, slots=True)
 class RealPodControl:
     """Modifies pods through the API, and records creations and deletions as events on the owner.
@@ -139,7 +134,6 @@ class RealPodControl:
             self.on_write(pod, controller_of(pod))
 
 
-# %% book/kubernetes/91_pods.ipynb#29260e1d
 NAMESPACE_TERMINATING = "NamespaceTerminating"
 """The status cause of a create request that was rejected because its namespace is terminating."""
 

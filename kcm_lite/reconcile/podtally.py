@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/91_pods.ipynb by tools/tangle.py; edit it there.
-
 """Count each owner's pods by state, so that a sync does not have to iterate over them.
 
 See: appendix *Pod utilities*.
@@ -19,7 +17,6 @@ from kcm_lite.client.cache import key_of
 from kcm_lite.client.informer import SharedInformer
 from kcm_lite.reconcile.podutil import TERMINAL, pod_controller_index_key, pod_ready_condition
 
-# %% book/kubernetes/91_pods.ipynb#f503295b
 ACTIVE, TERMINATING, ENDED = "active", "terminating", "ended"
 
 
@@ -55,7 +52,6 @@ def state_of(pod: Pod) -> PodState:
     return PodState(_label_set(meta.labels), phase, ready, since)
 
 
-# %% book/kubernetes/91_pods.ipynb#a15a866e
 class PodTally:
     """Counts pods by state for each owner of this ``kind``. Orphans are counted by namespace."""
 
@@ -107,7 +103,6 @@ class PodTally:
         return self._counts.get(pod_controller_index_key(namespace, ref), {})
 
 
-# %% book/kubernetes/91_pods.ipynb#b030daeb
 def keep_tally(informer: SharedInformer[Pod], kind: str) -> PodTally:
     """Return a tally that tracks an informer. Call this before adding handlers that read it."""
     tally = PodTally(kind)

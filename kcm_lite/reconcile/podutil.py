@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/91_pods.ipynb by tools/tangle.py; edit it there.
-
 """Pod state predicates, and an index of pods by controller.
 
 See: appendix *Pod utilities*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
@@ -18,7 +16,6 @@ from kcm_lite.api.selectors import Selector
 from kcm_lite.client.cache import Indexer
 from kcm_lite.clock import Clock
 
-# %% book/kubernetes/91_pods.ipynb#9c3d1133
 TERMINAL = ("Succeeded", "Failed")
 
 
@@ -37,7 +34,6 @@ def is_pod_terminating(pod: Pod) -> bool:
     return pod.metadata.deletion_timestamp is not None and pod.status.phase not in TERMINAL
 
 
-# %% book/kubernetes/91_pods.ipynb#f6c55cfa
 def pod_ready_condition(pod: Pod) -> Condition | None:
     """Return the pod's Ready condition (the first, if there are several)."""
     return find_condition(pod.status.conditions, "Ready")
@@ -59,7 +55,6 @@ def is_pod_available(pod: Pod, min_ready_seconds: int, now: datetime) -> bool:
     return since is not None and (now - since).total_seconds() >= min_ready_seconds
 
 
-# %% book/kubernetes/91_pods.ipynb#97279d59
 def next_availability_check(
     ready_since: datetime | None, min_ready_seconds: int, now: datetime
 ) -> float | None:
@@ -96,7 +91,6 @@ def find_min_next_availability_check(
     return next_availability_check(first, min_ready_seconds, clock.now()) or 0.0
 
 
-# %% book/kubernetes/91_pods.ipynb#3dd62066
 POD_CONTROLLER_INDEX = "podController"
 """Name of the index that finds the pods of one controller, and the orphans of a namespace."""
 
@@ -122,7 +116,6 @@ def filter_pods_by_owner(indexer: Indexer[Pod], owner: Object, *, orphans: bool)
     return pods
 
 
-# %% book/kubernetes/91_pods.ipynb#1e7cafbe
 def filter_active_pods(pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods that have neither finished nor been marked for deletion."""
     return [

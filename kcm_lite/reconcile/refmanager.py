@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/11_owner_references.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/18_owner_references.ipynb by tools/tangle.py; edit it there.
 
 """Adopt and release objects by managing their controller references.
 
@@ -15,7 +15,7 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client.clientset import Client
 
-# %% book/kubernetes/11_owner_references.ipynb#4b490daf
+# %% book/kubernetes/18_owner_references.ipynb#4b490daf
 T = TypeVar("T", bound=Object)
 
 
@@ -28,7 +28,7 @@ class Claim(enum.Enum):
     RELEASE = "release"
 
 
-# %% book/kubernetes/11_owner_references.ipynb#4e8e31ad
+# %% book/kubernetes/18_owner_references.ipynb#4e8e31ad
 def classify(controller: Object, selector: Selector, obj: Object) -> Claim:
     """Decide whether ``controller`` keeps, ignores, adopts or releases ``obj``, without API calls.
 
@@ -49,7 +49,7 @@ def classify(controller: Object, selector: Selector, obj: Object) -> Claim:
     return Claim.ADOPT if selector.matches(meta.labels) else Claim.NOT_MINE
 
 
-# %% book/kubernetes/11_owner_references.ipynb#0c2e9a3d
+# %% book/kubernetes/18_owner_references.ipynb#0c2e9a3d
 @dataclass(slots=True)
 class ControllerRefManager(Generic[T]):
     """Claims objects for one controller during one sync.
@@ -73,7 +73,7 @@ class ControllerRefManager(Generic[T]):
     refusal: Exception | None = None
 
 
-# %% book/kubernetes/11_owner_references.ipynb#298fb95e
+# %% book/kubernetes/18_owner_references.ipynb#298fb95e
 async def check_can_adopt(manager: ControllerRefManager[T], obj: Object) -> None:
     """Call ``manager.can_adopt`` the first time, and reuse its result afterwards.
 
@@ -92,7 +92,7 @@ async def check_can_adopt(manager: ControllerRefManager[T], obj: Object) -> None
         raise RuntimeError(f"can't adopt {name}: {manager.refusal}")
 
 
-# %% book/kubernetes/11_owner_references.ipynb#ad159dc7
+# %% book/kubernetes/18_owner_references.ipynb#ad159dc7
 async def recheck_deletion_timestamp(client: Client, owner: Object) -> None:
     """Verify with the API server that ``owner`` exists. Controllers use this as ``can_adopt``.
 
@@ -114,7 +114,7 @@ async def recheck_deletion_timestamp(client: Client, owner: Object) -> None:
         raise RuntimeError(f"{key} has just been deleted at {when:%Y-%m-%d %H:%M:%S} +0000 UTC")
 
 
-# %% book/kubernetes/11_owner_references.ipynb#549bfa8f
+# %% book/kubernetes/18_owner_references.ipynb#549bfa8f
 def adoption_patch(
     controller: Object, uid: str, finalizers: tuple[str, ...] = ()
 ) -> dict[str, Any]:
@@ -144,7 +144,7 @@ def release_patch(
     return {"metadata": metadata}
 
 
-# %% book/kubernetes/11_owner_references.ipynb#a12d914a
+# %% book/kubernetes/18_owner_references.ipynb#a12d914a
 class ClaimError(Exception):
     """Some objects could not be adopted or released.
 
@@ -160,7 +160,7 @@ class ClaimError(Exception):
         self.claimed = claimed
 
 
-# %% book/kubernetes/11_owner_references.ipynb#8e57ae00
+# %% book/kubernetes/18_owner_references.ipynb#8e57ae00
 async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) -> list[T]:
     """Adopt matching orphans, release objects that no longer match, and return the owned ones.
 
@@ -192,7 +192,7 @@ async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) 
     return claimed
 
 
-# %% book/kubernetes/11_owner_references.ipynb#a742972c
+# %% book/kubernetes/18_owner_references.ipynb#a742972c
 async def adopt(manager: ControllerRefManager[T], obj: T) -> None:
     """Adopt an orphan, after verifying that the owner still exists."""
     await check_can_adopt(manager, obj)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Slow start: repeat an operation in growing batches, and stop when a batch fails.
 
@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 
-# %% book/kubernetes/07_replicaset.ipynb#87be9f01
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#87be9f01
 async def _run_batch(size: int, fn: Callable[[], Awaitable[object]]) -> list[Exception]:
     """Call ``fn`` ``size`` times concurrently; return the errors in the order they occurred."""
     errors: list[Exception] = []
@@ -29,7 +29,7 @@ async def _run_batch(size: int, fn: Callable[[], Awaitable[object]]) -> list[Exc
     return errors
 
 
-# %% book/kubernetes/07_replicaset.ipynb#edf2d2f6
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#edf2d2f6
 SLOW_START_INITIAL_BATCH_SIZE = 1
 
 

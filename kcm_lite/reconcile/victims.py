@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07b_victims.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/10_scale_down.ipynb by tools/tangle.py; edit it there.
 
 """The order in which pods are deleted during a scale-down.
 
@@ -21,7 +21,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.golang import parse_int
 from kcm_lite.reconcile.podutil import filter_active_pods, is_pod_ready, pod_ready_condition
 
-# %% book/kubernetes/07b_victims.ipynb#5a122a68
+# %% book/kubernetes/10_scale_down.ipynb#5a122a68
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 PHASES = {"Pending": 0, "Unknown": 1, "Running": 2}
 
@@ -54,7 +54,7 @@ def max_container_restarts(pod: Pod) -> tuple[int, int]:
     return regular, max(counts, default=0)
 
 
-# %% book/kubernetes/07b_victims.ipynb#b54a7144
+# %% book/kubernetes/10_scale_down.ipynb#b54a7144
 def logarithmic_rank(age_ns: int) -> int:
     """Return log2 of an age in nanoseconds, rounded down, or -1 if the age is not positive.
 
@@ -74,7 +74,7 @@ def nanoseconds(span: timedelta) -> int:
     return ((span.days * 86400 + span.seconds) * 1_000_000 + span.microseconds) * 1000
 
 
-# %% book/kubernetes/07b_victims.ipynb#b9f6f1da
+# %% book/kubernetes/10_scale_down.ipynb#b9f6f1da
 @dataclass(frozen=True, slots=True)
 class VictimRules:
     """Settings that affect the deletion order.
@@ -113,7 +113,7 @@ class Candidate(msgspec.Struct, frozen=True, gc=False):
     uid: str
 
 
-# %% book/kubernetes/07b_victims.ipynb#39e352cc
+# %% book/kubernetes/10_scale_down.ipynb#39e352cc
 def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) -> list[Candidate]:
     """Compute the sort keys of each pod.
 
@@ -148,7 +148,7 @@ def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) ->
     return found
 
 
-# %% book/kubernetes/07b_victims.ipynb#7d175ed2
+# %% book/kubernetes/10_scale_down.ipynb#7d175ed2
 def compare(a: Candidate, b: Candidate) -> int:
     """Return a negative number to delete ``a`` first, a positive one for ``b``, or 0 for a tie."""
     if a.head != b.head:
@@ -189,7 +189,7 @@ def order_of_victims(candidates: Iterable[Candidate]) -> list[Candidate]:
     return sorted(candidates, key=cmp_to_key(compare))
 
 
-# %% book/kubernetes/07b_victims.ipynb#b2d11463
+# %% book/kubernetes/10_scale_down.ipynb#b2d11463
 def ranks_of_pods_on_same_node(pods: Iterable[Pod], related: Iterable[Pod]) -> list[int]:
     """Return the number of active related pods on each pod's node."""
     on_node = Counter([pod.spec.node_name for pod in filter_active_pods(related)])
@@ -222,7 +222,7 @@ def select_pods_to_delete(
     return [candidate.pod for candidate in order[:diff]]
 
 
-# %% book/kubernetes/07b_victims.ipynb#c8b1933b
+# %% book/kubernetes/10_scale_down.ipynb#c8b1933b
 def age_ratios(pods: Iterable[Pod], victims: Iterable[Pod], now: datetime) -> list[int]:
     """Return each ready victim's age divided by that of the youngest ready pod, rounded down.
 
@@ -237,7 +237,7 @@ def age_ratios(pods: Iterable[Pod], victims: Iterable[Pod], now: datetime) -> li
     return [age // youngest for age in ages(victims)] if youngest else []
 
 
-# %% book/kubernetes/07b_victims.ipynb#533f350f
+# %% book/kubernetes/10_scale_down.ipynb#533f350f
 @dataclass(frozen=True, slots=True)
 class Reason:
     """The reason why one candidate is deleted before another.
@@ -275,7 +275,7 @@ def reason(a: Candidate, b: Candidate, now: datetime) -> Reason:
     return Reason(0, f"tied with {other} on every criterion, so cache order decides")
 
 
-# %% book/kubernetes/07b_victims.ipynb#6c50a74b
+# %% book/kubernetes/10_scale_down.ipynb#6c50a74b
 def _reason_of_head(a: Candidate, b: Candidate, other: str) -> Reason:
     """Explain a choice that was made by one of the first five criteria."""
     i = next(i for i, (x, y) in enumerate(zip(a.head, b.head, strict=True)) if x != y)

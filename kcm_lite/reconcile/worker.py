@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/06_work_queue.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/08_work_queue.ipynb by tools/tangle.py; edit it there.
 
 """Workers: take a key from the queue, sync it, and requeue it with backoff on failure.
 
@@ -16,7 +16,7 @@ from kcm_lite.client.workqueue import RateLimitingQueue, ShutDown
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, SyncEnd, SyncStart, Trace
 
-# %% book/kubernetes/06_work_queue.ipynb#b4c376c8
+# %% book/kubernetes/08_work_queue.ipynb#b4c376c8
 T = TypeVar("T", bound=Hashable)
 PANICS = (
     ArithmeticError,
@@ -33,7 +33,7 @@ PANICS = (
 Sync = Callable[[T], Awaitable[object]]
 
 
-# %% book/kubernetes/06_work_queue.ipynb#3af9bd89
+# %% book/kubernetes/08_work_queue.ipynb#3af9bd89
 async def process_next_work_item(
     queue: RateLimitingQueue[T],
     sync: Sync[T],
@@ -78,7 +78,7 @@ async def process_next_work_item(
     return True
 
 
-# %% book/kubernetes/06_work_queue.ipynb#2b613da1
+# %% book/kubernetes/08_work_queue.ipynb#2b613da1
 def is_panic(error: Exception) -> bool:
     """Return whether ``error``, or any member of an exception group, indicates a bug."""
     if isinstance(error, ExceptionGroup):
@@ -102,7 +102,7 @@ async def run_worker(
         pass
 
 
-# %% book/kubernetes/06_work_queue.ipynb#1d01d7f9
+# %% book/kubernetes/08_work_queue.ipynb#1d01d7f9
 RESTART_PERIOD = 1.0
 """Seconds to wait before restarting a worker that has returned."""
 

@@ -1,7 +1,7 @@
 """Follow a guide as a reader would: save its files, run its commands, compare the output.
 
     def test_the_guide(tmp_path):
-        follow("guide_scenarios.md", tmp_path)
+        follow("guides/write_a_scenario.md", tmp_path)
 
 Fenced blocks are processed in order:
 

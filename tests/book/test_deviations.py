@@ -1,4 +1,4 @@
-"""Limitations listed in book/deviations.md. If you remove one, update that page too."""
+"""Limitations listed in book/reference/deviations.md. If you remove one, update that page too."""
 
 from __future__ import annotations
 

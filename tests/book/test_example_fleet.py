@@ -27,7 +27,7 @@ from tests.support.programs import require
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "examples/fleet"
-CELLS = json.loads((ROOT / "book/kubernetes/20_your_own_controller.ipynb").read_bytes())["cells"]
+CELLS = json.loads((ROOT / "book/kubernetes/30_your_own_controller.ipynb").read_bytes())["cells"]
 CHAPTER = "\n".join("".join(cell["source"]) for cell in CELLS)
 NAME = "fleet-controller"
 

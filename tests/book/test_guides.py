@@ -22,7 +22,7 @@ from tests.support.sim import Screen
 from tests.support.tools import ROOT, lay_book, text
 
 README = ROOT / "README.md"
-STEPS = [*guides.steps(README), *guides.steps("guide_simulate.md")]
+STEPS = [*guides.steps(README), *guides.steps("guides/simulate_your_manifests.md")]
 UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]
 SIMULATIONS = [s for s in STEPS if s not in UPGRADE]
 SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
@@ -103,7 +103,14 @@ def test_rendered_manifests_can_be_simulated(command, tmp_path):
     guides.Command(command.line, "...Deployment/shop finished...").run(tmp_path)
 
 
-@pytest.mark.parametrize("page", ["guide_serve.md", "guide_pytest.md", "guide_real_api_server.md"])
+@pytest.mark.parametrize(
+    "page",
+    [
+        "guides/serve_a_cluster.md",
+        "guides/test_with_pytest.md",
+        "guides/run_on_a_real_api_server.md",
+    ],
+)
 def test_a_guide_works_with_a_served_cluster(page, tmp_path):
     require("kubectl")
     follow_with_servers(guides.steps(page), tmp_path)
@@ -111,15 +118,21 @@ def test_a_guide_works_with_a_served_cluster(page, tmp_path):
 
 def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
     require("kubectl")
-    steps = [s for s in guides.steps("guide_real_api_server.md") if not s.line.startswith(SERVE)]
+    steps = [
+        s
+        for s in guides.steps("guides/run_on_a_real_api_server.md")
+        if not s.line.startswith(SERVE)
+    ]
     # On the shared control plane, the controllers would modify the objects of other tests.
     with control_plane(tmp_path):
         follow_with_servers(steps, tmp_path)
 
 
 def test_the_library_guide_works():
-    source = "\n".join(block for _, block in guides.blocks("guide_library.md"))
-    examples = doctest.DocTestParser().get_doctest(source, {}, "guide_library.md", None, 0)
+    source = "\n".join(block for _, block in guides.blocks("guides/use_the_python_library.md"))
+    examples = doctest.DocTestParser().get_doctest(
+        source, {}, "guides/use_the_python_library.md", None, 0
+    )
     result = doctest.DocTestRunner().run(examples)
     assert result.attempted and not result.failed
 
@@ -135,7 +148,7 @@ def test_the_publish_guide_works_on_a_small_book(tmp_path):
     for name in ("requirements.txt", "pyproject.toml", "setup.py", ".venv/pyvenv.cfg"):
         (tmp_path / name).touch()
     (tmp_path / ".venv/book-ready").touch()
-    guides.follow("guide_publish.md", tmp_path, {"MAKEFLAGS": ""})
+    guides.follow("guides/build_and_publish_the_book.md", tmp_path, {"MAKEFLAGS": ""})
 
 
 def test_ci_runs_the_quick_start():
@@ -181,6 +194,6 @@ def test_the_readme_reports_the_recorded_results():
 
 
 def test_the_performance_page_lists_every_benchmark():
-    page = (guides.BOOK / "performance.md").read_text(encoding="utf-8")
+    page = (guides.BOOK / "reference/performance.md").read_text(encoding="utf-8")
     scripts = {path.stem for path in (ROOT / "benchmarks").glob("*.py")} - {"runs"}
     assert set(re.findall(r"benchmarks[/.](\w+)", page)) == scripts

@@ -79,7 +79,9 @@ def by_heading(text, level):
     return dict(zip(parts[::2], parts[1::2], strict=True))
 
 
-@pytest.mark.parametrize("name", ["guide_scenarios.md", "guide_faults.md", "reference_scenario.md"])
+@pytest.mark.parametrize(
+    "name", ["guides/write_a_scenario.md", "guides/inject_faults.md", "reference/scenario_file.md"]
+)
 def test_the_commands_work_as_shown(name, tmp_path):
     guides.follow(name, tmp_path)
 
@@ -94,11 +96,13 @@ def test_a_guide_with_the_wrong_output_or_exit_status_fails(session, tmp_path):
 
 
 def test_the_fault_guide_lists_every_fault():
-    assert set(re.findall(r"^\| \[`(\w+)`", page("guide_faults.md"), re.MULTILINE)) == set(KINDS)
+    assert set(re.findall(r"^\| \[`(\w+)`", page("guides/inject_faults.md"), re.MULTILINE)) == set(
+        KINDS
+    )
 
 
 def test_the_scenario_reference_shows_every_description():
-    text = page("reference_scenario.md")
+    text = page("reference/scenario_file.md")
     for section in scenario_format.sections(scenario_format.descriptions()).values():
         assert section.description in text
         for key in section.keys:
@@ -106,7 +110,7 @@ def test_the_scenario_reference_shows_every_description():
 
 
 def test_the_cli_reference_describes_every_flag():
-    sections = by_heading(page("reference_cli.md"), "##")
+    sections = by_heading(page("reference/command_line.md"), "##")
     for name, parser in manual._subparsers().choices.items():
         flags = set(re.findall(r"--([\w-]+)", parser.format_usage()))
         if name == "controller-manager":
@@ -117,7 +121,7 @@ def test_the_cli_reference_describes_every_flag():
 
 
 def test_the_pytest_reference_describes_every_fixture():
-    sections = by_heading(page("reference_pytest.md"), "##")
+    sections = by_heading(page("reference/pytest_plugin.md"), "##")
     for name in (name for name in vars(plugin) if name.startswith("kcm_")):
         assert name in sections["Fixtures"]
         if name not in ("kcm_shared", "kcm_namespace"):  # an ini setting configures these
@@ -129,7 +133,7 @@ def test_the_pytest_reference_describes_every_fixture():
 def test_the_json_reference_matches_real_output(tmp_path, capsys):
     documented = {
         title: keys
-        for title, text in by_heading(page("reference_json.md"), "##+").items()
+        for title, text in by_heading(page("reference/json_output.md"), "##+").items()
         if (keys := dict(re.findall(r"\n`(\w+)` \((.+)\)\n: \S", text)))
     }
     seen = defaultdict(set)

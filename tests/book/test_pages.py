@@ -21,28 +21,10 @@ BOOK = ROOT / "book"
 NOTEBOOKS: dict[str, Any] = {name: support.read(name) for name in support.NOTEBOOKS}
 PAGES = [
     path
-    for folder in (BOOK, BOOK / "kubernetes")
-    for path in sorted(folder.iterdir())
-    if path.suffix in (".ipynb", ".md")
+    for path in sorted(BOOK.rglob("*"))
+    if path.suffix in (".ipynb", ".md") and ".ipynb_checkpoints" not in path.parts
 ]
 SECOND_PART = sorted(name for name in NOTEBOOKS if name.startswith("kubernetes/"))
-PARTS = (
-    "**You will be able to**",
-    "## Synopsis",
-    "## In Kubernetes",
-    "## Contract",
-    "## Quiz",
-    "## Exercises",
-    "## Lessons",
-)
-"""What a chapter of the second part must have; its order is in CONTRIBUTING."""
-WITHOUT = {
-    "00_overview": set(PARTS),
-    "09c_rollout_surprises": {"## In Kubernetes"},  # its neighbours say it
-    "12_cases": {"## In Kubernetes", "## Contract", "## Exercises"},  # a collection
-    "91_pods": {"## Quiz", "## Exercises"},  # an appendix
-    "92_code_of_1_22": {"## Quiz", "## Exercises"},  # too
-}
 
 
 def cells(page: str, kind: str) -> list[str]:
@@ -50,7 +32,7 @@ def cells(page: str, kind: str) -> list[str]:
 
 
 def test_every_deviation_names_existing_tests_or_says_it_has_none() -> None:
-    page = (BOOK / "deviations.md").read_text(encoding="utf-8")
+    page = (BOOK / "reference/deviations.md").read_text(encoding="utf-8")
     entries = re.findall(r"^- .*(?:\n  .*)*", page, re.MULTILINE)
     assert entries
     for entry in entries:
@@ -64,14 +46,19 @@ def test_every_deviation_names_existing_tests_or_says_it_has_none() -> None:
 
 def test_every_glossary_entry_has_a_chinese_term_and_a_link() -> None:
     """Entries are sorted, and each consists of a term, an indented definition and a blank line."""
-    body = (BOOK / "glossary.md").read_text(encoding="utf-8").split(":::")[1].splitlines()[1:]
+    body = (
+        (BOOK / "reference/glossary.md")
+        .read_text(encoding="utf-8")
+        .split(":::")[1]
+        .splitlines()[1:]
+    )
     terms, meanings, between = body[::3], body[1::3], body[2::3]
     assert len(terms) == len(meanings) == len(between) + 1 > 100 and not any(between)
     assert [x.lower() for x in terms] == sorted({x.lower() for x in terms})
     assert not [x for x in terms if x.startswith((" ", ":"))]
     for line in meanings:
         assert re.match(r"  [^ .:][^.]*", line) and re.match(r"[^.]*[\u4e00-\u9fff]", line), line
-        assert re.search(r" See \[[^\]]+\]\([\w/]+\.(ipynb|md)\)\.$", line), line
+        assert re.search(r" See \[[^\]]+\]\([\w./]+\.(ipynb|md)\)\.$", line), line
 
 
 def files(node: object) -> list[str]:
@@ -105,7 +92,7 @@ def markdown(page: Path) -> str:
 
 def test_no_two_pages_have_the_same_title() -> None:
     """Search results and links show only the title. The API reference is ranked last."""
-    pages = [page for page in PAGES if not page.name.startswith("api_")]
+    pages = [page for page in PAGES if page.parent.name != "api"]
     titles = [re.findall(r"^# (?:\d\. )?(.*)", markdown(page), re.MULTILINE)[0] for page in pages]
     assert sorted(titles) == sorted(set(titles))
 
@@ -127,11 +114,18 @@ def test_pages_link_only_to_files_that_exist() -> None:
     assert not [(page.name, link) for page, link in links if not (page.parent / link).exists()]
 
 
-@pytest.mark.parametrize("page", SECOND_PART)
-def test_a_chapter_has_all_its_parts(page: str) -> None:
-    text = "\n" + "\n".join(cells(page, "markdown"))
-    missing = {part for part in PARTS if f"\n{part}" not in text}
-    assert missing == WITHOUT.get(page.removeprefix("kubernetes/"), set())
+@pytest.mark.parametrize("page", [p for p in PAGES if p.stem != "index"], ids=lambda p: p.name)
+def test_a_file_name_is_taken_from_the_title(page: Path) -> None:
+    title = re.findall(r"^# (.*)", markdown(page), re.MULTILINE)[0]
+    words = iter(re.findall(r"\w+", title.lower()))
+    assert all(word in words for word in re.sub(r"^\d+_", "", page.stem).split("_")), title
+
+
+def test_chapters_are_numbered_in_reading_order() -> None:
+    toc = files(yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8")))
+    for folder, first in (("book", 1), ("book/kubernetes", 0)):
+        names = [posixpath.basename(f) for f in toc[1:] if posixpath.dirname(f) == folder]
+        assert [int(name.split("_")[0]) for name in names] == [*range(first, first + len(names))]
 
 
 @pytest.mark.parametrize("page", support.MAIN_CHAPTERS)

@@ -55,7 +55,7 @@ def sections():
 
 @cache
 def demo():
-    return load_documents(guides.steps("reference_scenario.md")[0].text)[0].raw
+    return load_documents(guides.steps("reference/scenario_file.md")[0].text)[0].raw
 
 
 def examples(name):

@@ -14,10 +14,10 @@ pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 NOTEBOOKS = {
     folder + path.stem: json.loads(path.read_bytes())["cells"]
-    for folder in ("", "kubernetes/")
+    for folder in ("", "kubernetes/", "guides/", "reference/")
     for path in sorted(ROOT.glob(f"book/{folder}*.ipynb"))
 }
-CHAPTER = "kubernetes/07_replicaset"
+CHAPTER = "kubernetes/09_replicaset_in_depth"
 SOLUTION = re.compile(r"<summary>Solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 
 

@@ -24,7 +24,7 @@ from tests.support.tools import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
 
-EXPORT_PAGE = "live_cells.ipynb"  # the book's build skips its only code cell
+EXPORT_PAGE = "guides/edit_and_export_the_code.ipynb"  # the book's build skips its only code cell
 NOTEBOOKS = sorted({f"{name}.ipynb" for name in support.NOTEBOOKS} - {EXPORT_PAGE})
 PLOTS = [
     code(
@@ -55,7 +55,7 @@ EDIT = [
     code("live-cells", "from kcm_lite.notebook import enable_live_cells\nenable_live_cells()"),
     next(
         code(cell.id, cell.source)
-        for cell in nbformat.read(ROOT / "book/kubernetes/07b_victims.ipynb", as_version=4).cells
+        for cell in nbformat.read(ROOT / "book/kubernetes/10_scale_down.ipynb", as_version=4).cells
         if "def logarithmic_rank(" in cell.source
     ),
     code(

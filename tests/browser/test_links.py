@@ -11,7 +11,7 @@ from tests.support.browser import readout, settings
 
 pytestmark = pytest.mark.book
 
-LAB = "book/kubernetes/09_deployment.html"
+LAB = "book/kubernetes/13_deployment_in_depth.html"
 SET = re.compile(r"#explorer=the-rollout-lab&replicas=4-pods&surgeUnavailable=1/0&readyAfter=2s&")
 
 
@@ -33,7 +33,7 @@ def test_the_address_leads_back_to_the_settings(watched: Watched) -> None:
 
 def test_a_page_with_several_explorers(watched: Watched) -> None:
     """The one that is meant changes, and comes into view; so also while the page is open."""
-    page = f"{watched.origin}book/kubernetes/08b_job_rules.html"
+    page = f"{watched.origin}book/kubernetes/12_job_policies.html"
     watched.page.goto(page)
     explorers = watched.page.locator(".kcm-explorer:not(#kcm-opening *)").all()
     start = [settings(explorer) for explorer in explorers]
@@ -77,7 +77,7 @@ def test_a_section_has_its_address_still(watched: Watched) -> None:
 
 
 def test_every_case_in_the_list_leads_to_its_run(watched: Watched) -> None:
-    watched.page.goto(f"{watched.origin}book/kubernetes/12a_case_list.html")
+    watched.page.goto(f"{watched.origin}book/reference/list_of_cases.html")
     links = watched.page.get_by_role("link", name="See it happen")
     cases = [str(link.get_attribute("href")).partition("#case=")[2] for link in links.all()]
     links.last.click()

@@ -37,7 +37,7 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
     page = watched.page
     loaded: list[str] = []
     page.on("request", lambda request: loaded.append(request.url))
-    watched.open("book/try_it.html")
+    watched.open("book/guides/paste_your_deployment.html")
     assert not [url for url in loaded if "/live/" in url or "worker" in url or "plotly" in url]
 
     page.get_by_label("Your manifest").fill(MANIFEST)
@@ -61,7 +61,7 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
 
 def test_a_before_and_an_after_are_simulated_as_an_upgrade(watched: Watched) -> None:
     page = watched.page
-    watched.open("book/try_it.html")
+    watched.open("book/guides/paste_your_deployment.html")
     page.get_by_label("Your manifest").fill(MANIFEST)
     page.get_by_role("button", name="Copy before to after").click()
     after = page.get_by_label("New version")
@@ -81,7 +81,7 @@ def test_a_before_and_an_after_are_simulated_as_an_upgrade(watched: Watched) -> 
 
 def test_a_job_is_not_asked_for_a_new_image(watched: Watched) -> None:
     page = watched.page
-    watched.open("book/try_it.html")
+    watched.open("book/guides/paste_your_deployment.html")
     page.get_by_label("Your manifest").fill(JOB)
     run(page)
     says(page.locator(".kcm-verdict"), "Job/pasted is Complete")
@@ -90,7 +90,7 @@ def test_a_job_is_not_asked_for_a_new_image(watched: Watched) -> None:
 
 def test_the_time_zone_of_a_cron_job_counts(watched: Watched) -> None:
     page = watched.page
-    watched.open("book/try_it.html")
+    watched.open("book/guides/paste_your_deployment.html")
     page.get_by_label("Your manifest").fill(CRON_JOB)
     run(page)
     says(page.locator(".kcm-verdict"), "next run at")
@@ -100,7 +100,7 @@ def test_the_time_zone_of_a_cron_job_counts(watched: Watched) -> None:
 
 def test_a_long_run_can_be_stopped(watched: Watched) -> None:
     page = watched.page
-    watched.open("book/try_it.html")
+    watched.open("book/guides/paste_your_deployment.html")
     page.get_by_label("More options").fill("--until 365d")
     page.get_by_label("Your manifest").fill(MANIFEST.replace("4", "3000"))
     run(page)
@@ -115,6 +115,6 @@ def test_a_long_run_can_be_stopped(watched: Watched) -> None:
 
 
 def test_a_page_from_the_file_system_says_what_it_needs(watched: Watched, site: Path) -> None:
-    watched.page.goto((site / "book/try_it.html").as_uri())
+    watched.page.goto((site / "book/guides/paste_your_deployment.html").as_uri())
     run(watched.page)
     watched.page.get_by_text("make serve").wait_for()

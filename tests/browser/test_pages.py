@@ -229,7 +229,7 @@ def test_the_first_address_leads_to_the_book(watched: Watched) -> None:
 
 def test_an_old_address_leads_to_its_section(watched: Watched) -> None:
     watched.page.goto(f"{watched.origin}book/08c_job_pods.html?x=1#delete-excess-pods")
-    watched.page.wait_for_url("**/book/kubernetes/08b_job_rules.html?x=1#delete-excess-pods")
+    watched.page.wait_for_url("**/book/kubernetes/12_job_policies.html?x=1#delete-excess-pods")
     watched.check()
 
 
@@ -237,8 +237,8 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
     """Folded at first, a line for each fold; the choice holds on the next page."""
     folds = watched.page.locator(".cell:not(.tag_solution) > details.hide.above-input")
     for path, pressed in (
-        ("book/kubernetes/07_replicaset.html", "false"),
-        ("book/kubernetes/09_deployment.html", "true"),
+        ("book/kubernetes/09_replicaset_in_depth.html", "false"),
+        ("book/kubernetes/13_deployment_in_depth.html", "true"),
     ):
         watched.open(path)
         switch = watched.page.get_by_role("button", name="Show all code")
@@ -255,7 +255,7 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
 def test_the_opening_explorer_is_at_the_top_and_in_place(watched: Watched) -> None:
     """A shared link sets both copies, and a reload returns to the one that was used."""
     page = watched.page
-    watched.open("book/kubernetes/09_deployment.html")
+    watched.open("book/kubernetes/13_deployment_in_depth.html")
     top = page.locator("#kcm-opening .kcm-explorer")
     in_place = page.locator(".tag_opening .kcm-explorer")
     expect(top).to_be_in_viewport()

@@ -11,22 +11,22 @@ PAGES = {
     "rolling update": "5_deployment",
     "maxSurge": "5_deployment",
     "leader election": "1_startup",
-    "finalizer": "kubernetes/04a_deletion",
+    "finalizer": "kubernetes/06_deletion",
     "exponential backoff": "1_startup",
     "workqueue": "1_startup",
-    "HPA": "kubernetes/17_autoscaling",
+    "HPA": "kubernetes/23_autoscaling",
     "stale cache": "6_expectations",
-    "PodDisruptionBudget": "kubernetes/18_node_dies",
+    "PodDisruptionBudget": "kubernetes/24_when_a_node_dies",
     "reconcile loop": "kubernetes/00_overview",
     "desired state": "1_startup",
-    "CrashLoopBackOff": "guide_pods",
-    "pytest fixture": "guide_pytest",
-    "CRD": "kubernetes/20_your_own_controller",
-    "zero downtime": "kubernetes/09_deployment",
+    "CrashLoopBackOff": "guides/how_pods_behave",
+    "pytest fixture": "guides/test_with_pytest",
+    "CRD": "kubernetes/30_your_own_controller",
+    "zero downtime": "kubernetes/13_deployment_in_depth",
     "expectations": "6_expectations",
-    "tombstone": "kubernetes/05_informers",
-    "cordonNode": "reference_scenario",
-    "kcm_faults": "reference_pytest",
+    "tombstone": "kubernetes/07_informers",
+    "cordonNode": "reference/scenario_file",
+    "kcm_faults": "reference/pytest_plugin",
 }
 
 
@@ -47,7 +47,7 @@ def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(watche
 
 
 def test_a_function_is_found_in_the_api_reference(watched):
-    assert "api_reconcile" in search(watched, "slow_start_batch")
+    assert "reference/api/reconcile" in search(watched, "slow_start_batch")
 
 
 def test_an_unknown_word_has_no_results(watched):

@@ -12,7 +12,7 @@ from kcm_lite._compat import MOVED
 from tests.released import record, released_records, source_modules
 from tests.support.tools import ROOT
 
-PAGES = "".join(p.read_text(encoding="utf-8") for p in sorted((ROOT / "book").glob("api_*.md")))
+PAGES = "".join(p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("book/reference/api/*.md")))
 DOCUMENTED = [
     (module, name)
     for module, *names in map(str.split, re.findall(r"public-api:: ([^`]+)", PAGES))

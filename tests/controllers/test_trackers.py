@@ -350,7 +350,7 @@ def test_an_ordinary_rollout_does_not_need_the_plain_computation(kind, plain):
 def test_an_edit_to_the_plain_computation_changes_a_large_cluster():
     old, new = "creating = 1 if is_ordered(sts) else burst", "creating = 0"
     cell = exported_cell(
-        read("kubernetes/15_statefulset_daemonset"), "controllers.statefulset.replicas", old
+        read("kubernetes/21_statefulset_daemonset"), "controllers.statefulset.replicas", old
     )
     try:
         SESSION.run_cell(cell.source.replace(old, new), "<cell>", {})

@@ -15,17 +15,17 @@ from kcm_lite.notebook import _export
 ROOT = Path(__file__).parents[2]
 NOTEBOOKS = [
     folder + path.stem
-    for folder in ("", "kubernetes/")
+    for folder in ("", "kubernetes/", "guides/", "reference/")
     for path in sorted(ROOT.glob(f"book/{folder}*.ipynb"))
 ]
 """Every notebook's path within book/, without its suffix."""
 MAIN_CHAPTERS = (
-    "kubernetes/01_startup",
-    "kubernetes/02_options",
-    "kubernetes/07_replicaset",
-    "kubernetes/08_job",
-    "kubernetes/09_deployment",
-    "kubernetes/10_expectations",
+    "kubernetes/01_startup_in_depth",
+    "kubernetes/03_options_in_depth",
+    "kubernetes/09_replicaset_in_depth",
+    "kubernetes/11_job_in_depth",
+    "kubernetes/13_deployment_in_depth",
+    "kubernetes/17_expectations_in_depth",
 )
 
 

@@ -46,7 +46,7 @@ def test_a_chapter_that_exports_code_enables_live_cells_first(chapter):
     assert "\nenable_live_cells()" in first.source
 
 
-@pytest.mark.parametrize("chapter", [*MAIN_CHAPTERS, "kubernetes/08b_job_rules"])
+@pytest.mark.parametrize("chapter", [*MAIN_CHAPTERS, "kubernetes/12_job_policies"])
 def test_the_invited_edit_changes_the_chapter(chapter):
     shipped, edited = execute(read(chapter)), read(chapter)
     (experiment,) = tagged(edited, "experiment")
@@ -129,17 +129,19 @@ shipped_api_writes = cache(api_writes)
 
 # Each of these chapters invites an edit to one of its modules. These edits cover the other ones.
 OTHER_EDITS = {
-    "kubernetes/15_statefulset_daemonset": [
+    "kubernetes/21_statefulset_daemonset": [
         ("controllers.statefulset.identity", "return 0 if", "return 1 if"),
         ("controllers.daemonset.placement", "if not matches_node", "if matches_node"),
         ("controllers.daemonset.rolling", "limit - unavailable", "2 - unavailable"),
     ],
-    "kubernetes/16_cronjob": [("controllers.cronjob.schedule", "milliseconds=100", "seconds=5")],
-    "kubernetes/17_autoscaling": [
+    "kubernetes/22_cronjob": [("controllers.cronjob.schedule", "milliseconds=100", "seconds=5")],
+    "kubernetes/23_autoscaling": [
         ("controllers.horizontalpodautoscaler.calculator", "used * 100", "used * 50")
     ],
-    "kubernetes/18_node_dies": [("controllers.nodelifecycle.health", "+ grace:", "+ 2 * grace:")],
-    "kubernetes/19_endpoints": [
+    "kubernetes/24_when_a_node_dies": [
+        ("controllers.nodelifecycle.health", "+ grace:", "+ 2 * grace:")
+    ],
+    "kubernetes/25_endpoints": [
         ("controllers.endpointslice.packing", "if candidates and", "if False and")
     ],
 }

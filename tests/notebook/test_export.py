@@ -20,12 +20,12 @@ def clone(tmp_path, monkeypatch):
     ("new", "message"), [("2 * * size", "invalid syntax"), ("2 * sise", "'sise' is not defined")]
 )
 def test_a_broken_cell_is_named_and_nothing_is_written(clone, new, message):
-    notebook = read("kubernetes/07_replicaset")
+    notebook = read("kubernetes/09_replicaset_in_depth")
     cell = exported_cell(notebook, "reconcile.slowstart", "2 * size")
     cell.source = cell.source.replace("2 * size", new)
-    nbformat.write(notebook, clone / "book/kubernetes/07_replicaset.ipynb")
+    nbformat.write(notebook, clone / "book/kubernetes/09_replicaset_in_depth.ipynb")
     with pytest.raises(
-        RuntimeError, match=f"book/kubernetes/07_replicaset.ipynb#{cell.id}: .*{message}"
+        RuntimeError, match=f"book/kubernetes/09_replicaset_in_depth.ipynb#{cell.id}: .*{message}"
     ):
         export_package(clone / "wheels")
     assert not (clone / "wheels").exists()

@@ -26,9 +26,12 @@ from kcm_book import cells, digest_of, reference, repository, share_navigation
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The tiny book, built with a public repository that is known."""
     root = lay_book(tmp_path_factory.mktemp("book"))
-    (root / "book/live_cells.md").write_text("# Edit the code\n", encoding="utf-8")
+    (root / "book/guides").mkdir()
+    (root / "book/guides/edit_and_export_the_code.md").write_text(
+        "# Edit the code\n", encoding="utf-8"
+    )
     with (root / "_toc.yml").open("a") as toc:
-        toc.write("- file: book/live_cells\n")
+        toc.write("- file: book/guides/edit_and_export_the_code\n")
     done = build_book(root, KCM_LITE_REPOSITORY="https://github.com/someone/kcm-lite")
     assert done.returncode == 0, done.stderr
     return root / "_build/html"
@@ -54,7 +57,7 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
     assert badge is not None
     assert re.sub("<.*?>", "", badge[1]) == "exported to kcm_lite/room/thing.py"
     assert "github.com/someone/kcm-lite/blob/main/kcm_lite/room/thing.py" in badge[1]
-    assert 'href="live_cells.html"' in badge[1]
+    assert 'href="guides/edit_and_export_the_code.html"' in badge[1]
     assert "#| export" not in page and "#|" not in page
     assert page.count('class="kcm-export"') == 1
     assert '<pre><span></span><span class="k">def</span>' in page, "no blank lines are left on top"

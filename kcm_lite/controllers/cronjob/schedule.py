@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/16_cronjob.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/22_cronjob.ipynb by tools/tangle.py; edit it there.
 
 """Compute which CronJob run is due and when to requeue.
 
@@ -14,7 +14,7 @@ from kcm_lite.api.batch import CronJob
 from kcm_lite.api.cron import Schedule, load_location
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-format
+# %% book/kubernetes/22_cronjob.ipynb#cj-format
 def format_schedule(cron_job: CronJob) -> str:
     """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
 
@@ -30,7 +30,7 @@ def format_schedule(cron_job: CronJob) -> str:
     return f"TZ={spec.time_zone} {spec.schedule}"
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-due
+# %% book/kubernetes/22_cronjob.ipynb#cj-due
 MANY_MISSED = 100
 """More missed runs than this trigger a warning, because they suggest clock skew."""
 
@@ -63,7 +63,7 @@ def allowed_lateness(cron_job: CronJob) -> timedelta | None:
     return None if seconds is None else timedelta(seconds=min(seconds, LONGEST_DEADLINE))
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-most-recent
+# %% book/kubernetes/22_cronjob.ipynb#cj-most-recent
 def most_recent_schedule_time(
     cron_job: CronJob, now: datetime, schedule: Schedule, *, with_deadline: bool
 ) -> Due:
@@ -99,7 +99,7 @@ def most_recent_schedule_time(
     return Due(since, latest, missed)
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-requeue
+# %% book/kubernetes/22_cronjob.ipynb#cj-requeue
 PADDING = timedelta(milliseconds=100)
 """Added to the requeue delay to allow for small amounts of clock skew."""
 

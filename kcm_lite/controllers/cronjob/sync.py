@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/16_cronjob.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/22_cronjob.ipynb by tools/tangle.py; edit it there.
 
 """The CronJob sync: create the Job that is due, then requeue for the next scheduled time.
 
@@ -35,7 +35,7 @@ from kcm_lite.controllers.cronjob.types import CronJobController, SyncState, dec
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-start-job
+# %% book/kubernetes/22_cronjob.ipynb#cj-start-job
 async def start_job(cc: CronJobController, view: SyncState, at: datetime) -> bool:
     """Create a run's Job and add it to the status.
 
@@ -66,7 +66,7 @@ async def start_job(cc: CronJobController, view: SyncState, at: datetime) -> boo
     return True
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-index
+# %% book/kubernetes/22_cronjob.ipynb#cj-index
 CONTROLLER_NAME_INDEX = "controller-name"
 """The name of the index that looks up Jobs by their controller's name."""
 
@@ -77,7 +77,7 @@ def index_by_controller_name(job: Job) -> tuple[str, ...]:
     return () if ref is None else (f"{job.metadata.namespace}/{ref.name}",)
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-next-time
+# %% book/kubernetes/22_cronjob.ipynb#cj-next-time
 def next_schedule_time(
     cc: CronJobController, view: SyncState, now: datetime, schedule: Schedule
 ) -> datetime | None:
@@ -89,7 +89,7 @@ def next_schedule_time(
     return due.latest
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-may-start
+# %% book/kubernetes/22_cronjob.ipynb#cj-may-start
 def may_start(cc: CronJobController, view: SyncState, at: datetime, now: datetime) -> bool:
     """Whether a due run is new, within its deadline and allowed by the concurrency policy."""
     cron_job, run = view.cron_job, format_datetime(at)
@@ -108,7 +108,7 @@ def may_start(cc: CronJobController, view: SyncState, at: datetime, now: datetim
     return True
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-delete-active
+# %% book/kubernetes/22_cronjob.ipynb#cj-delete-active
 async def delete_active_jobs(cc: CronJobController, view: SyncState) -> None:
     """Delete the active Jobs, for the ``Replace`` concurrency policy."""
     for ref in view.cron_job.status.active:
@@ -121,7 +121,7 @@ async def delete_active_jobs(cc: CronJobController, view: SyncState) -> None:
             raise RuntimeError(f"could not replace job {object_key(job)}")
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-usable
+# %% book/kubernetes/22_cronjob.ipynb#cj-usable
 def usable_schedule(cc: CronJobController, view: SyncState) -> Schedule | None:
     """Return the parsed schedule, or None if the CronJob is suspended or invalid.
 
@@ -150,7 +150,7 @@ def usable_schedule(cc: CronJobController, view: SyncState) -> Schedule | None:
         return None
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-sync-cron-job
+# %% book/kubernetes/22_cronjob.ipynb#cj-sync-cron-job
 async def sync_cron_job(cc: CronJobController, view: SyncState, jobs: list[Job]) -> float | None:
     """Create the Job for the latest due run, and return the seconds until the next run.
 
@@ -181,7 +181,7 @@ async def sync_cron_job(cc: CronJobController, view: SyncState, jobs: list[Job])
     return next_schedule_time_duration(view.cron_job, now, schedule)
 
 
-# %% book/kubernetes/16_cronjob.ipynb#cj-sync
+# %% book/kubernetes/22_cronjob.ipynb#cj-sync
 async def sync(cc: CronJobController, key: str) -> None:
     """Sync one CronJob, write its status once and requeue it for the next run."""
     cron_job = cc.cron_jobs.indexer.get(key)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/21_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
 
 """Decide whether a node should run a DaemonSet pod, using the same rules as the scheduler.
 
@@ -22,7 +22,7 @@ from kcm_lite.api.scheduling.taints import tolerated, untolerated
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-placement-imports
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-placement-imports
 def _toleration(taint: str, effect: str) -> Toleration:
     return Toleration(key=f"node.kubernetes.io/{taint}", operator="Exists", effect=effect)
 
@@ -32,7 +32,7 @@ def _same_toleration(a: Toleration, b: Toleration) -> bool:
     return replace(a, toleration_seconds=None) == replace(b, toleration_seconds=None)
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-tolerations
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-tolerations
 TOLERATIONS = (
     _toleration("not-ready", "NoExecute"),
     _toleration("unreachable", "NoExecute"),
@@ -57,7 +57,7 @@ def with_tolerations(spec: PodSpec) -> PodSpec:
     return replace(spec, tolerations=tuple(tolerations))
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-verdict
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-verdict
 class Verdict(NamedTuple):
     """The placement decision for a DaemonSet on one node.
 
@@ -75,7 +75,7 @@ class Verdict(NamedTuple):
 FITS = Verdict(True, True)
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-node-should-run
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-node-should-run
 def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
     """Decide whether a node should run a DaemonSet's pod."""
     spec, meta = ds.spec.template.spec, node.metadata
@@ -94,7 +94,7 @@ def node_should_run(node: Node, ds: DaemonSet) -> Verdict:
     return Verdict(False, stay, f"taint {taint.key}:{taint.effect} is not tolerated")
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-for-node
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-for-node
 def for_node(template: PodTemplateSpec, name: str) -> PodTemplateSpec:
     """Return a template whose node affinity pins its pods to one node."""
     affinity: dict[str, Any] = dict(template.spec.affinity or {})
@@ -120,7 +120,7 @@ def target_node(pod: Pod) -> str:
     return names[0] if len(names) == 1 else ""
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-pod-template
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-pod-template
 GENERATION_LABEL = "pod-template-generation"
 
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/21_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
 
 """DaemonSet rolling updates: replace old pods within ``maxUnavailable`` or ``maxSurge``.
 
@@ -22,7 +22,7 @@ from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode
 from kcm_lite.reconcile.podutil import is_pod_available
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-place
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-place
 class NodePods(NamedTuple):
     """A node's pods during a rolling update.
 
@@ -65,7 +65,7 @@ def _record_update(dsc: DaemonSetController, view: SyncState, pod: str, why: str
     decide(dsc, view.ds, "update", f"Pod/{view.ds.metadata.namespace}/{pod}", why)
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-without-surge
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-without-surge
 def without_surge(
     dsc: DaemonSetController, view: SyncState, places: Sequence[NodePods], limit: int
 ) -> list[str]:
@@ -91,7 +91,7 @@ def without_surge(
     return broken + candidates[:budget]
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-with-surge
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-with-surge
 def with_surge(
     dsc: DaemonSetController,
     view: SyncState,
@@ -140,7 +140,7 @@ def with_surge(
     return to_delete, urgent + candidates[: max(0, limit - surging)]
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-rolling-update
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-rolling-update
 def _limits(ds: DaemonSet, eligible: int) -> tuple[int, int]:
     """Resolve ``maxSurge`` and ``maxUnavailable`` for this number of eligible nodes."""
     max_surge, max_unavailable = surge_count(ds, eligible), unavailable_count(ds, eligible)

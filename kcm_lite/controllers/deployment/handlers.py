@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/14_deployment_status.ipynb by tools/tangle.py; edit it there.
 
 """Event handlers that map watch events to the Deployments that need a sync.
 
@@ -17,7 +17,7 @@ from kcm_lite.reconcile._owners import controlling_owner, potential_adopters, re
 from kcm_lite.reconcile.podutil import filter_pods_by_owner
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#2dc79b30
+# %% book/kubernetes/14_deployment_status.ipynb#2dc79b30
 def add_deployment(dc: DeploymentController, d: Deployment, initial: bool = False) -> None:
     """Enqueue a new Deployment."""
     dc.queue.add(object_key(d))
@@ -33,7 +33,7 @@ def delete_deployment(dc: DeploymentController, obj: Deployment | Tombstone[Depl
     dc.queue.add(key_of(obj))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#8ac7cc9f
+# %% book/kubernetes/14_deployment_status.ipynb#8ac7cc9f
 def resolve_controller_ref(
     dc: DeploymentController, namespace: str, ref: OwnerReference | None
 ) -> Deployment | None:
@@ -46,7 +46,7 @@ def get_deployments_for_replica_set(dc: DeploymentController, rs: ReplicaSet) ->
     return list(potential_adopters(rs, dc.deployments))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#71c3326a
+# %% book/kubernetes/14_deployment_status.ipynb#71c3326a
 def add_replica_set(dc: DeploymentController, rs: ReplicaSet, initial: bool = False) -> None:
     """Enqueue the owner of a new ReplicaSet, or the Deployments that could adopt it."""
     ref = controller_of(rs)
@@ -84,7 +84,7 @@ def delete_replica_set(dc: DeploymentController, obj: ReplicaSet | Tombstone[Rep
         dc.queue.add(object_key(owner))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#672b0c8e
+# %% book/kubernetes/14_deployment_status.ipynb#672b0c8e
 def delete_pod(dc: DeploymentController, obj: Pod | Tombstone[Pod]) -> None:
     """Enqueue a Deployment that uses the Recreate strategy when its last pod is deleted."""
     rs = controlling_owner(last_state(obj), dc.sets)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/15_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
 """Clean up old ReplicaSets, and roll back to an earlier revision.
 
@@ -22,7 +22,7 @@ from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_h
 from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#e488a8d5
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#e488a8d5
 async def cleanup_deployment(
     dc: DeploymentController, d: Deployment, old: Iterable[ReplicaSet]
 ) -> None:
@@ -58,7 +58,7 @@ def by_revision(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
     return sorted(sets, key=cmp_to_key(compare))
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#da8319fd
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#da8319fd
 def rollback_to(d: Deployment) -> int | None:
     """Return the requested revision (0 for the previous one), or None if there is no request."""
     text = d.metadata.annotations.get(ROLLBACK_TO)
@@ -90,7 +90,7 @@ async def rollback(dc: DeploymentController, view: SyncState, wish: int) -> None
         dc.recorder.event(view.d, "Normal", "DeploymentRollback", done)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#fbbb1921
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#fbbb1921
 def rolled_back(d: Deployment, rs: ReplicaSet) -> Deployment:
     """Return the Deployment with the template and annotations of an old ReplicaSet."""
     mould = rs.spec.template.metadata

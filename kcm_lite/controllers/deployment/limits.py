@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09_deployment.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/13_deployment_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The arithmetic of a rolling update. Nothing in this module calls the API server.
 
@@ -18,7 +18,7 @@ from kcm_lite.api.intstr import IntOrString, get_scaled_value_from_int_or_percen
 from kcm_lite.api.validation.deployment import RECREATE, ROLLING_UPDATE
 
 
-# %% book/kubernetes/09_deployment.ipynb#59ea5c6b
+# %% book/kubernetes/13_deployment_in_depth.ipynb#59ea5c6b
 def wanted(obj: Deployment | ReplicaSet) -> int:
     """Return the desired replica count, ``spec.replicas``."""
     return obj.spec.replicas or 0
@@ -55,7 +55,7 @@ def max_unavailable(d: Deployment) -> int:
     return min(fenceposts(d)[1], wanted(d))
 
 
-# %% book/kubernetes/09_deployment.ipynb#b3a2ff8f
+# %% book/kubernetes/13_deployment_in_depth.ipynb#b3a2ff8f
 def int32(number: int) -> int:
     """Wrap a number to 32 bits, so that huge values overflow as they do in Go."""
     return (number + 2**31) % 2**32 - 2**31
@@ -87,7 +87,7 @@ def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaS
     return current + min(room, desired - current) if room > 0 else current
 
 
-# %% book/kubernetes/09_deployment.ipynb#f112e5e7
+# %% book/kubernetes/13_deployment_in_depth.ipynb#f112e5e7
 def available(sets: Iterable[ReplicaSet]) -> int:
     """Return the number of available pods that the ReplicaSets report in their status."""
     return sum(rs.status.available_replicas for rs in sets)
@@ -129,7 +129,7 @@ def scale_down_steps(
             spare -= remove
 
 
-# %% book/kubernetes/09_deployment.ipynb#1fdac613
+# %% book/kubernetes/13_deployment_in_depth.ipynb#1fdac613
 def deployment_complete(d: Deployment, status: DeploymentStatus) -> bool:
     """Report whether all desired replicas are updated and available, and no old ones remain."""
     counts = (status.updated_replicas, status.replicas, status.available_replicas)
@@ -148,7 +148,7 @@ def deployment_progressing(d: Deployment, status: DeploymentStatus) -> bool:
     )
 
 
-# %% book/kubernetes/09_deployment.ipynb#a84f8119
+# %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119
 def resolve_fenceposts(
     max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
 ) -> tuple[int, int]:
@@ -167,7 +167,7 @@ def resolve_fenceposts(
     return surge, 1 if surge == 0 and unavailable == 0 else unavailable
 
 
-# %% book/kubernetes/09_deployment.ipynb#690ef2e2
+# %% book/kubernetes/13_deployment_in_depth.ipynb#690ef2e2
 UNLIMITED = 2**31 - 1  # disables revisionHistoryLimit or progressDeadlineSeconds
 EPOCH = datetime.fromtimestamp(0, UTC)
 
@@ -188,7 +188,7 @@ def active(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
     return [rs for rs in sets if wanted(rs) > 0]
 
 
-# %% book/kubernetes/09_deployment.ipynb#f112e501
+# %% book/kubernetes/13_deployment_in_depth.ipynb#f112e501
 def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
     """Describe what blocks the rollout's next step, or return "" if nothing does."""
     sets, limits = [*old, new], []

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/15_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
 """Pure functions that distribute replicas when a Deployment is scaled during a rollout.
 
@@ -23,7 +23,7 @@ from kcm_lite.controllers.deployment.limits import (
 from kcm_lite.controllers.deployment.revisions import DESIRED_REPLICAS, MAX_REPLICAS, number_of
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#839bc2c7
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#839bc2c7
 def find_active_or_latest(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> ReplicaSet | None:
     """Return the only ReplicaSet with replicas, or the latest one if none has any.
 
@@ -50,7 +50,7 @@ def is_saturated(d: Deployment, new: ReplicaSet | None) -> bool:
     return wanted(new) == knows == new.status.available_replicas == wanted(d)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#f6d8f9fe
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#f6d8f9fe
 def replica_set_fraction(d: Deployment, rs: ReplicaSet) -> int:
     """Return the change in replicas that would preserve a ReplicaSet's share of the total."""
     have = wanted(rs)
@@ -78,7 +78,7 @@ def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: in
     return limit(replica_set_fraction(d, rs), to_add - added)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#3e8d9138
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#3e8d9138
 def proportional_sizes(d: Deployment, sets: Sequence[ReplicaSet]) -> list[tuple[ReplicaSet, int]]:
     """Return each ReplicaSet with its new replica count, in the order of the updates.
 

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/15_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
 """Revision numbers, and the annotations that a Deployment passes to its ReplicaSets.
 
@@ -15,7 +15,7 @@ from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.deployment import ROLLBACK_TO
 from kcm_lite.controllers.deployment.limits import int32, max_surge, wanted
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#f3bad26e
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#f3bad26e
 REVISION = "deployment.kubernetes.io/revision"
 REVISION_HISTORY = "deployment.kubernetes.io/revision-history"
 DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
@@ -37,7 +37,7 @@ def revision(obj: Deployment | ReplicaSet) -> int | None:
         return None
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#2c3a35a4
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#2c3a35a4
 def max_revision(sets: Iterable[ReplicaSet]) -> int:
     """Return the highest revision, or 0 if there is no positive revision."""
     return max(0, 0, *(revision(rs) or 0 for rs in sets))
@@ -61,7 +61,7 @@ def last_revision(sets: Iterable[ReplicaSet]) -> int:
     return second
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#caa15a35
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#caa15a35
 Annotations = Mapping[str, str]
 
 MAX_HISTORY_LENGTH = 2000
@@ -96,7 +96,7 @@ def set_new_replica_set_annotations(
     return (has, False) if out == has else (out, True)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#199e9363
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#199e9363
 def with_revision(history: str, old: str, limit: int) -> str:
     """Append a revision to the history, dropping the oldest entries to stay within ``limit``."""
     numbers = history.split(",")
@@ -109,7 +109,7 @@ def with_revision(history: str, old: str, limit: int) -> str:
     return history
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#e84a26bd
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#e84a26bd
 def replicas_annotations(d: Deployment) -> dict[str, str]:
     """Return the annotations that record the Deployment's desired and maximum replica counts."""
     most = int32(wanted(d) + max_surge(d))

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09_deployment.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/13_deployment_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The two Deployment strategies: RollingUpdate and Recreate.
 
@@ -31,7 +31,7 @@ from kcm_lite.controllers.deployment.types import DeploymentController, SyncStat
 from kcm_lite.reconcile.podutil import filter_pods_by_owner, is_pod_terminal
 
 
-# %% book/kubernetes/09_deployment.ipynb#a13e8ee3
+# %% book/kubernetes/13_deployment_in_depth.ipynb#a13e8ee3
 async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     """Take one step of a rolling update: scale up if possible, otherwise scale down."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
@@ -47,7 +47,7 @@ async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     await sync_rollout_status(dc, view, new, old)
 
 
-# %% book/kubernetes/09_deployment.ipynb#01ce33e8
+# %% book/kubernetes/13_deployment_in_depth.ipynb#01ce33e8
 async def reconcile_new_replica_set(
     dc: DeploymentController, view: SyncState, new: ReplicaSet, old: Sequence[ReplicaSet]
 ) -> bool:
@@ -79,7 +79,7 @@ async def reconcile_old_replica_sets(
     return scaled
 
 
-# %% book/kubernetes/09_deployment.ipynb#34675376
+# %% book/kubernetes/13_deployment_in_depth.ipynb#34675376
 async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)

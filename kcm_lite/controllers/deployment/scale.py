@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09b_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/15_revisions_and_scaling.ipynb by tools/tangle.py; edit it there.
 
 """Sync a scaled or paused Deployment without advancing its rollout.
 
@@ -43,7 +43,7 @@ from kcm_lite.controllers.deployment.status import (
 from kcm_lite.controllers.deployment.types import DeploymentController, SyncState
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#83dc9cd4
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#83dc9cd4
 async def is_scaling_event(dc: DeploymentController, view: SyncState) -> bool:
     """Return whether an active ReplicaSet has an outdated ``desired-replicas`` annotation."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
@@ -60,7 +60,7 @@ async def sync(dc: DeploymentController, view: SyncState) -> None:
     await sync_deployment_status(dc, view, new, old)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#68d3fbb2
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#68d3fbb2
 async def scale(
     dc: DeploymentController, d: Deployment, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
@@ -82,7 +82,7 @@ async def scale(
             await scale_replica_set(dc, d, rs, size, share, force=True)
 
 
-# %% book/kubernetes/09b_revisions_and_scaling.ipynb#f19d1bec
+# %% book/kubernetes/15_revisions_and_scaling.ipynb#f19d1bec
 async def check_paused_conditions(dc: DeploymentController, view: SyncState) -> None:
     """Record a pause or resume, so that paused time does not count toward the deadline."""
     d = view.d

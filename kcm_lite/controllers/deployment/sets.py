@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/14_deployment_status.ipynb by tools/tangle.py; edit it there.
 
 """Find, create and scale the ReplicaSets of a Deployment.
 
@@ -43,7 +43,7 @@ from kcm_lite.controllers.deployment.types import DeploymentController, SyncStat
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#5b8fff99
+# %% book/kubernetes/14_deployment_status.ipynb#5b8fff99
 async def get_all_replica_sets_and_sync_revision(
     dc: DeploymentController, view: SyncState, *, create: bool
 ) -> tuple[ReplicaSet | None, list[ReplicaSet]]:
@@ -65,7 +65,7 @@ async def get_all_replica_sets_and_sync_revision(
     return new, old
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#1d132605
+# %% book/kubernetes/14_deployment_status.ipynb#1d132605
 async def update_new_replica_set(
     dc: DeploymentController, view: SyncState, rs: ReplicaSet, number: str
 ) -> ReplicaSet:
@@ -94,7 +94,7 @@ def note(dc: DeploymentController, view: SyncState, status: str, reason: str, me
     view.d = replace(view.d, status=with_condition(view.d.status, change))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#e5ea4cad
+# %% book/kubernetes/14_deployment_status.ipynb#e5ea4cad
 async def create_new_replica_set(
     dc: DeploymentController, view: SyncState, old: Sequence[ReplicaSet], number: str
 ) -> ReplicaSet:
@@ -128,7 +128,7 @@ async def create_new_replica_set(
     return created
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#303e906a
+# %% book/kubernetes/14_deployment_status.ipynb#303e906a
 async def own_or_collide(
     dc: DeploymentController, view: SyncState, name: str, error: AlreadyExists
 ) -> ReplicaSet:
@@ -151,7 +151,7 @@ async def own_or_collide(
     raise error
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#db9583de
+# %% book/kubernetes/14_deployment_status.ipynb#db9583de
 async def report_create_failure(
     dc: DeploymentController, view: SyncState, rs: ReplicaSet, error: Exception
 ) -> None:
@@ -166,7 +166,7 @@ async def report_create_failure(
     dc.recorder.event(view.d, "Warning", CREATE_FAILED, text)
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#f9b22fa2
+# %% book/kubernetes/14_deployment_status.ipynb#f9b22fa2
 async def scale_replica_set(
     dc: DeploymentController,
     d: Deployment,
@@ -201,7 +201,7 @@ async def scale_replica_set(
     return updated
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#e8c52ff1
+# %% book/kubernetes/14_deployment_status.ipynb#e8c52ff1
 def record_scaling_event(
     dc: DeploymentController, d: Deployment, name: str, have: int, size: int
 ) -> None:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/14_deployment_status.ipynb by tools/tangle.py; edit it there.
 
 """Compute a Deployment's status: its replica counts and its three conditions.
 
@@ -27,7 +27,7 @@ from kcm_lite.controllers.deployment.limits import (
 )
 from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#1c263180
+# %% book/kubernetes/14_deployment_status.ipynb#1c263180
 AVAILABLE, PROGRESSING = "Available", "Progressing"
 
 FOUND, NEW, UPDATED = "FoundNewReplicaSet", "NewReplicaSetCreated", "ReplicaSetUpdated"
@@ -53,7 +53,7 @@ def find_condition(status: DeploymentStatus, type: str) -> Condition | None:
     return _conditions.find_condition(status.conditions, type)
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#bddd16c8
+# %% book/kubernetes/14_deployment_status.ipynb#bddd16c8
 def without_condition(status: DeploymentStatus, type: str) -> DeploymentStatus:
     """Return the status with all conditions of the given type removed."""
     return replace(status, conditions=tuple(c for c in status.conditions if c.type != type))
@@ -73,7 +73,7 @@ def with_condition(status: DeploymentStatus, change: Condition) -> DeploymentSta
     return replace(rest, conditions=(*rest.conditions, change))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#28841a83
+# %% book/kubernetes/14_deployment_status.ipynb#28841a83
 def calculate_status(
     d: Deployment,
     new: ReplicaSet | None,
@@ -108,7 +108,7 @@ def calculate_status(
     return with_condition(status, condition(now, AVAILABLE, value, reason, f"Deployment {text}."))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#4bbf7036
+# %% book/kubernetes/14_deployment_status.ipynb#4bbf7036
 def count_terminating(sets: Sequence[ReplicaSet]) -> int | None:
     """Count the terminating pods. Return None if a synced ReplicaSet does not report its count."""
     counts = [
@@ -119,7 +119,7 @@ def count_terminating(sets: Sequence[ReplicaSet]) -> int | None:
     return None if None in counts else sum(n for n in counts if n is not None)
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#9fd59339
+# %% book/kubernetes/14_deployment_status.ipynb#9fd59339
 def has_progress_deadline(d: Deployment) -> bool:
     """Return whether the Deployment has a progress deadline."""
     return d.spec.progress_deadline_seconds not in (None, UNLIMITED)
@@ -135,7 +135,7 @@ def deployment_timed_out(d: Deployment, status: DeploymentStatus, now: datetime)
     return (now - (current.last_update_time or EPOCH)).total_seconds() > deadline
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#9b7f6aa9
+# %% book/kubernetes/14_deployment_status.ipynb#9b7f6aa9
 def estimate_progress(
     d: Deployment, status: DeploymentStatus, new: ReplicaSet | None, now: datetime
 ) -> DeploymentStatus:
@@ -163,7 +163,7 @@ def estimate_progress(
     return status
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#d18aac86
+# %% book/kubernetes/14_deployment_status.ipynb#d18aac86
 def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condition | None:
     """Return a ReplicaFailure condition to copy, checking the new ReplicaSet first."""
     for rs in [*([] if new is None else [new]), *old]:
@@ -172,7 +172,7 @@ def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condit
     return None
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#1f74e03a
+# %% book/kubernetes/14_deployment_status.ipynb#1f74e03a
 async def sync_rollout_status(
     dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> None:
@@ -207,7 +207,7 @@ async def sync_deployment_status(
         await dc.client.update_status(replace(view.d, status=status))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#7653f8b7
+# %% book/kubernetes/14_deployment_status.ipynb#7653f8b7
 def requeue_stuck_deployment(
     dc: DeploymentController, d: Deployment, status: DeploymentStatus
 ) -> None:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09_deployment.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/13_deployment_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The Deployment controller's sync, retries and wiring.
 
@@ -44,7 +44,7 @@ from kcm_lite.reconcile.refmanager import (
 from kcm_lite.reconcile.worker import is_panic
 
 
-# %% book/kubernetes/09_deployment.ipynb#d3d730e4
+# %% book/kubernetes/13_deployment_in_depth.ipynb#d3d730e4
 async def sync_deployment(dc: DeploymentController, key: str) -> None:
     """Reconcile one Deployment: make at most one kind of change, and update its status.
 
@@ -78,7 +78,7 @@ async def sync_deployment(dc: DeploymentController, key: str) -> None:
         raise ValueError(f"unexpected deployment strategy type: {d.spec.strategy.type}")
 
 
-# %% book/kubernetes/09_deployment.ipynb#5a3399fd
+# %% book/kubernetes/13_deployment_in_depth.ipynb#5a3399fd
 async def claim_replica_sets(dc: DeploymentController, d: Deployment) -> list[ReplicaSet]:
     """Adopt and release ReplicaSets, and return those that the Deployment owns, oldest first."""
     try:
@@ -104,7 +104,7 @@ async def claim_replica_sets(dc: DeploymentController, d: Deployment) -> list[Re
     return by_creation(await claim_objects(manager, [*sets, *orphans]))
 
 
-# %% book/kubernetes/09_deployment.ipynb#071b76f4
+# %% book/kubernetes/13_deployment_in_depth.ipynb#071b76f4
 MAX_RETRIES = 15
 """How many times a failing key is retried before it is dropped until its next event."""
 
@@ -123,7 +123,7 @@ async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
             decide(dc, d, "give up", d, f"failed {MAX_RETRIES + 1} times in a row: {error}")
 
 
-# %% book/kubernetes/09_deployment.ipynb#6532b11f
+# %% book/kubernetes/13_deployment_in_depth.ipynb#6532b11f
 async def sync_status_only(dc: DeploymentController, view: SyncState) -> None:
     """Update the status of a Deployment that is being deleted, without scaling anything."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
@@ -140,7 +140,7 @@ async def refuse_to_select_all(dc: DeploymentController, d: Deployment) -> None:
             await dc.client.update_status(replace(d, status=status))
 
 
-# %% book/kubernetes/09_deployment.ipynb#41bcb7a7
+# %% book/kubernetes/13_deployment_in_depth.ipynb#41bcb7a7
 def subscribe(
     dc: DeploymentController,
     deployments: SharedInformer[Deployment],
@@ -163,7 +163,7 @@ def subscribe(
     pods.add_event_handler(on_delete=partial(handlers.delete_pod, dc))
 
 
-# %% book/kubernetes/09_deployment.ipynb#823d7e48
+# %% book/kubernetes/13_deployment_in_depth.ipynb#823d7e48
 ORPHAN_INDEX = "orphan"
 """The name of the index that finds a namespace's orphaned ReplicaSets."""
 
@@ -173,7 +173,7 @@ def index_orphans(rs: ReplicaSet) -> tuple[str, ...]:
     return (rs.metadata.namespace,) if controller_of(rs) is None else ()
 
 
-# %% book/kubernetes/09_deployment.ipynb#38f99165
+# %% book/kubernetes/13_deployment_in_depth.ipynb#38f99165
 def build(context: ControllerContext) -> Run:
     """Build the Deployment controller."""
     loop = ControlLoop(context, AGENT)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09a_sets_and_status.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/14_deployment_status.ipynb by tools/tangle.py; edit it there.
 
 """Find the ReplicaSet for a pod template, or build one that is named after the template's hash.
 
@@ -22,7 +22,7 @@ from kcm_lite.api.serial import to_wire
 from kcm_lite.controllers.deployment.limits import new_rs_new_replicas
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#564dab3a
+# %% book/kubernetes/14_deployment_status.ipynb#564dab3a
 HASH_LABEL = "pod-template-hash"
 
 
@@ -52,7 +52,7 @@ def compute_hash(template: PodTemplateSpec, collision_count: int | None) -> str:
     return safe_encode_string(str(number))
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#12a6658d
+# %% book/kubernetes/14_deployment_status.ipynb#12a6658d
 def find_new_replica_set(d: Deployment, sets: Sequence[ReplicaSet]) -> ReplicaSet | None:
     """Return the oldest ReplicaSet with the Deployment's template. Pass ``sets`` oldest first."""
     for rs in sets:
@@ -66,7 +66,7 @@ def find_old_replica_sets(new: ReplicaSet | None, sets: Sequence[ReplicaSet]) ->
     return [rs for rs in sets if new is None or rs.metadata.uid != new.metadata.uid]
 
 
-# %% book/kubernetes/09a_sets_and_status.ipynb#5744ba88
+# %% book/kubernetes/14_deployment_status.ipynb#5744ba88
 MAX_NAME_LENGTH = 253
 
 

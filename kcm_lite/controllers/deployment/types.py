@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/09_deployment.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/13_deployment_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The Deployment controller's feature gates, dependencies and per-sync state.
 
@@ -21,7 +21,7 @@ from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.trace import Trace
 
 
-# %% book/kubernetes/09_deployment.ipynb#227ff87f
+# %% book/kubernetes/13_deployment_in_depth.ipynb#227ff87f
 @dataclass(slots=True)
 class SyncState:
     """The objects that one sync works on.
@@ -36,7 +36,7 @@ class SyncState:
     sets: list[ReplicaSet]
 
 
-# %% book/kubernetes/09_deployment.ipynb#b084fccf
+# %% book/kubernetes/13_deployment_in_depth.ipynb#b084fccf
 @dataclass(frozen=True, slots=True)
 class DeploymentGates:
     """Behavior that differs between Kubernetes releases. The defaults match v1.36.
@@ -54,7 +54,7 @@ class DeploymentGates:
 TODAY = DeploymentGates()  # v1.36
 RELEASE_1_22 = DeploymentGates(terminating_replicas=False, scaled_from=False)
 
-# %% book/kubernetes/09_deployment.ipynb#532aa9e5
+# %% book/kubernetes/13_deployment_in_depth.ipynb#532aa9e5
 AGENT = "deployment-controller"
 
 
@@ -82,7 +82,7 @@ class DeploymentController:
     trace: Trace | None = None
 
 
-# %% book/kubernetes/09_deployment.ipynb#95d338aa
+# %% book/kubernetes/13_deployment_in_depth.ipynb#95d338aa
 def decide(dc: DeploymentController, d: Deployment, what: str, obj: Object, reason: str) -> None:
     """Record a decision about ``obj``, and its reason, in the trace."""
     record_decision(dc, AGENT, object_key(d), what, reason, f"{obj.KIND}/{object_key(obj)}")

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/19_endpoints.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/25_endpoints.ipynb by tools/tangle.py; edit it there.
 
 """The contents of a Service's EndpointSlices: one endpoint per pod, ports, labels and hints.
 
@@ -31,11 +31,11 @@ from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.servicepods import addresses_of, find_port, has_hostname
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-content-imports
+# %% book/kubernetes/25_endpoints.ipynb#ep-content-imports
 ZONE = "topology.kubernetes.io/zone"
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-endpoint-of
+# %% book/kubernetes/25_endpoints.ipynb#ep-endpoint-of
 def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> Endpoint:
     """Build the endpoint for a pod."""
     meta = pod.metadata
@@ -58,7 +58,7 @@ def endpoint_of(pod: Pod, node: Node | None, service: Service, family: str) -> E
     return replace(endpoint, hints=hints(endpoint, distribution))
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-topology
+# %% book/kubernetes/25_endpoints.ipynb#ep-topology
 _TOPOLOGY_PREFERENCES = ("PreferClose", "PreferSameZone", "PreferSameNode")
 """The ``trafficDistribution`` values that prefer nearby endpoints."""
 
@@ -70,7 +70,7 @@ def _has_automatic_topology(service: Service) -> bool:
     return annotations.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-hints
+# %% book/kubernetes/25_endpoints.ipynb#ep-hints
 def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None:
     """Return an endpoint's zone and node hints, if the Service prefers nearby endpoints."""
     if distribution not in _TOPOLOGY_PREFERENCES or not endpoint.conditions.ready:
@@ -83,7 +83,7 @@ def hints(endpoint: Endpoint, distribution: str | None) -> dict[str, Any] | None
     return result or None
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-ports
+# %% book/kubernetes/25_endpoints.ipynb#ep-ports
 RESERVED = (SERVICE_NAME, MANAGED_BY, IS_HEADLESS)
 
 Ports = tuple[EndpointPort, ...]
@@ -111,7 +111,7 @@ def labels_of(service: Service) -> dict[str, str]:
     return {**inherited, **headless, SERVICE_NAME: service.metadata.name, MANAGED_BY: MANAGER}
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-new-slice
+# %% book/kubernetes/25_endpoints.ipynb#ep-new-slice
 def new_slice(service: Service, ports: Ports, family: str) -> EndpointSlice:
     """Return an empty slice owned by the Service."""
     return slice_owned_by(service, labels_of(service), ports, family)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/19_endpoints.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/25_endpoints.ipynb by tools/tangle.py; edit it there.
 
 """Assign endpoints to slices, minimizing writes first and the number of slices second.
 
@@ -22,7 +22,7 @@ from kcm_lite.controllers.endpointslice.content import (
     new_slice,
 )
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-plan
+# %% book/kubernetes/25_endpoints.ipynb#ep-plan
 Identity = tuple[tuple[str, ...], str | None, str]
 Wanted = dict[Identity, Endpoint]
 """The desired endpoints, keyed by addresses, hostname and pod name."""
@@ -59,7 +59,7 @@ def _with_endpoints(
     return replace(endpoint_slice, metadata=meta, endpoints=tuple(endpoints))
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-pack
+# %% book/kubernetes/25_endpoints.ipynb#ep-pack
 def pack(
     plan: Plan,
     service: Service,
@@ -118,7 +118,7 @@ def _place(
     plan.update += changed
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-reuse
+# %% book/kubernetes/25_endpoints.ipynb#ep-reuse
 def overwritten(old: EndpointSlice, new: EndpointSlice) -> EndpointSlice:
     """Return a slice with the labels and the content of another one."""
     meta = replace(old.metadata, labels=new.metadata.labels)
@@ -143,7 +143,7 @@ def _is_placeholder(endpoint_slice: EndpointSlice) -> bool:
     return not endpoint_slice.endpoints and not endpoint_slice.ports
 
 
-# %% book/kubernetes/19_endpoints.ipynb#ep-plan-writes
+# %% book/kubernetes/25_endpoints.ipynb#ep-plan-writes
 def plan_writes(
     service: Service,
     existing: Sequence[EndpointSlice],

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/19_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
 """Process one graph node: delete its object, orphan its dependents or remove its finalizer.
 
@@ -35,11 +35,11 @@ from kcm_lite.reconcile._monitors import PERIOD, monitored_type, unreliable, wai
 from kcm_lite.reconcile.refmanager import release_patch
 from kcm_lite.trace import Trace
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#f7f84693
+# %% book/kubernetes/19_garbage_collection.ipynb#f7f84693
 NAME = "generic-garbage-collector"
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#a05c9fd6
+# %% book/kubernetes/19_garbage_collection.ipynb#a05c9fd6
 class RestMappingError(Exception):
     """A reference specifies an unknown kind. The node is retried in case the kind is added."""
 
@@ -67,7 +67,7 @@ class GarbageCollector:
     kinds: Kinds = field(default_factory=Kinds)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#6efda0a3
+# %% book/kubernetes/19_garbage_collection.ipynb#6efda0a3
 def resource_for(api_version: str, kind: str, kinds: Kinds | None = None) -> Resource:
     """Return the resource of a kind.
 
@@ -97,7 +97,7 @@ async def get_live(gc: GarbageCollector, who: Identity) -> Object:
     return live
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#86cfe029
+# %% book/kubernetes/19_garbage_collection.ipynb#86cfe029
 @dataclass(slots=True)
 class References:
     """An object's owner references, grouped by the state of the owner."""
@@ -125,7 +125,7 @@ async def classify_references(
     return found
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#4687aebb
+# %% book/kubernetes/19_garbage_collection.ipynb#4687aebb
 async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) -> Object | None:
     """Return the owner that ``ref`` refers to, or None if the reference is dangling."""
     if (
@@ -142,7 +142,7 @@ async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) 
         return None
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#5aaad71b
+# %% book/kubernetes/19_garbage_collection.ipynb#5aaad71b
 async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
     """Delete the node's object if it has no remaining owners.
 
@@ -176,7 +176,7 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
         raise NotObserved(f"{node} has not been observed via an informer yet")
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#aec9a14a
+# %% book/kubernetes/19_garbage_collection.ipynb#aec9a14a
 async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
     """Keep, patch or delete ``latest``, depending on the state of its owners."""
     refs = await classify_references(gc, node.identity, latest.metadata.owner_references)
@@ -206,7 +206,7 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
         await delete(gc, node, latest, policy, why)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#85e782cc
+# %% book/kubernetes/19_garbage_collection.ipynb#85e782cc
 async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, why: str) -> None:
     """Delete ``latest``, with its UID and resourceVersion as preconditions.
 
@@ -231,7 +231,7 @@ async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, 
             version = None
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#d895d6be
+# %% book/kubernetes/19_garbage_collection.ipynb#d895d6be
 def decide(gc: GarbageCollector, node: Node, what: str, reason: str) -> None:
     """Record why a node is kept or deleted."""
     if gc.trace is not None and gc.trace.detail:
@@ -280,7 +280,7 @@ async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
         )
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#1d23bdfb
+# %% book/kubernetes/19_garbage_collection.ipynb#1d23bdfb
 async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
     """Enqueue the owner's blocking dependents, or remove its finalizer if there are none."""
     if not blocking_dependents(node):
@@ -318,7 +318,7 @@ async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
     await remove_finalizer(gc, owner, "orphan")
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#9e6ced63
+# %% book/kubernetes/19_garbage_collection.ipynb#9e6ced63
 async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str) -> None:
     """Remove ``finalizer`` from the owner, making up to four attempts if there are conflicts."""
     delay = 0.01
@@ -344,7 +344,7 @@ async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str
             delay *= 5
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#b83f41a6
+# %% book/kubernetes/19_garbage_collection.ipynb#b83f41a6
 def _collected_kinds(kinds: Kinds) -> list[Resource]:
     """Return the kinds that the garbage collector watches."""
     verbs = ("delete", "list", "watch")

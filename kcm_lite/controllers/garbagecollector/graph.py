@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/19_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
 """The ownership graph, which has one node per object and is built from watch events.
 
@@ -14,7 +14,7 @@ import msgspec
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#16cd2fd1
+# %% book/kubernetes/19_garbage_collection.ipynb#16cd2fd1
 class Identity(msgspec.Struct, frozen=True, order=True, gc=False):
     """The identifying fields of an owner reference, plus the namespace to look in."""
 
@@ -29,7 +29,7 @@ class Identity(msgspec.Struct, frozen=True, order=True, gc=False):
         return f"[{self.api_version}/{self.kind}, {place}name: {self.name}, uid: {self.uid}]"
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#15a14ca2
+# %% book/kubernetes/19_garbage_collection.ipynb#15a14ca2
 @dataclass(slots=True, eq=False, repr=False)
 class Node:
     """An object in the graph. A ``virtual`` node is referenced but has not been observed yet."""
@@ -57,7 +57,7 @@ def blocking_dependents(node: Node) -> list[Node]:
     ]
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#9c50e846
+# %% book/kubernetes/19_garbage_collection.ipynb#9c50e846
 ABSENT_OWNERS = 500  # the size of the absent-owner cache, as in upstream
 
 
@@ -92,7 +92,7 @@ def coordinates(ref: OwnerReference, namespace: str) -> Identity:
     return Identity(ref.kind, ref.api_version, namespace, ref.name, ref.uid)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#d17b1c2a
+# %% book/kubernetes/19_garbage_collection.ipynb#d17b1c2a
 def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) -> None:
     """Link ``node`` to its owners, and enqueue it if a reference looks invalid.
 
@@ -129,7 +129,7 @@ def same_coordinates(ref: OwnerReference, owner: Identity) -> bool:
     return named == (owner.kind, owner.api_version, owner.name, owner.uid)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#c2c17b9e
+# %% book/kubernetes/19_garbage_collection.ipynb#c2c17b9e
 def process_update(graph: Graph, old: Object | None, new: Object) -> None:
     """Apply an add or update event to the graph, and enqueue the affected nodes."""
     meta = new.metadata
@@ -151,7 +151,7 @@ def process_update(graph: Graph, old: Object | None, new: Object) -> None:
         start_deletion(graph, old.metadata if old else None, meta, node)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#69a5aa5d
+# %% book/kubernetes/19_garbage_collection.ipynb#69a5aa5d
 def deletion_waits_for(meta: ObjectMeta, finalizer: str) -> bool:
     """Return whether the object is being deleted and still has ``finalizer``."""
     return meta.deletion_timestamp is not None and finalizer in meta.finalizers
@@ -174,7 +174,7 @@ def start_deletion(graph: Graph, old: ObjectMeta | None, new: ObjectMeta, node: 
         graph.attempt_to_delete(node)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#d59ca6d4
+# %% book/kubernetes/19_garbage_collection.ipynb#d59ca6d4
 def observe(graph: Graph, node: Node, seen: Identity) -> Node:
     """Convert a virtual node to a real one after its object has been observed."""
     if node.identity != seen:
@@ -207,7 +207,7 @@ def unlink(graph: Graph, node: Node, owners: Iterable[str]) -> None:
             owner.dependents.pop(node, None)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#20bf5652
+# %% book/kubernetes/19_garbage_collection.ipynb#20bf5652
 def process_delete(graph: Graph, gone: Identity, *, virtual: bool = False) -> None:
     """Remove a deleted object from the graph, and enqueue its dependents and waiting owners.
 
@@ -230,7 +230,7 @@ def process_delete(graph: Graph, gone: Identity, *, virtual: bool = False) -> No
             graph.attempt_to_delete(owner)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#d406e321
+# %% book/kubernetes/19_garbage_collection.ipynb#d406e321
 def confirm_absence(graph: Graph, node: Node, gone: Identity) -> bool:
     """Return whether ``node`` can be removed, given that the object ``gone`` does not exist.
 
@@ -255,7 +255,7 @@ def confirm_absence(graph: Graph, node: Node, gone: Identity) -> bool:
     return False
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#711c1ad5
+# %% book/kubernetes/19_garbage_collection.ipynb#711c1ad5
 def partition_dependents(node: Node, owner: Identity) -> tuple[list[Node], list[Node]]:
     """Split the dependents into those that refer to ``owner`` exactly, and those that do not."""
     matching, other = [], []

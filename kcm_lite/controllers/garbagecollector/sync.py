@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/11a_garbage_collection.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/19_garbage_collection.ipynb by tools/tangle.py; edit it there.
 
 """The garbage collector, which performs cascading deletion by following owner references.
 
@@ -45,7 +45,7 @@ from kcm_lite.reconcile._monitors import (
 from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.trace import Trace
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#c40d744a
+# %% book/kubernetes/19_garbage_collection.ipynb#c40d744a
 SYNC_ERRORS = (
     "garbagecollector_controller_resources_sync_error_total",
     "Number of garbage collector resources sync errors",
@@ -100,7 +100,7 @@ def new_garbage_collector(
     return _new_collector(context)[1]
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#cd68ad30
+# %% book/kubernetes/19_garbage_collection.ipynb#cd68ad30
 def watch_kinds(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
     """Watch the kinds that are new, and forget those that are no longer served."""
     for kind in stop_unserved(informers, gc.kinds, gc.watched):
@@ -156,7 +156,7 @@ def stand_in(identity: Identity, kinds: Kinds | None = None) -> Object:
     return kind(metadata=meta)
 
 
-# %% book/kubernetes/11a_garbage_collection.ipynb#9944138d
+# %% book/kubernetes/19_garbage_collection.ipynb#9944138d
 async def discover(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
     """Keep the watches up to date, for a garbage collector that runs without a control loop."""
     await follow_kinds(informers, gc.kinds, partial(watch_kinds, gc, informers))

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/17_autoscaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/23_autoscaling.ipynb by tools/tangle.py; edit it there.
 
 """HPA scaling behavior: stabilization windows and scaling policies.
 
@@ -18,7 +18,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.calculator import MAX_INT32, i
 from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-record-sample
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-record-sample
 def _record_sample(samples: list[Sample], sample: Sample, before: float) -> None:
     """Add a sample to the history, overwriting an expired sample if there is one.
 
@@ -31,7 +31,7 @@ def _record_sample(samples: list[Sample], sample: Sample, before: float) -> None
         samples.append(sample)
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-highest-recent
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-highest-recent
 def highest_recent(memory: Memory, desired: int, now: float, window: float) -> int:
     """Return the highest recommendation in the window, including the new one."""
     recent = [s.pods for s in memory.recommendations if s.t >= now - window]
@@ -39,7 +39,7 @@ def highest_recent(memory: Memory, desired: int, now: float, window: float) -> i
     return max((*recent, desired))
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-stabilize
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-stabilize
 def stabilize(
     memory: Memory,
     up: HPAScalingRules,
@@ -64,7 +64,7 @@ def stabilize(
     return min(max(current, lowest), highest)
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-reasons
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-reasons
 LOWEST_RECENT = (
     "recent recommendations were lower than current one, applying the lowest recent recommendation"
 )
@@ -106,7 +106,7 @@ class Limited(NamedTuple):
     is_limited: bool
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-within-rules
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-within-rules
 def within_rules(bounds: Bounds, desired: int) -> tuple[int, Why]:
     """Clamp a replica count to its bounds, and limit scale-up to ``max(2 * current, 4)``."""
     limit = int32(max(2 * bounds.current, 4))
@@ -117,7 +117,7 @@ def within_rules(bounds: Bounds, desired: int) -> tuple[int, Why]:
     return desired, WITHIN
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-scale-up-limit
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-scale-up-limit
 def scale_up_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
     """Return the highest replica count that the scale-up policies allow."""
     if rules.select_policy == "Disabled":
@@ -143,7 +143,7 @@ def _policy_baselines(
         yield policy.type, policy.value, current - added + removed
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-within-rate
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-within-rate
 def scale_down_limit(memory: Memory, rules: HPAScalingRules, current: int, now: float) -> int:
     """Return the lowest replica count that the scale-down policies allow."""
     if rules.select_policy == "Disabled":
@@ -199,7 +199,7 @@ def note_scaling(
     _record_sample(samples, Sample(now, abs(after - before)), now - longest_period)
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-normalize
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-normalize
 def normalize(
     memory: Memory,
     behavior: HorizontalPodAutoscalerBehavior | None,

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/17_autoscaling.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/23_autoscaling.ipynb by tools/tangle.py; edit it there.
 
 """Calculate the desired replica count from a metric.
 
@@ -22,7 +22,7 @@ from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.reconcile.podutil import is_pod_ready, pod_ready_condition
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-requests
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-requests
 class Usage(NamedTuple):
     """Pod usage as a ratio to the target, as a percentage of requests, and as an average."""
 
@@ -60,7 +60,7 @@ def _pod_request(pod: Pod, resource: str, container: str) -> int:
     return total
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-utilization
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-utilization
 def utilization_of(amounts: Mapping[str, int], requests: Mapping[str, int], target: int) -> Usage:
     """Compute usage as a percentage of requests, and compare it with the target percentage."""
     names = [name for name in amounts if name in requests]
@@ -78,7 +78,7 @@ def average_of(amounts: Mapping[str, int], target: int) -> Usage:
     return Usage(average / target, 0, average)
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-groups
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-groups
 MAX_INT32, MAX_INT64 = 2**31 - 1, 2**63 - 1
 
 
@@ -96,7 +96,7 @@ class Groups(NamedTuple):
     ignored: frozenset[str]
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-replicas-for
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-replicas-for
 class Tolerances(NamedTuple):
     """How far the usage ratio can be from 1 without causing scaling. The bounds are inclusive."""
 
@@ -153,7 +153,7 @@ def replicas_for(
     return (current if tolerances.has(ratio) or reverses or contradicts else desired), usage
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-startup
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-startup
 class StartUp(NamedTuple):
     """The periods after a pod starts during which its CPU usage is unreliable, in seconds.
 
@@ -183,7 +183,7 @@ def _is_starting(pod: Pod, metric: PodMetric, now: datetime, start_up: StartUp) 
     return ready.status == "False" and never_ready
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-group-pods
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-group-pods
 def group_pods(
     pods: Iterable[Pod],
     metrics: Mapping[str, PodMetric],
@@ -208,7 +208,7 @@ def group_pods(
     return Groups(ready, frozenset(unready), frozenset(missing), frozenset(ignored))
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-total
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-total
 NO_PODS = "no pods returned by selector while calculating replica count"
 
 
@@ -227,7 +227,7 @@ def replicas_for_total(
     return min(math.ceil(ratio * ready), MAX_INT32)
 
 
-# %% book/kubernetes/17_autoscaling.ipynb#hpa-share
+# %% book/kubernetes/23_autoscaling.ipynb#hpa-share
 def replicas_for_share(
     current: int, total: int, target: int, tolerances: Tolerances
 ) -> tuple[int, int]:

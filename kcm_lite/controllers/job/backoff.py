@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Exponential backoff: how long a Job waits before it replaces a failed pod.
 
@@ -21,7 +21,7 @@ from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.controllers.job.indexes import number_in
 from kcm_lite.reconcile.podutil import pod_ready_condition
 
-# %% book/kubernetes/08b_job_rules.ipynb#c036c895
+# %% book/kubernetes/12_job_policies.ipynb#c036c895
 POD_FAILURE_BACKOFF, MAX_POD_FAILURE_BACKOFF = 10.0, 600.0
 """The initial and the maximum delay, in seconds."""
 
@@ -51,7 +51,7 @@ def remaining_time(
     return max(round(wait - elapsed, 9), 0.0)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#af4d4e34
+# %% book/kubernetes/12_job_policies.ipynb#af4d4e34
 @dataclass(frozen=True, slots=True)
 class BackoffRecord:
     """A Job's consecutive pod failures.
@@ -86,7 +86,7 @@ def remaining_time_of(record: BackoffRecord, now: datetime) -> float:
     return remaining_time(record.failures, (now - record.last_failure).total_seconds())
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#ee89f0fb
+# %% book/kubernetes/12_job_policies.ipynb#ee89f0fb
 LONG_AGO = datetime.min.replace(tzinfo=UTC)  # Go's zero time
 
 
@@ -120,7 +120,7 @@ def _latest(end: datetime | None, statuses: Iterable[ContainerStatus]) -> dateti
     return end
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#42e43081
+# %% book/kubernetes/12_job_policies.ipynb#42e43081
 def index_failure_count(pod: Pod) -> int:
     """Return the number of earlier failures of this pod's index, excluding ignored ones."""
     return _int32(number_in(pod.metadata.annotations, INDEX_FAILURE_COUNT))

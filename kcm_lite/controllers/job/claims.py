@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Adopt and release a Job's pods, and remove the finalizer from orphaned pods.
 
@@ -33,7 +33,7 @@ from kcm_lite.reconcile.refmanager import (
 )
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#da809569
+# %% book/kubernetes/12_job_policies.ipynb#da809569
 async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
     """Adopt matching orphans, release pods that no longer match, and return the Job's pods.
 
@@ -63,7 +63,7 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
     return [_as_adopted(job, pod) if tracking else pod for pod in claimed]
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#c1d68584
+# %% book/kubernetes/12_job_policies.ipynb#c1d68584
 def _all_mine(job: Job, selector: Selector, pods: list[Pod]) -> bool:
     """Whether there is nothing to adopt or release. Labels shared by pods are checked once."""
     uid, seen = job.metadata.uid, set[tuple[int, int]]()
@@ -88,7 +88,7 @@ def _as_adopted(job: Job, pod: Pod) -> Pod:
     return replace(pod, metadata=replace(meta, finalizers=finalizers))
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#b969c75b
+# %% book/kubernetes/12_job_policies.ipynb#b969c75b
 async def sync_orphan_pod(jc: JobController, key: OrphanKey) -> None:
     """Remove the finalizer from pods whose Job is deleted or finished."""
     if key.name:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Event handlers, which decide which Job to enqueue for a watch event, and with what delay.
 
@@ -16,7 +16,7 @@ from kcm_lite.controllers.job.pods import has_tracking_finalizer
 from kcm_lite.controllers.job.types import JobController, OrphanKey
 from kcm_lite.reconcile._owners import resolve_owner
 
-# %% book/kubernetes/08b_job_rules.ipynb#237c4b3f
+# %% book/kubernetes/12_job_policies.ipynb#237c4b3f
 SYNC_BATCH_PERIOD = 1.0
 """Seconds for which a Job's pod events are batched into one sync."""
 
@@ -50,7 +50,7 @@ def enqueue_orphans_of(jc: JobController, job: Job) -> None:
     jc.orphan_queue.add(OrphanKey(job.metadata.namespace, selector=str(selector)))
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#f0f5305b
+# %% book/kubernetes/12_job_policies.ipynb#f0f5305b
 def add_job(jc: JobController, job: Job, initial: bool = False) -> None:
     """Enqueue a new Job immediately."""
     jc.queue.add(object_key(job))
@@ -87,7 +87,7 @@ def delete_job(jc: JobController, obj: Job | Tombstone[Job]) -> None:
     jc.backoff.pop(key, None)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#4ea2cd55
+# %% book/kubernetes/12_job_policies.ipynb#4ea2cd55
 def add_pod(jc: JobController, pod: Pod, initial: bool = False) -> None:
     """Observe a pod's creation, and enqueue its Job or the Jobs that could adopt it."""
     note_tracked(jc, None, pod)
@@ -125,7 +125,7 @@ def delete_pod(jc: JobController, obj: Pod | Tombstone[Pod], *, final: bool = Tr
     enqueue_for_pod(jc, owner)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#e4f81f65
+# %% book/kubernetes/12_job_policies.ipynb#e4f81f65
 def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
     """Enqueue a changed pod's Job, and also its previous Job if the owner changed."""
     before, after = old.metadata, cur.metadata
@@ -156,7 +156,7 @@ def update_pod(jc: JobController, old: Pod, cur: Pod) -> None:
                 enqueue_for_pod(jc, job, failed=failed)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#091eb8f5
+# %% book/kubernetes/12_job_policies.ipynb#091eb8f5
 def resolve_controller_ref(jc: JobController, namespace: str, ref: OwnerReference) -> Job | None:
     """Return the Job that an owner reference points to, if both its name and its UID match."""
     return resolve_owner(jc.jobs, namespace, ref)
@@ -174,7 +174,7 @@ def get_pod_jobs(jc: JobController, pod: Pod) -> list[Job]:
     return found
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#40a1ddcf
+# %% book/kubernetes/12_job_policies.ipynb#40a1ddcf
 def note_tracked(jc: JobController, old: Pod | None, new: Pod | None) -> None:
     """Update the metric for finished pods that still have the finalizer."""
     if jc.metrics is not None and (is_held(new) != is_held(old)):

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Sets of completion indexes, stored and serialized as intervals.
 
@@ -19,7 +19,7 @@ from kcm_lite.api.batch import COMPLETION_INDEX
 from kcm_lite.api.core import Pod
 from kcm_lite.api.golang import parse_int
 
-# %% book/kubernetes/08b_job_rules.ipynb#7a7c0e93
+# %% book/kubernetes/12_job_policies.ipynb#7a7c0e93
 Interval = tuple[int, int]
 Intervals = tuple[Interval, ...]
 """Sorted, non-adjacent ranges of indexes. Both ends of a range are inclusive."""
@@ -59,7 +59,7 @@ def has_index(intervals: Intervals, index: int) -> bool:
     return at < len(intervals) and intervals[at][0] <= index
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#f11537c6
+# %% book/kubernetes/12_job_policies.ipynb#f11537c6
 def format_indexes(intervals: Intervals) -> str:
     """Format intervals for the status, such as ``0,2,3,5-7``. A range has three or more indexes."""
     return ",".join(
@@ -87,7 +87,7 @@ def parse_indexes(text: str, completions: int) -> Intervals:
     return tuple(out)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#pod-index
+# %% book/kubernetes/12_job_policies.ipynb#pod-index
 UNKNOWN = -1
 """The index of a pod whose annotation is missing or invalid."""
 
@@ -115,7 +115,7 @@ def indexes_of(pods: Iterable[Pod]) -> set[int]:
     return found - {UNKNOWN}
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#3835ef43
+# %% book/kubernetes/12_job_policies.ipynb#3835ef43
 def first_pending(taken: Intervals, count: int, completions: int) -> list[int]:
     """Return the first ``count`` indexes below ``completions`` that are not taken."""
     found: list[int] = []

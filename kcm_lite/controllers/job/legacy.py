@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/92_code_of_1_22.ipynb by tools/tangle.py; edit it there.
-
 """The v1.22 Job sync, which counts existing pods and relies on the work queue for backoff.
 
 Kubernetes used the work queue for pod failure backoff up to v1.26.
@@ -43,7 +41,6 @@ from kcm_lite.controllers.job.types import (
 from kcm_lite.reconcile.podutil import filter_active_pods
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#a958c389
 class PatientQueue(RateLimitingQueue[str]):
     """A queue that keeps a key's failure count until the controller explicitly resets it.
 
@@ -78,7 +75,6 @@ def leave_to_queue(jc: JobController, view: SyncState, before: Job) -> None:
         forget(jc, view.key)
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#ea5f3d16
 async def sync_job_1_22(jc: JobController, key: str) -> None:
     """Sync one Job with the v1.22 logic.
 
@@ -104,7 +100,6 @@ async def sync_job_1_22(jc: JobController, key: str) -> None:
             return  # the conflicting update triggers another sync
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#ef85eb53
 async def step_1_22(jc: JobController, job: Job) -> None:
     """Count the pods, check for failure, create or delete pods, and update the status."""
     key, may_act = object_key(job), jc.expectations.satisfied_expectations(object_key(job))
@@ -131,7 +126,6 @@ async def step_1_22(jc: JobController, job: Job) -> None:
         forget(jc, key)
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#a9490b16
 def count_pods(job: Job, pods: list[Pod]) -> SyncState:
     """Count the existing pods. A pod that has been removed is no longer counted."""
     view = SyncState(job, job.status, pods, filter_active_pods(pods))
@@ -161,7 +155,6 @@ def judge_1_22(jc: JobController, view: SyncState, new_failure: bool) -> Conditi
     return None
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#e7610c25
 async def go_on_1_22(
     jc: JobController, view: SyncState, may_act: bool
 ) -> tuple[Exception | None, bool]:
@@ -177,7 +170,6 @@ async def go_on_1_22(
     return error, managed and note_suspension(jc, view)
 
 
-# %% book/kubernetes/92_code_of_1_22.ipynb#7938824d
 async def write_counts(jc: JobController, view: SyncState, suspended: bool) -> bool:
     """Write the counts and any terminal condition, and return whether an update was needed.
 

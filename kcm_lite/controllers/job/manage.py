@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Create and delete pods until a Job has the desired number of active pods.
 
@@ -51,7 +51,7 @@ from kcm_lite.reconcile.podutil import filter_terminating_pods, is_pod_ready
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 from kcm_lite.reconcile.victims import VictimRules, candidates, order_of_victims
 
-# %% book/kubernetes/08b_job_rules.ipynb#b20b27bc
+# %% book/kubernetes/12_job_policies.ipynb#b20b27bc
 MAX_POD_CREATE_DELETE_PER_SYNC = 500
 
 
@@ -91,7 +91,7 @@ def note_action(jc: JobController, view: SyncState, action: str) -> None:
         jc.metrics.actions[view.key] = action
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#5a452226
+# %% book/kubernetes/12_job_policies.ipynb#5a452226
 async def create_pods(
     jc: JobController, view: SyncState, count: int, indexes: Sequence[int]
 ) -> Exception | None:
@@ -134,7 +134,7 @@ async def create_pods(
     return error
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#9e8ad488
+# %% book/kubernetes/12_job_policies.ipynb#9e8ad488
 ENV = {
     "name": "JOB_COMPLETION_INDEX",
     "valueFrom": {"fieldRef": {"fieldPath": f"metadata.labels['{COMPLETION_INDEX}']"}},
@@ -166,7 +166,7 @@ def _with_index_env(container: Container) -> Container:
     return replace(container, extra={**container.extra, "env": [*env, ENV]})
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#a43710f1
+# %% book/kubernetes/12_job_policies.ipynb#a43710f1
 MAX_GENERATED_NAME_LENGTH = 58  # 63 minus the five characters that the API server appends
 
 
@@ -196,7 +196,7 @@ def template_of_index(
     return PodTemplateSpec(metadata=meta, spec=spec)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#c2944eb4
+# %% book/kubernetes/12_job_policies.ipynb#c2944eb4
 def active_pods_for_removal(job: Job, pods: Sequence[Pod], at_least: int) -> list[Pod]:
     """Choose pods to delete: invalid or duplicate indexes first, then in scale-down order."""
     rules = VictimRules(None, pod_deletion_cost=False, logarithmic_scale_down=False)
@@ -221,7 +221,7 @@ def active_pods_for_removal(job: Job, pods: Sequence[Pod], at_least: int) -> lis
     return excess
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#95c846ea
+# %% book/kubernetes/12_job_policies.ipynb#95c846ea
 async def delete_surplus(
     jc: JobController, view: SyncState, pods: Sequence[Pod]
 ) -> Exception | None:
@@ -258,7 +258,7 @@ async def delete_surplus(
     return errors[0] if errors else None
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#cb23f781
+# %% book/kubernetes/12_job_policies.ipynb#cb23f781
 async def delete_active_pods(jc: JobController, view: SyncState) -> tuple[int, Exception | None]:
     """Delete all active pods; they keep their finalizer until they are counted.
 
@@ -289,7 +289,7 @@ def count_as_terminating(view: SyncState, deleted: int) -> None:
     view.terminating += deleted
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#718f6bff
+# %% book/kubernetes/12_job_policies.ipynb#718f6bff
 async def create_missing(jc: JobController, view: SyncState, missing: int) -> Exception | None:
     """Create the missing pods, or requeue the Job if it is in backoff."""
     job, now = view.job, jc.clock.now()

@@ -1,5 +1,3 @@
-# Generated from book/kubernetes/90_clients_events_metrics.ipynb by tools/tangle.py; edit it there.
-
 """The Job controller's metrics. Its work queues report their metrics separately.
 
 See: chapter *Clients, events, metrics*; upstream ``pkg/controller/job/metrics``.
@@ -15,7 +13,6 @@ from kcm_lite.client.metrics import Registry, exponential_buckets
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.job.indexes import parse_indexes, total
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#8a726731
 MODE = "completion_mode"
 SYNC = (MODE, "result", "action")
 # Each counter's help string and labels, keyed by its name without the "job_controller_" prefix.
@@ -49,7 +46,6 @@ COUNTERS = {
     ),
 }
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#e84e1579
 RECONCILING, TRACKING = "reconciling", "tracking"
 PODS_CREATED, PODS_DELETED = "pods_created", "pods_deleted"
 
@@ -84,7 +80,6 @@ def mode(job: Job) -> str:
     return batch.INDEXED if is_indexed(job) else batch.NON_INDEXED
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#7b6f6eb4
 async def measured(
     metrics: JobMetrics | None, clock: Clock, job: Job, key: str, sync: Awaitable[None]
 ) -> None:
@@ -101,7 +96,6 @@ async def measured(
         metrics.count("job_syncs_total", *labels)
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#8bd70925
 def count_ended_pods(metrics: JobMetrics, job: Job, before: JobStatus) -> None:
     """Record the finished pods and indexes that the latest status update added."""
     status, good = job.status, job.status.succeeded - before.succeeded
@@ -125,7 +119,6 @@ def _growth(job: Job, before: str, after: str) -> int:
     return total(parse_indexes(after, completions)) - total(parse_indexes(before, completions))
 
 
-# %% book/kubernetes/90_clients_events_metrics.ipynb#9e048594
 def count_created_pods(
     metrics: JobMetrics, job: Job, *, failed: int, terminating: int, made: int, refused: int
 ) -> None:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Classify a Job's pods: which have failed, which are uncounted, and which indexes are finished.
 
@@ -28,7 +28,7 @@ from kcm_lite.controllers.job.indexes import (
 from kcm_lite.controllers.job.policies import match_pod_failure_policy
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#161586b8
+# %% book/kubernetes/12_job_policies.ipynb#161586b8
 def has_tracking_finalizer(pod: Pod) -> bool:
     """Whether a pod has the finalizer that keeps it until its Job has recorded it."""
     return TRACKING_FINALIZER in pod.metadata.finalizers
@@ -57,7 +57,7 @@ def has_valid_index(pod: Pod, job: Job) -> bool:
     return UNKNOWN < completion_index(pod) < (job.spec.completions or 0)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#4a6f5afd
+# %% book/kubernetes/12_job_policies.ipynb#4a6f5afd
 def past_backoff_limit_on_failure(job: Job, pods: Iterable[Pod]) -> bool:
     """Whether container restarts under ``restartPolicy: OnFailure`` have reached the limit."""
     if job.spec.template.spec.restart_policy != "OnFailure":
@@ -72,7 +72,7 @@ def past_backoff_limit_on_failure(job: Job, pods: Iterable[Pod]) -> bool:
     return restarts >= max(limit, 1)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#af00d19a
+# %% book/kubernetes/12_job_policies.ipynb#af00d19a
 def new_finished_pods(
     job: Job,
     pods: Iterable[Pod],
@@ -124,7 +124,7 @@ def fail_job_message(job: Job, pods: Sequence[Pod]) -> str:
     return ""
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#772892ce
+# %% book/kubernetes/12_job_policies.ipynb#772892ce
 def succeeded_indexes(job: Job, pods: Iterable[Pod]) -> tuple[Intervals, Intervals]:
     """Return the succeeded indexes before and after counting the newly succeeded pods."""
     before = parse_indexes(job.status.completed_indexes, job.spec.completions or 0)
@@ -159,7 +159,7 @@ def is_index_failed(pod: Pod, job: Job) -> bool:
     return match.counts and index_failure_count(pod) >= (job.spec.backoff_limit_per_index or 0)
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#c3daa877
+# %% book/kubernetes/12_job_policies.ipynb#c3daa877
 def new_index_failure_counts(job: Job, replaced: Pod | None) -> tuple[int, int]:
     """Return the numbers of counted and ignored failures that a replacement pod inherits."""
     if replaced is None:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08b_job_rules.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/12_job_policies.ipynb by tools/tangle.py; edit it there.
 
 """Evaluate a Job's pod failure policy and success policy.
 
@@ -17,7 +17,7 @@ from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.controllers.job.indexes import Intervals, parse_indexes, total
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#failure-match
+# %% book/kubernetes/12_job_policies.ipynb#failure-match
 @dataclass(frozen=True, slots=True)
 class FailureMatch:
     """The result of matching a failed pod against a pod failure policy.
@@ -47,7 +47,7 @@ class FailureMatch:
         return self.action != "Ignore"
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#273af5cf
+# %% book/kubernetes/12_job_policies.ipynb#273af5cf
 def match_pod_failure_policy(policy: PodFailurePolicy | None, pod: Pod) -> FailureMatch:
     """Find the first rule that a failed pod matches."""
     for number, rule in enumerate(policy.rules if policy is not None else ()):
@@ -60,7 +60,7 @@ def match_pod_failure_policy(policy: PodFailurePolicy | None, pod: Pod) -> Failu
     return FailureMatch()
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#2be1ecb6
+# %% book/kubernetes/12_job_policies.ipynb#2be1ecb6
 def _why(rule: PodFailurePolicyRule, pod: Pod) -> str:
     """Describe how a pod matches a rule, or return an empty string if it does not."""
     name = f"{pod.metadata.namespace}/{pod.metadata.name}"
@@ -95,7 +95,7 @@ def _failed_container(
     return None
 
 
-# %% book/kubernetes/08b_job_rules.ipynb#2ade60f3
+# %% book/kubernetes/12_job_policies.ipynb#2ade60f3
 def match_success_policy(
     policy: SuccessPolicy | None, completions: int, succeeded: Intervals
 ) -> str:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08_job.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/11_job_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Decide whether a Job has succeeded, failed or been suspended, and set its conditions.
 
@@ -33,7 +33,7 @@ from kcm_lite.controllers.job.types import (
 )
 
 
-# %% book/kubernetes/08_job.ipynb#700f736c
+# %% book/kubernetes/11_job_in_depth.ipynb#700f736c
 def finished_condition_for(jc: JobController, view: SyncState) -> Condition | None:
     """Return the condition with which the Job must stop, or None if it can continue."""
     job, conditions, now = view.job, view.status.conditions, jc.clock.timestamp()
@@ -52,7 +52,7 @@ def finished_condition_for(jc: JobController, view: SyncState) -> Condition | No
     return None
 
 
-# %% book/kubernetes/08_job.ipynb#700f7301
+# %% book/kubernetes/11_job_in_depth.ipynb#700f7301
 def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
     """Return the reason and message of the Job's failure, or two empty strings."""
     job, spec = view.job, view.job.spec
@@ -78,7 +78,7 @@ def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
     return "", ""
 
 
-# %% book/kubernetes/08_job.ipynb#c989ff99
+# %% book/kubernetes/11_job_in_depth.ipynb#c989ff99
 def add_interim_condition(jc: JobController, view: SyncState) -> None:
     """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
     end = view.end
@@ -107,7 +107,7 @@ def enact_job_finished(jc: JobController, view: SyncState) -> bool:
     return True
 
 
-# %% book/kubernetes/08_job.ipynb#b17874b1
+# %% book/kubernetes/11_job_in_depth.ipynb#b17874b1
 def note_suspension(jc: JobController, view: SyncState) -> bool:
     """Update the Suspended condition and the start time. Return whether they changed."""
     now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
@@ -125,7 +125,7 @@ def note_suspension(jc: JobController, view: SyncState) -> bool:
     return True
 
 
-# %% book/kubernetes/08_job.ipynb#b6d07301
+# %% book/kubernetes/11_job_in_depth.ipynb#b6d07301
 def record_job_finished(jc: JobController, view: SyncState) -> None:
     """Record a finished Job's events and metrics, and exclude the Job from further syncs."""
     job, end = view.job, view.end

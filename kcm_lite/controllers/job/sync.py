@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08_job.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/11_job_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The Job controller, which runs pods to completion and counts each pod exactly once.
 
@@ -76,7 +76,7 @@ from kcm_lite.reconcile.podutil import (
 from kcm_lite.trace import Trace
 
 
-# %% book/kubernetes/08_job.ipynb#6d260209
+# %% book/kubernetes/11_job_in_depth.ipynb#6d260209
 def new_sync_state(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
     """Build a sync's view from the Job's status and the pods that are not yet recorded in it."""
     active, status = filter_active_pods(pods), job.status
@@ -112,7 +112,7 @@ def new_sync_state(jc: JobController, job: Job, pods: list[Pod]) -> SyncState:
     return view
 
 
-# %% book/kubernetes/08_job.ipynb#6c3b93bc
+# %% book/kubernetes/11_job_in_depth.ipynb#6c3b93bc
 async def manage_running_job(
     jc: JobController, view: SyncState, may_act: bool
 ) -> tuple[Exception | None, bool]:
@@ -136,7 +136,7 @@ async def manage_running_job(
     return error, managed and note_suspension(jc, view)
 
 
-# %% book/kubernetes/08_job.ipynb#b2a55883
+# %% book/kubernetes/11_job_in_depth.ipynb#b2a55883
 async def reconcile_job(jc: JobController, job: Job) -> None:
     """Reconcile an unfinished Job: read its pods, check its limits, manage pods, update status."""
     # Check before listing pods, or a pod that arrives in between would be created twice.
@@ -163,7 +163,7 @@ async def reconcile_job(jc: JobController, job: Job) -> None:
         raise error
 
 
-# %% book/kubernetes/08_job.ipynb#0ba5a67a
+# %% book/kubernetes/11_job_in_depth.ipynb#0ba5a67a
 async def sync_job(jc: JobController, key: str) -> None:
     """Reconcile the Job with this key.
 
@@ -195,7 +195,7 @@ async def sync_job(jc: JobController, key: str) -> None:
         await measured(jc.metrics, jc.clock, job, key, reconcile_job(jc, job))
 
 
-# %% book/kubernetes/08_job.ipynb#stop
+# %% book/kubernetes/11_job_in_depth.ipynb#stop
 async def stop(jc: JobController, view: SyncState, may_act: bool) -> Exception | None:
     """Delete the active pods. Postpone the outcome if that fails or expectations are pending."""
     assert view.end is not None
@@ -206,7 +206,7 @@ async def stop(jc: JobController, view: SyncState, may_act: bool) -> Exception |
     return error
 
 
-# %% book/kubernetes/08_job.ipynb#e5de6929
+# %% book/kubernetes/11_job_in_depth.ipynb#e5de6929
 TIMER_LAG = 0.001
 """Seconds by which queue timers fire late, so that a sync never ties with a simulated pod event."""
 
@@ -243,7 +243,7 @@ def _new_controller(context: ControllerContext) -> tuple[ControlLoop, JobControl
     return loop, jc
 
 
-# %% book/kubernetes/08_job.ipynb#0ff13059
+# %% book/kubernetes/11_job_in_depth.ipynb#0ff13059
 def subscribe(jc: JobController, jobs: SharedInformer[Job], pods: SharedInformer[Pod]) -> None:
     """Index pods by their controller, and register the event handlers."""
     pods.add_indexers({POD_CONTROLLER_INDEX: index_by_pod_controller})

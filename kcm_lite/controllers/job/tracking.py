@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08_job.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/11_job_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Count every pod exactly once: record its UID, remove its finalizer, then increment the counter.
 
@@ -38,7 +38,7 @@ from kcm_lite.controllers.job.types import (
     write_status,
 )
 
-# %% book/kubernetes/08_job.ipynb#0d46c7c8
+# %% book/kubernetes/11_job_in_depth.ipynb#0d46c7c8
 MAX_UNCOUNTED_PODS = 500
 """The most pods that one sync counts, because their UIDs must fit into the status."""
 
@@ -79,7 +79,7 @@ def note_ended_pods(view: SyncState, waiting: Container[str]) -> tuple[list[Pod]
     return free, full, new_indexes > 0
 
 
-# %% book/kubernetes/08_job.ipynb#022d4efe
+# %% book/kubernetes/11_job_in_depth.ipynb#022d4efe
 REMOVE_FINALIZER: dict[str, Any] = {
     "metadata": {"$deleteFromPrimitiveList/finalizers": [TRACKING_FINALIZER]}
 }
@@ -112,7 +112,7 @@ async def remove_tracking_finalizers(
     return freed, errors[0] if errors else None
 
 
-# %% book/kubernetes/08_job.ipynb#793b5525
+# %% book/kubernetes/11_job_in_depth.ipynb#793b5525
 def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
     """Return a status in which the recorded pods are counted, except those in ``waiting``.
 
@@ -134,7 +134,7 @@ def with_counted(status: JobStatus, waiting: Container[str]) -> JobStatus:
     )
 
 
-# %% book/kubernetes/08_job.ipynb#b6d07375
+# %% book/kubernetes/11_job_in_depth.ipynb#b6d07375
 async def track(jc: JobController, view: SyncState, *, flush: bool) -> None:
     """Count finished pods, remove their finalizers, and finish the Job if it is done.
 
@@ -175,7 +175,7 @@ async def track(jc: JobController, view: SyncState, *, flush: bool) -> None:
             record_job_finished(jc, view)
 
 
-# %% book/kubernetes/08_job.ipynb#f5e6a102
+# %% book/kubernetes/11_job_in_depth.ipynb#f5e6a102
 def can_remove_finalizer(view: SyncState, pod: Pod, failed: bool) -> bool:
     """Whether a pod's finalizer can be removed, because the pod or its whole Job is done."""
     if view.job.metadata.deletion_timestamp is not None or view.end is not None:

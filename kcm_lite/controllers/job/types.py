@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/08_job.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/11_job_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The Job controller's state, its feature gates, and the working state of one sync.
 
@@ -28,7 +28,7 @@ from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.trace import Trace
 
-# %% book/kubernetes/08_job.ipynb#558c8234
+# %% book/kubernetes/11_job_in_depth.ipynb#558c8234
 AGENT = "job-controller"
 
 
@@ -69,7 +69,7 @@ RELEASE_1_22 = JobGates(
 )
 
 
-# %% book/kubernetes/08_job.ipynb#1cb82c00
+# %% book/kubernetes/11_job_in_depth.ipynb#1cb82c00
 @dataclass(frozen=True, slots=True)
 class OrphanKey:
     """A key in the orphan queue: either one pod's name or a label selector."""
@@ -141,7 +141,7 @@ class JobController:
     metrics: JobMetrics | None = None
 
 
-# %% book/kubernetes/08_job.ipynb#3df90904
+# %% book/kubernetes/11_job_in_depth.ipynb#3df90904
 NOTHING = UncountedTerminatedPods()
 
 
@@ -207,7 +207,7 @@ class SyncState(PodView):
     actions: list[str] = field(default_factory=list)
 
 
-# %% book/kubernetes/08_job.ipynb#153713ba
+# %% book/kubernetes/11_job_in_depth.ipynb#153713ba
 COMPLETE, FAILED, SUSPENDED = "Complete", "Failed", "Suspended"
 CRITERIA_MET, FAILURE_TARGET = "SuccessCriteriaMet", "FailureTarget"
 
@@ -241,7 +241,7 @@ def with_condition(conditions: Sequence[Condition], new: Condition) -> tuple[Con
     return None if new.status == "False" else (*conditions, new)
 
 
-# %% book/kubernetes/08_job.ipynb#bfcbebbc
+# %% book/kubernetes/11_job_in_depth.ipynb#bfcbebbc
 def decide(jc: JobController, key: str, what: str, subject: str, reason: str) -> None:
     """Record a decision and its reason in the trace."""
     record_decision(jc, AGENT, key, what, reason, subject)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/18_node_dies.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/24_when_a_node_dies.ipynb by tools/tangle.py; edit it there.
 
 """Monitor node heartbeats, which are status updates and Lease renewals.
 
@@ -16,7 +16,7 @@ from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.controllers.nodelifecycle.types import NodeHealth, NodeLifecycleController
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-leases
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-leases
 NODE_LEASES = "kube-node-lease"
 """The namespace that contains node Leases."""
 
@@ -37,7 +37,7 @@ def _is_auto_renewed(lease: Lease | None) -> bool:
     return lease is not None and RENEWED_EVERY in lease.metadata.annotations
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-probe
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-probe
 def probe_of_lease(
     nc: NodeLifecycleController, lease: Lease | None, saved: Lease | None
 ) -> float | None:
@@ -57,7 +57,7 @@ def probe_of_lease(
     return now if renewed is not None and (previous is None or previous < renewed) else None
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-conditions
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-conditions
 _KUBELET_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 """The conditions that become Unknown when a kubelet stops sending heartbeats."""
 
@@ -121,7 +121,7 @@ def _with_unknown_conditions(node: Node, now: datetime) -> Node:
     return replace(node, status=replace(node.status, conditions=tuple(conditions.values())))
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-health
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-health
 async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Observed:
     """Check a node's heartbeats, and set its conditions to Unknown after the grace period.
 

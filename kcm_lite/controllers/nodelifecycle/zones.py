@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/18_node_dies.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/24_when_a_node_dies.ipynb by tools/tangle.py; edit it there.
 
 """Compute each zone's health and set its eviction rate.
 
@@ -21,7 +21,7 @@ from kcm_lite.controllers.nodelifecycle.taints import mark_node_as_reachable
 from kcm_lite.controllers.nodelifecycle.types import AGENT, NodeLifecycleController, zone_of
 from kcm_lite.reconcile._decisions import record_decision
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-zones
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-zones
 INITIAL, NORMAL = "Initial", "Normal"
 FULL_DISRUPTION, PARTIAL_DISRUPTION = "FullDisruption", "PartialDisruption"
 
@@ -43,7 +43,7 @@ def compute_zone_state(ready: Iterable[Condition | None], threshold: float) -> t
     return not_ready, NORMAL
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-evictor
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-evictor
 def add_evictor_for_new_zone(nc: NodeLifecycleController, node: Node) -> None:
     """Create the eviction queue for a node's zone if the zone is new."""
     zone = zone_of(node)
@@ -52,7 +52,7 @@ def add_evictor_for_new_zone(nc: NodeLifecycleController, node: Node) -> None:
         nc.evictors[zone] = RateLimitedTimedQueue(nc.settings.eviction_rate, nc.clock)
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-rate
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-rate
 def eviction_rate(nc: NodeLifecycleController, size: int, state: str) -> float:
     """Return a zone's eviction rate, in nodes per second.
 
@@ -64,7 +64,7 @@ def eviction_rate(nc: NodeLifecycleController, size: int, state: str) -> float:
     return nc.settings.secondary_eviction_rate if large else 0.0
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-record
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-record
 Conditions = Mapping[str, Sequence[Condition | None]]
 """The Ready condition of each node, by zone. None represents a node that has never reported."""
 
@@ -84,7 +84,7 @@ def _record_disruption(nc: NodeLifecycleController, nodes: Iterable[Node], reaso
         record_decision(nc, AGENT, node.metadata.name, "disruption", reason)
 
 
-# %% book/kubernetes/18_node_dies.ipynb#nd-disruption
+# %% book/kubernetes/24_when_a_node_dies.ipynb#nd-disruption
 async def handle_disruption(
     nc: NodeLifecycleController, ready: Conditions, nodes: Sequence[Node]
 ) -> None:

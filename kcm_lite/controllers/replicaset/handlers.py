@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Event handlers, which map ReplicaSet and pod events to the keys that need a sync.
 
@@ -16,7 +16,7 @@ from kcm_lite.reconcile._owners import resolve_owner
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 
-# %% book/kubernetes/07_replicaset.ipynb#e44bfa8e
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#e44bfa8e
 def add_rs(rsc: ReplicaSetController[W], rs: W, initial: bool = False) -> None:
     """Enqueue a new ReplicaSet."""
     rsc.queue.add(object_key(rs))
@@ -38,7 +38,7 @@ def delete_rs(rsc: ReplicaSetController[W], obj: W | Tombstone[W]) -> None:
     rsc.queue.add(key)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#a5341e7d
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#a5341e7d
 def resolve_controller_ref(
     rsc: ReplicaSetController[W], namespace: str, ref: OwnerReference
 ) -> W | None:
@@ -61,7 +61,7 @@ def get_pod_replica_sets(rsc: ReplicaSetController[W], pod: Pod) -> list[W]:
     return found
 
 
-# %% book/kubernetes/07_replicaset.ipynb#259612ec
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#259612ec
 def add_pod(rsc: ReplicaSetController[W], pod: Pod, initial: bool = False) -> None:
     """Observe a creation and enqueue the owner. After a restart, the pod may be terminating."""
     if pod.metadata.deletion_timestamp is not None:
@@ -90,7 +90,7 @@ def delete_pod(rsc: ReplicaSetController[W], obj: Pod | Tombstone[Pod]) -> None:
         rsc.queue.add(key)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#9db75323
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#9db75323
 def update_pod(rsc: ReplicaSetController[W], old: Pod, cur: Pod) -> None:
     """Enqueue the pod's owner, and any ReplicaSet affected by a change of labels or owner."""
     before, after = old.metadata, cur.metadata

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Create or delete pods to reach the desired replica count, and set expectations for them.
 
@@ -30,7 +30,7 @@ from kcm_lite.reconcile.victims import (
 )
 
 
-# %% book/kubernetes/07_replicaset.ipynb#29698f66
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#29698f66
 async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exception | None:
     """Create ``count`` pods with slow start; return the first error, if any."""
     key, ref = object_key(rs), new_controller_ref(rs)
@@ -59,7 +59,7 @@ async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exc
     return error
 
 
-# %% book/kubernetes/07_replicaset.ipynb#00cbb70c
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#00cbb70c
 async def delete_surplus(
     rsc: ReplicaSetController[W], rs: W, active: Sequence[Pod], count: int
 ) -> Exception | None:
@@ -81,7 +81,7 @@ async def delete_surplus(
     return errors[0] if errors else None
 
 
-# %% book/kubernetes/07_replicaset.ipynb#00cbb701
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#00cbb701
 def choose_victims(
     rsc: ReplicaSetController[W], rs: W, active: Sequence[Pod], count: int
 ) -> list[Pod]:
@@ -109,7 +109,7 @@ def choose_victims(
     return select_pods_to_delete(active, related, count, rules, explain)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#78c38e52
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#78c38e52
 def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod]:
     """Return the pods of all ReplicaSets with the same owner; none if ``rs`` has no owner."""
     ref = controller_of(rs)
@@ -132,7 +132,7 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
     return related
 
 
-# %% book/kubernetes/07_replicaset.ipynb#d31eb2d6
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#d31eb2d6
 async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
     """Create missing pods or delete surplus pods; return the first error, if any."""
     diff = found.count(ACTIVE) - (rs.spec.replicas or 0)

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """Calculate a ReplicaSet's status, and write it when it changes.
 
@@ -27,7 +27,7 @@ from kcm_lite.reconcile.podtally import ACTIVE, TERMINATING, PodState
 from kcm_lite.reconcile.podutil import find_min_next_availability_check
 
 
-# %% book/kubernetes/07_replicaset.ipynb#c3643b9c
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#c3643b9c
 def count_pods(rs: Workload, states: Mapping[PodState, int], now: datetime) -> dict[str, int]:
     """Count the active pods, and those that are fully labeled, ready and available."""
     template = rs.spec.template or PodTemplateSpec()
@@ -49,7 +49,7 @@ def count_pods(rs: Workload, states: Mapping[PodState, int], now: datetime) -> d
     return counts
 
 
-# %% book/kubernetes/07_replicaset.ipynb#ee2e8d57
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#ee2e8d57
 def calculate_status(
     rsc: ReplicaSetController[W], rs: W, found: Found, error: Exception | None, now: datetime
 ) -> ReplicaSetStatus | ReplicationControllerStatus:
@@ -75,7 +75,7 @@ def calculate_status(
     return replace(rs.status, conditions=conditions, **counts)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#cddf8783
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#cddf8783
 STATUS_UPDATE_RETRIES = 1
 
 
@@ -105,7 +105,7 @@ async def update_replica_set_status(
     raise AssertionError("unreachable")
 
 
-# %% book/kubernetes/07_replicaset.ipynb#a2c82d4b
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#a2c82d4b
 def plan_availability_check(
     rsc: ReplicaSetController[W], rs: W, found: Found, evaluated: datetime
 ) -> None:

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The ReplicaSet controller, which maintains the desired number of pods from one template.
 
@@ -63,7 +63,7 @@ from kcm_lite.reconcile.refmanager import (
 from kcm_lite.trace import Trace
 
 
-# %% book/kubernetes/07_replicaset.ipynb#432dfe47
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#432dfe47
 async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
     """Reconcile one ReplicaSet's pods with its replica count, then update its status.
 
@@ -99,7 +99,7 @@ async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
     plan_availability_check(rsc, updated, found, now)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#432dfe01
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#432dfe01
 def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
     counts = rsc.expectations.get(key)
     if counts is not None:
@@ -107,7 +107,7 @@ def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
         decide(rsc, key, "wait", key, text)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#rs-claim
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#rs-claim
 async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found:
     """Adopt matching orphans, release pods that no longer match, and return the owned pods."""
     every = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=True)
@@ -129,7 +129,7 @@ async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) ->
     return Found(states, active)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#6923024b
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#6923024b
 def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found | None:
     """Return the pod counts from the tally, or None if a pod must be adopted or released."""
     meta, matches = rs.metadata, dict[frozenset[tuple[str, str]], bool]()
@@ -149,7 +149,7 @@ def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found 
     return Found(counted)
 
 
-# %% book/kubernetes/07_replicaset.ipynb#rs-run
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#rs-run
 def build(
     context: ControllerContext,
     kind: WorkloadKind[Any] = REPLICA_SET,
@@ -162,7 +162,7 @@ def build(
     return loop.run
 
 
-# %% book/kubernetes/07_replicaset.ipynb#e4056436
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#e4056436
 def caches_of(sets: Cache[W], pods: Cache[Pod]) -> dict[str, Callable[[], str]]:
     """Map each resource that the controller writes to a getter for its cache's resourceVersion."""
     return {
@@ -190,7 +190,7 @@ def subscribe(
     )
 
 
-# %% book/kubernetes/07_replicaset.ipynb#74f6fbe4
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#74f6fbe4
 def _new_controller(
     context: ControllerContext, loop: ControlLoop, kind: WorkloadKind[W]
 ) -> ReplicaSetController[W]:
@@ -220,7 +220,7 @@ def _new_controller(
     return rsc
 
 
-# %% book/kubernetes/07_replicaset.ipynb#f08422b2
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#f08422b2
 def new_replica_set_controller(
     client: Client,
     informers: SharedInformerFactory,

@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/07_replicaset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/09_replicaset_in_depth.ipynb by tools/tangle.py; edit it there.
 
 """The ReplicaSet controller's state, feature gates, metrics and supported kinds.
 
@@ -27,7 +27,7 @@ from kcm_lite.reconcile.podtally import PodState, PodTally
 from kcm_lite.trace import Trace
 
 
-# %% book/kubernetes/07_replicaset.ipynb#82411b8d
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#82411b8d
 @dataclass(frozen=True, slots=True)
 class ReplicaSetGates:
     """Behavior that differs between releases. The defaults match v1.36.
@@ -60,7 +60,7 @@ RELEASE_1_22 = ReplicaSetGates(
     sidecar_restarts=False,
 )
 
-# %% book/kubernetes/07_replicaset.ipynb#16c110da
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#16c110da
 Workload = ReplicaSet | ReplicationController
 W = TypeVar("W", ReplicaSet, ReplicationController)
 
@@ -96,7 +96,7 @@ REPLICA_SET = WorkloadKind(
 )
 
 
-# %% book/kubernetes/07_replicaset.ipynb#cba906ba
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#cba906ba
 class ReplicaSetMetrics:
     """The controller's metrics. The work queue registers its own."""
 
@@ -117,7 +117,7 @@ class ReplicaSetMetrics:
         )
 
 
-# %% book/kubernetes/07_replicaset.ipynb#8c58037f
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#8c58037f
 BURST_REPLICAS = 500
 
 
@@ -155,7 +155,7 @@ class ReplicaSetController(Generic[W]):
     metrics: ReplicaSetMetrics | None = None
 
 
-# %% book/kubernetes/07_replicaset.ipynb#bdd1769a
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#bdd1769a
 @dataclass(frozen=True, slots=True)
 class Found:
     """A ReplicaSet's pods, as observed by one sync.

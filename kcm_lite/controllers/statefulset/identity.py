@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/21_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
 
 """Derive a StatefulSet pod's name, labels, hostname and volumes from its ordinal.
 
@@ -18,7 +18,7 @@ from kcm_lite.controllers.statefulset.types import SyncState
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.revisions import REVISION_LABEL, template_of
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-parse-name
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-parse-name
 _POD_NAME = re.compile(r"(.*)-([0-9]+)", re.ASCII)
 
 
@@ -37,7 +37,7 @@ def _parse_pod_name(name: str) -> tuple[str, int]:
     return match[1], number if number < 2**31 else -1
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-ordinals
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-ordinals
 def ordinal(pod: Pod) -> int:
     """Return a pod's ordinal, or -1 if it has none."""
     return _parse_pod_name(pod.metadata.name)[1]
@@ -54,7 +54,7 @@ def ordinals(sts: StatefulSet) -> range:
     return range(start, start + (sts.spec.replicas or 0))
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-new-pod
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-new-pod
 def new_pod(view: SyncState, number: int) -> Pod:
     """Build the pod for an ordinal.
 
@@ -77,7 +77,7 @@ def new_pod(view: SyncState, number: int) -> Pod:
     return with_storage(sts, with_identity(replace(pod, spec=spec)))
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-labels
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-labels
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
 
@@ -103,7 +103,7 @@ def revision_of(pod: Pod) -> str:
     return pod.metadata.labels.get(REVISION_LABEL, "")
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-storage
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-storage
 def claim_name(sts: StatefulSet, template: str, number: int) -> str:
     """Return the name of a pod's PVC."""
     return f"{template}-{sts.metadata.name}-{number}"
@@ -123,7 +123,7 @@ def with_storage(sts: StatefulSet, pod: Pod) -> Pod:
     return replace(pod, spec=replace(pod.spec, volumes=claim_volumes + other_volumes))
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-storage-matches
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-storage-matches
 def storage_matches(sts: StatefulSet, pod: Pod) -> bool:
     """Whether a pod's volumes reference its own PVCs."""
     volumes = {volume.get("name"): volume for volume in pod.spec.volumes}

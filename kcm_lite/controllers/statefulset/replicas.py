@@ -1,4 +1,4 @@
-# Generated from book/kubernetes/15_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
+# Generated from book/kubernetes/21_statefulset_daemonset.ipynb by tools/tangle.py; edit it there.
 
 """Decide which StatefulSet pod to create, wait for, delete or replace next.
 
@@ -48,7 +48,7 @@ from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-availability
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-availability
 def is_ordered(sts: StatefulSet) -> bool:
     """Whether the pod management policy is ``OrderedReady``."""
     return sts.spec.pod_management_policy != "Parallel"
@@ -75,7 +75,7 @@ def _blocking_reason(view: SyncState, pod: Pod) -> str:
     return ""
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-process-replica
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-process-replica
 async def process_replica(ssc: StatefulSetController, view: SyncState, pod: Pod) -> bool:
     """Create, wait for or repair a pod whose ordinal is in the desired range."""
     sts, ordered = view.sts, is_ordered(view.sts)
@@ -108,7 +108,7 @@ async def process_replica(ssc: StatefulSetController, view: SyncState, pod: Pod)
     return False
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-process-condemned
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-process-condemned
 async def process_condemned(
     ssc: StatefulSetController, view: SyncState, pod: Pod, first_unwell: Pod | None
 ) -> bool:
@@ -127,7 +127,7 @@ async def process_condemned(
     return True
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-run-for-all
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-run-for-all
 Step = Callable[[Pod], Awaitable[bool]]
 """Processes one pod, and returns whether an ``OrderedReady`` sync must stop there."""
 
@@ -159,7 +159,7 @@ async def run_for_all(
     return failure is not None, failure
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-manage-replicas
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-manage-replicas
 async def manage_replicas(
     ssc: StatefulSetController, view: SyncState, pods: Sequence[Pod]
 ) -> tuple[StatefulSetStatus, Exception | None]:
@@ -211,7 +211,7 @@ async def manage_replicas(
     return await update_replicas(ssc, view, replicas, status)
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-max-unavailable
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-max-unavailable
 def max_unavailable(sts: StatefulSet) -> int:
     """Resolve ``maxUnavailable`` to a number of pods, which is at least 1."""
     rolling = sts.spec.update_strategy.rolling_update
@@ -221,7 +221,7 @@ def max_unavailable(sts: StatefulSet) -> int:
     return max(1, get_scaled_value_from_int_or_percent(rolling.max_unavailable, desired, False))
 
 
-# %% book/kubernetes/15_statefulset_daemonset.ipynb#sd-update-replicas
+# %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-update-replicas
 async def update_replicas(
     ssc: StatefulSetController, view: SyncState, replicas: Sequence[Pod], status: StatefulSetStatus
 ) -> tuple[StatefulSetStatus, Exception | None]:
