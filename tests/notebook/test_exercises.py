@@ -1,6 +1,10 @@
-"""Every exercise in the book fails with its starter and passes with its solution."""
+"""Every exercise in the book fails with its starter and passes with its solution.
+
+Stored notebooks use checkers whose exercises are no longer in the book, so those are tested too.
+"""
 
 import ast
+import importlib
 import inspect
 import re
 
@@ -9,6 +13,7 @@ import pytest
 from kcm_lite.notebook import check
 from kcm_lite.notebook._exercises import evaluate
 from kcm_lite.notebook._live import SESSION
+from tests.notebook.solutions import SOLUTIONS
 from tests.notebook.support import MAIN_CHAPTERS, read, tagged
 
 
@@ -25,6 +30,7 @@ def exercises():
 
 EXERCISES = dict(exercises())
 each_exercise = pytest.mark.parametrize("name", EXERCISES)
+each_checker = pytest.mark.parametrize("name", SOLUTIONS)
 
 
 def load(name, *, solved):
@@ -38,14 +44,21 @@ def answer_like(name, body):
     async def coroutine(*args, **kwargs):
         return body()
 
-    is_async = inspect.iscoroutinefunction(load(name, solved=False))
+    is_async = inspect.iscoroutinefunction(SOLUTIONS[name])
     return coroutine if is_async else lambda *args, **kwargs: body()
 
 
-@pytest.mark.parametrize("chapter", MAIN_CHAPTERS)
-def test_a_main_chapter_has_two_exercises_that_run_on_the_site(chapter):
-    cells = tagged(read(chapter), "exercise")
-    assert len(cells) >= 2 and all("live" in cell.metadata.tags for cell in cells)
+def test_the_exercises_run_on_the_site():
+    cells = [cell for chapter in MAIN_CHAPTERS for cell in tagged(read(chapter), "exercise")]
+    assert cells and all("live" in cell.metadata.tags for cell in cells)
+
+
+def test_every_checker_has_a_stored_solution():
+    assert set(SOLUTIONS) == {
+        f"{subject}.{name}"
+        for subject in ("deployment", "expectations", "job", "options", "replicaset", "startup")
+        for name in importlib.import_module(f"kcm_lite.notebook._exercises.{subject}").EXERCISES
+    }
 
 
 @each_exercise
@@ -55,19 +68,25 @@ def test_the_starter_fails(name, capsys):
 
 
 @each_exercise
-def test_the_solution_passes_with_a_plot(name):
+def test_the_books_solution_passes(name):
     feedback = evaluate(name, load(name, solved=True))
+    assert feedback.passed, feedback.message
+
+
+@each_checker
+def test_the_stored_solution_passes_with_a_plot(name):
+    feedback = evaluate(name, SOLUTIONS[name])
     assert feedback.passed, feedback.message
     assert any(line["y"] for line in feedback.plot.figure()["data"])
 
 
-@each_exercise
+@each_checker
 @pytest.mark.parametrize("value", [None, True, False, 0, 1, -1, 10**9, float("nan"), "text", []])
 def test_a_constant_answer_fails(name, value):
     assert not evaluate(name, answer_like(name, lambda: value)).passed
 
 
-@each_exercise
+@each_checker
 def test_an_exception_is_reported_with_the_readers_line(name):
     feedback = evaluate(name, answer_like(name, lambda: int("many")))
     assert (feedback.passed, feedback.message) == (False, "your function raised ValueError.")
@@ -79,8 +98,7 @@ def test_an_edit_to_an_exported_cell_does_not_fail_a_correct_answer():
 
     SESSION.run_cell("#| export reconcile.slowstart\nSLOW_START_INITIAL_BATCH_SIZE = 0", "<c>", {})
     try:
-        name = next(name for name in EXERCISES if name.startswith("deployment."))
-        assert evaluate(name, load(name, solved=True)).passed
+        assert evaluate("deployment.canary", SOLUTIONS["deployment.canary"]).passed
         assert slowstart.SLOW_START_INITIAL_BATCH_SIZE == 0
     finally:
         SESSION.restore()
@@ -90,4 +108,4 @@ def test_wrong_arguments_name_the_remedy():
     with pytest.raises(ValueError, match=r"unknown exercise 'jobs'; available: .*job\."):
         check("jobs", print)
     with pytest.raises(TypeError, match="got 3; pass the function itself"):
-        check(next(iter(EXERCISES)), 3)
+        check("job.backoff", 3)

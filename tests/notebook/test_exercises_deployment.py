@@ -28,8 +28,12 @@ def rollback(d):
     return d.metadata.generation == d.status.observed_generation and is_false(d, "Progressing")
 
 
+def image(d):
+    return d.spec.template.spec.containers[0].image
+
+
 def final_replicas(feedback):
-    return {image: points[-1][1] for image, points in feedback.plot.series.items()}
+    return {name: points[-1][1] for name, points in feedback.plot.series.items()}
 
 
 def test_a_correct_canary_completes_the_rollout():
@@ -55,6 +59,8 @@ def test_a_correct_rollback_restores_the_old_image():
         (canary_that_counts_ready_pods, "ready, but it is not available"),
         (canary_that_scales_down, "scales the new ReplicaSet down"),
         (lambda new, allowed: 1 - new.spec.replicas, "scales the new ReplicaSet down"),
+        (lambda new, allowed: min(canary(new, allowed), 10), "use all of `allowed`"),
+        (lambda new, allowed: 1 if "broken" in image(new) else allowed, "Wait for an available"),
         (lambda new, allowed: 10**12, "Never exceed"),
         (lambda new, allowed: None, "returned None"),
         (lambda new, allowed: -1, "non-negative integer"),
@@ -77,6 +83,10 @@ def test_canary_mistakes_are_explained(function, explanation):
         (lambda d: d.status.unavailable_replicas > 0, "slow but healthy"),
         (lambda d: is_false(d, "Available"), "Available=False"),
         (lambda d: is_false(d, "Progressing"), "observedGeneration was"),
+        (lambda d: "broken" in image(d) and is_false(d, "Progressing"), "did not roll back"),
+        (lambda d: image(d) != "web:v2" and is_false(d, "Progressing"), "observedGeneration was"),
+        (lambda d: d.metadata.generation <= 2 and rollback(d), "a second failed rollout"),
+        (lambda d: rollback(d) and not is_false(d, "Available"), "4 s deadline"),
     ],
 )
 def test_rollback_mistakes_are_explained(function, explanation):

@@ -18,11 +18,15 @@ def deletion_if(condition):
     )
 
 
+def running_pod_is_deleted(old, new):
+    return old.status.phase == "Running" and not terminating(old) and (not new or terminating(new))
+
+
 def test_counting_each_deletion_once_passes():
     answer = deletion_if(lambda old, new: not terminating(old) and (not new or terminating(new)))
     feedback = evaluate("expectations.classify", answer)
     assert feedback.passed, feedback.message
-    assert "8 creations and 4 deletions" in feedback.message
+    assert "9 creations and 4 deletions" in feedback.message
 
 
 @pytest.mark.parametrize(
@@ -31,6 +35,7 @@ def test_counting_each_deletion_once_passes():
         (deletion_if(lambda old, new: new is None), "whole grace period"),
         (deletion_if(lambda old, new: new is None or terminating(new)), "already counted"),
         (deletion_if(lambda old, new: terminating(new) and not terminating(old)), "active pod"),
+        (deletion_if(running_pod_is_deleted), "just got its deletion timestamp"),
         (lambda old, new: "creation", "ordinary pod update"),
         (lambda old, new: None, "return 'creation' instead of None"),
         (lambda old, new: [], "instead of []"),
@@ -97,6 +102,9 @@ def test_correct_ways_to_create_pods_pass(answer):
         (lowering(lambda count, created: 1), "waiting for 3 more"),
         (lowering(lambda count, created: count), "keep expecting the pods that were created"),
         (lowering(lambda count, created: count - created, reraise=False), "re-raise"),
+        (lambda e, key, count, create: concurrent(e, key, min(4, count), create), "only 4 of its"),
+        (lambda e, key, count, create: concurrent(e, "default/web", count, create), "for `key`"),
+        (lowering(lambda count, created: {1: 1, 7: 4}.get(count, 0)), "lower the expectations"),
         (lambda *_: None, "await create_pod()"),
     ],
 )

@@ -25,6 +25,8 @@ def test_backoff_accepts_a_lookup_table():
         (lambda n, t: max(min(10 * 2**n, 600) - t, 0), "20 s instead of 10 s. The first"),
         (lambda n, t: max(10 * n - t, 0), "30 s instead of 40 s. The delay must double"),
         (lambda n, t: min(max(5 * 2**n - t, 0), 600), "640 s instead of 600 s. Cap"),
+        (lambda n, t: max(min(5 * 2**n, 600) - t, 0) if n < 10 else 0, "failures=10"),
+        (lambda n, t: max(min(5 * 2**n, 600) - t, 0) if t < 700 else 10, "elapsed=5000"),
         (lambda n, t: 0, "1 s instead of 10 s"),
         (lambda n, t: 10**400, "created no more pods"),
         (lambda n, t: None, "returned None"),
@@ -84,6 +86,25 @@ def returns_too_early(succeeded, uncounted, finished, api):
         removes_first(succeeded, uncounted, uncounted | finished, api)
 
 
+def counts_up_to_four(succeeded, uncounted, finished, api):
+    api.write_status(succeeded, uncounted | finished)
+    remove_all(api, finished)
+    api.write_status(min(4, succeeded + len(uncounted | finished)), set())
+
+
+def remembers_across_crashes():
+    seen = set()
+
+    def answer(succeeded, uncounted, finished, api):
+        if not (succeeded or finished):
+            seen.clear()
+        seen.update(finished)
+        api.write_status(max(succeeded, len(seen)), set())
+        remove_all(api, finished)
+
+    return answer
+
+
 def hard_coded(succeeded, uncounted, finished, api):
     api.write_status(4, set())
     remove_all(api, finished)
@@ -96,6 +117,8 @@ def hard_coded(succeeded, uncounted, finished, api):
         (removes_first, "after write 1 (remove_finalizer)", "you counted 3. A pod was lost"),
         (overwrites_the_list, "after write 2", "UIDs from earlier syncs"),
         (returns_too_early, "with a crash", "even if `finished` is empty"),
+        (counts_up_to_four, "counter started at 3", "8 pods succeeded and you counted 4"),
+        (remembers_across_crashes(), "counter started at 3", "8 pods succeeded and you counted"),
         (hard_coded, "without a crash", "your counter was 4 when only 0"),
         (lambda *_: None, "without a crash", "finalizer is still on 4"),
         (lambda s, u, f, api: api.write_status(-1, f), "without a crash", "rejected a write"),

@@ -8,6 +8,7 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.validation import Problem, positive
 from kcm_lite.notebook._exercises import evaluate
+from tests.notebook.solutions import load_options
 
 
 def validator(selects=lambda flag: "concurrent" in flag, invalid=lambda count: count < 1):
@@ -35,6 +36,9 @@ def test_a_generator_of_existing_checks_passes():
         (validator(invalid=lambda count: count == 0), "negative count"),
         (validator(invalid=lambda count: count <= 1), "below 1"),
         (validator(selects=lambda flag: flag.startswith("concurrent")), "anywhere"),
+        (validator(invalid=lambda count: count in (0, -2)), "instead of listing"),
+        (validator(selects=lambda flag: "concurrent" in flag and "gc" not in flag), "one rule"),
+        (validator(invalid=lambda count: not 0 < count <= 100), "from 1 up"),
         (lambda *args: validator()(*args)[:1], "keep going"),
         (lambda *args: validator()(*args) or None, "returned None"),
         (lambda *args: ["too few workers"], "Problem objects"),
@@ -74,6 +78,11 @@ def test_merging_the_file_by_hand_passes():
         (lambda file, args: load(file, []), "ran 2 workers"),
         (applies_the_file_last, "Parse the flags last"),
         (lambda file, args: load(file | {"Generic": {}}, args), "the whole file"),
+        (
+            lambda file, args: load(file | {"JobController": {}, "DeploymentController": {}}, args),
+            "any group",
+        ),
+        (lambda file, args: load(file, [a for a in args if "replicaset" in a]), "any flag"),
         (lambda file, args: parse(flags_of(new_options()), args), "returned list"),
         (lambda file, args: load({}, ["--concurrent-replicaset-syncs=-1"]), "ran 0 workers"),
         (lambda file, args: load({}, ["--concurrent-replicaset-syncs=9999999"]), "9999999 workers"),
@@ -81,4 +90,27 @@ def test_merging_the_file_by_hand_passes():
 )
 def test_loading_mistakes_are_explained(answer, explanation):
     feedback = evaluate("options.load_options", answer)
+    assert not feedback.passed and explanation in feedback.message
+
+
+def rejects(is_wrong, message):
+    def answer(file, args):
+        if is_wrong(file):
+            raise ValueError(message)
+        return load_options(file, args)
+
+    return answer
+
+
+@pytest.mark.parametrize(
+    ("answer", "explanation"),
+    [
+        (load_options, "ignored the misspelled field 'qps'"),
+        (rejects(lambda file: "qps" in str(file), "qps"), "misspelled field 'ConcurrentSyncs'"),
+        (rejects(lambda file: "qps" in str(file), "invalid"), "names the unknown field"),
+        (lambda file, args: load({}, args), "is 5 but should be 2"),
+    ],
+)
+def test_strict_loading_mistakes_are_explained(answer, explanation):
+    feedback = evaluate("options.load_strictly", answer)
     assert not feedback.passed and explanation in feedback.message

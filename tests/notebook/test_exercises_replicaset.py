@@ -16,6 +16,17 @@ def counting(*phases, terminating=False):
     )
 
 
+def subtracts_twice(pods):
+    finished = counting("Failed", "Succeeded", terminating=True)(pods)
+    return len(pods) - finished - sum(bool(pod.metadata.deletion_timestamp) for pod in pods)
+
+
+def subtracts_one_per_state(pods):
+    states = {pod.status.phase for pod in pods if not pod.metadata.deletion_timestamp}
+    alive = sum(not pod.metadata.deletion_timestamp for pod in pods)
+    return alive - len(states & {"Failed", "Succeeded"})
+
+
 def test_counting_pending_and_running_pods_passes():
     feedback = evaluate("replicaset.count", counting("Pending", "Running"))
     assert feedback.passed, feedback.message
@@ -29,6 +40,9 @@ def test_counting_pending_and_running_pods_passes():
         (counting("Pending", "Running", terminating=True), "deletion timestamp"),
         (counting("Pending", "Running", "Failed"), "1 Failed"),
         (counting("Pending", "Running", "Succeeded"), "1 Succeeded"),
+        (lambda pods: min(4, counting("Pending", "Running")(pods)), "counted 4 instead of 11"),
+        (subtracts_twice, "Subtract it only once"),
+        (subtracts_one_per_state, "2 Succeeded"),
         (lambda pods: None, "returned NoneType"),
         (lambda pods: pods, "returned list"),
         (lambda pods: 0, "counted 0 instead of 4"),
@@ -89,6 +103,18 @@ async def waits_for_the_list_to_grow(desired, cached, api, memory):
             await api.create_pod()
 
 
+async def knows_only_some_counts(desired, cached, api, memory):
+    if desired in (10, 3, 0, 7):
+        await waits_for_the_count(desired, cached, api, memory)
+
+
+async def starts_from_no_pods(desired, cached, api, memory):
+    if not memory.get("started"):
+        cached = []
+    await waits_for_the_count(desired, cached, api, memory.setdefault("state", {}))
+    memory["started"] = True
+
+
 async def deletes_by_index(desired, cached, api, memory):
     await api.delete_pod(0)
 
@@ -107,6 +133,8 @@ def test_other_correct_syncs_pass(answer):
         (forgets_deletions, "delete requests for 7 surplus pods: the second sync"),
         (acts_only_on_scaling, "after a user deleted a pod, only 2 pods"),
         (waits_for_the_list_to_grow, "60 pods for 10 replicas, although"),
+        (knows_only_some_counts, "only 5 pods are active for 6 replicas"),
+        (starts_from_no_pods, "6 pods for 6 replicas when 5 already existed"),
         (deletes_by_index, "delete_pod received 0"),
         (lambda *_: None, "await api.create_pod()"),
     ],

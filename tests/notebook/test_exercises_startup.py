@@ -49,6 +49,7 @@ def test_a_counter_that_polls_passes():
         (counter(ready=lambda informer: informer.indexer.list()), "even if it is empty"),
         (counter(count=lambda pods: 3), "Count the objects"),
         (counter(count=lambda pods: -(10**400)), "Count the objects"),
+        (counter(count=lambda pods: min(5, len(pods))), "the list of 23 pods"),
         (counter(count=list), "needs an int"),
         (counter(count=lambda pods: pods.size), "AttributeError"),
         (counter(period=10), "instead of a fixed time"),
@@ -95,6 +96,13 @@ def test_any_short_polling_period_passes(period):
     [
         (waiter(combine=any), "created 3 duplicate pods"),
         (waiter(combine=lambda synced: synced[-1]), "every function"),
+        (waiter(combine=lambda synced: synced[0] and synced[-1]), "The 3 caches"),
+        (waiter(combine=lambda synced: all(synced[:3])), "The 5 caches"),
+        (waiter(deadline=lambda now, timeout: now + min(timeout, 8)), "gave up too early"),
+        (
+            waiter(deadline=lambda now, timeout: now + (3 if timeout == 3 else 99)),
+            "at the deadline",
+        ),
         (waiter(combine=lambda synced: False), "again after each short sleep"),
         (waiter(deadline=lambda now, timeout: timeout), "gave up too early"),
         (waiter(deadline=lambda now, timeout: float("inf")), "Return False at the deadline"),

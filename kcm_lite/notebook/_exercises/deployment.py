@@ -22,6 +22,7 @@ Rollback = Callable[[Deployment], object]
 
 WEB = "deploy/web"
 ORIGINAL, HEALTHY, BROKEN = "web:v1", "web:v2", "web:broken"
+ALSO_BROKEN = "web:v3"  # so that an answer cannot rely on the name
 DEADLINE = 10
 MANIFEST = f"""
 apiVersion: apps/v1
@@ -36,9 +37,15 @@ spec:
     metadata: {{labels: {{app: web}}}}
     spec: {{containers: [{{name: web, image: "{ORIGINAL}"}}]}}
 """
-PROFILE = {"overrides": [{"match": {"image": BROKEN}, "neverReady": True}]}
+PROFILE = {
+    "overrides": [
+        {"match": {"image": image}, "neverReady": True} for image in (BROKEN, ALSO_BROKEN)
+    ]
+}
 ONE_AT_A_TIME = {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
+ALL_AT_ONCE = {"strategy": {"rollingUpdate": {"maxSurge": "100%"}}}
 RECREATE = {"strategy": {"type": "Recreate", "rollingUpdate": None}}
+SHORT_DEADLINE = {"replicas": 3, "progressDeadlineSeconds": 4}
 
 
 @dataclass(frozen=True)
@@ -149,6 +156,7 @@ def check_canary(function: Canary) -> Feedback:
         BROKEN_ROLLOUT,
         Rollout("a rollout with maxSurge 0", spec=ONE_AT_A_TIME),
         Rollout("a rollout whose new pods are evicted after 3 s", evict_after=3),
+        Rollout("a rollout of 17 replicas", spec={"replicas": 17} | ALL_AT_ONCE),
         Rollout("a healthy rollout with minReadySeconds 2", spec={"minReadySeconds": 2}),
     ):
         mistake, plot = run_canary(function, rollout)
@@ -200,6 +208,8 @@ def check_rollback(function: Rollback) -> Feedback:
         Rollout("a slow but healthy rollout", spec=ONE_AT_A_TIME),
         Rollout("a healthy rollout with the Recreate strategy", spec=RECREATE),
         Rollout("a rollout that fixes a failed one", after_failure=True),
+        Rollout("a second failed rollout", ALSO_BROKEN, after_failure=True),
+        Rollout("a failed rollout with a 4 s deadline", ALSO_BROKEN, SHORT_DEADLINE | RECREATE),
         BROKEN_ROLLOUT,
     ):
         with closing(start_rollout(rollout)) as cluster:

@@ -84,9 +84,9 @@ def check_classify(function: Callable[..., Any]) -> Feedback:
         ),
         closing(_new_cluster(pod_lag=0.2)) as cluster,
     ):
-        for replicas in (5, 2, 4):
+        for replicas, seconds in ((5, 3), (3, 3), (6, 0.5), (5, 3)):  # the last deletes a new pod
             cluster.apply(replica_set(replicas))
-            cluster.run_for(3)
+            cluster.run_for(seconds)
         cluster.inject(DropWatch(resource="pods", expired=True, lasts=1))
         cluster.run_for(0.5)
         for pod in active_pods(cluster)[:1]:
@@ -111,10 +111,12 @@ def _scale_up(
 ) -> Feedback:
     """Scale up with the reader's function, rejecting the requests numbered in ``rejected``."""
     requests = calls = 0
+    name, too_few = f"web-{replicas}", ""
 
     async def create_missing(rsc: _Controller, rs: ReplicaSet, count: int) -> Exception | None:
-        nonlocal calls
+        nonlocal calls, too_few
         calls += 1
+        earlier, key = requests, f"default/{name}"
 
         async def create_pod() -> None:
             nonlocal requests
@@ -126,17 +128,19 @@ def _scale_up(
             await rsc.pod_control.create_pods("default", template, rs, new_controller_ref(rs))
 
         try:
-            if inspect.isawaitable(result := function(rsc.expectations, KEY, count, create_pod)):
+            if inspect.isawaitable(result := function(rsc.expectations, key, count, create_pod)):
                 await result
         except Forbidden as error:
             return error
+        if (made := requests - earlier) < count and not rejected:
+            too_few = too_few or f", but one call made only {made} of its {count} requests."
         return None
 
     with (
         patch.object(manage, "create_missing", create_missing),
         closing(_new_cluster(pod_lag)) as cluster,
     ):
-        cluster.apply(replica_set(replicas))
+        cluster.apply(replica_set(replicas, name))
         cluster.run_for(2)
         created = _created(cluster)
         changes = list(cluster.trace.of(ExpectationChange))
@@ -144,13 +148,16 @@ def _scale_up(
         message = f"created {created} pods for {replicas} replicas"
         if not requests:
             message += ". Call `await create_pod()` once for each pod."
+        elif too_few:
+            message += f"{too_few} Create all `count` pods in the same call."
         elif created > replicas and calls == 1:
             message += " in a single sync. Call `create_pod` only `count` times."
         elif created > replicas:
             message += ": another sync ran before the watch delivered the new pods. " + (
                 "After a rejection, keep expecting the pods that were created."
                 if rejected
-                else "Expect all `count` creations; each `expect_creations` replaces the last."
+                else "Expect all `count` creations for `key`; each `expect_creations` replaces "
+                "the last."
             )
         elif pending > 0:
             message += f", and the controller is blocked, waiting for {pending} more. " + (
@@ -177,6 +184,8 @@ def check_create(function: Callable[..., Any]) -> Feedback:
         (3, 0.0, range(0)),
         (1, 0.3, range(1, 5)),
         (7, 0.3, range(4, 5)),
+        (23, 0.3, range(0)),
+        (9, 0.3, range(2, 3)),
     ):
         feedback = _scale_up(function, replicas, pod_lag, rejected)
         if not feedback.passed:

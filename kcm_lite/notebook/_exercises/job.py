@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import math
+import reprlib
 from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import dataclass
-from itertools import pairwise, zip_longest
+from itertools import pairwise, product, zip_longest
 from typing import Any
 from unittest.mock import patch
 
@@ -23,9 +24,9 @@ from kcm_lite.trace import ApiWrite
 POD_SPEC = {"restartPolicy": "Never", "containers": [{"name": "work", "image": "work:1"}]}
 POD_LIFETIME = 5
 """Seconds from a pod's creation to its failure, including one second to start."""
-FINISH_TIMES = (2, 2, 3, 5)
-"""When the pods to count succeed: two together, one right after them, and one after a pause."""
-SYNCS = 15
+JOBS = ((0, (2, 2, 3, 5)), (3, (2, 2, 2, 2, 2)))
+"""For each Job, how many pods are already counted, and when the others succeed."""
+SYNCS = 18
 """Enough syncs for an answer that makes only one write in each."""
 MAX_WRITES = 60
 
@@ -47,7 +48,19 @@ def check_backoff(function: Delay) -> Feedback:
     if not sequential.passed:
         return sequential
     parallel = _check_delays(function, parallelism=3)
-    return sequential if parallel.passed else parallel
+    if not parallel.passed:
+        return parallel
+    # A Job reaches only a few of the possible arguments.
+    for failures, elapsed in product(range(1, 41), (0, 7, 33, 250, 599, 5000)):
+        left, correct = function(failures, elapsed), backoff.remaining_time(failures, elapsed)
+        if left != correct:
+            message = (
+                f"for failures={failures} and elapsed={elapsed}, your function returned "
+                f"{reprlib.repr(left)} instead of {correct:g}. Compute the time that is left for "
+                "any number of failures."
+            )
+            return Feedback(False, message, sequential.plot)
+    return sequential
 
 
 def _check_delays(function: Delay, parallelism: int) -> Feedback:
@@ -156,7 +169,7 @@ class _CrashingClient:
     def _wrote(self, method: str) -> None:
         self.writes += 1
         if self.writes > MAX_WRITES:
-            raise RuntimeError(f"more than {MAX_WRITES} writes for {len(FINISH_TIMES)} pods")
+            raise RuntimeError(f"more than {MAX_WRITES} writes for a few pods")
         if self.writes == self.crash_after:
             self.crashed = True
             self.situation = f"with a crash after write {self.writes} ({method})"
@@ -167,21 +180,24 @@ CountOnce = Callable[[int, set[str], set[str], _CrashingClient], object]
 
 def check_count_once(function: CountOnce) -> Feedback:
     """Let the function count pods without faults, and then with a crash after each write."""
-    feedback, writes = _run_counting(function, crash_after=None)
-    if not feedback.passed:
-        return feedback
-    for write in range(1, writes + 1):
-        crashed, _ = _run_counting(function, crash_after=write)
-        if not crashed.passed:
-            return crashed
+    for earlier, times in JOBS:
+        feedback, writes = _run_counting(function, earlier, times, crash_after=None)
+        if not feedback.passed:
+            return feedback
+        for write in range(1, writes + 1):
+            crashed, _ = _run_counting(function, earlier, times, crash_after=write)
+            if not crashed.passed:
+                return crashed
     message = f"every pod was counted once, even with a crash after any of your {writes} writes."
     return Feedback(True, message, feedback.plot)
 
 
-def _run_counting(function: CountOnce, crash_after: int | None) -> tuple[Feedback, int]:
+def _run_counting(
+    function: CountOnce, earlier: int, times: tuple[int, ...], crash_after: int | None
+) -> tuple[Feedback, int]:
     """Return the result of one run, and the number of writes that the function made."""
-    counted, problem = [(0, 0)], ""
-    with closing(_cluster_with_pods()) as cluster:
+    counted, problem = [(0, earlier)], ""
+    with closing(_cluster_with_pods(earlier, times)) as cluster:
         api = _CrashingClient(cluster, crash_after)
         for second in range(1, SYNCS + 1):
             cluster.run_until(second + 0.5)  # pods finish just after a whole second
@@ -196,22 +212,27 @@ def _run_counting(function: CountOnce, crash_after: int | None) -> tuple[Feedbac
             succeeded, _ = _counts(cluster)
             if succeeded != counted[-1][1]:
                 counted.append((second, succeeded))
-        problem = problem or _explain_counts(cluster) or _explain_early_count(counted)
-    actual = [(second, count) for count, second in enumerate((0, *FINISH_TIMES))]
+        problem = problem or _explain_counts(cluster, earlier + len(times))
+    actual = [(second, count) for count, second in enumerate((0, *times), start=earlier)]
+    problem = problem or _explain_early_count(counted, actual)
+    start = f" in a Job whose counter started at {earlier}" if earlier else ""
     plot = StepPlot(
         {"pods that succeeded": actual, "your counter": counted},
         "time (s)",
         "pods",
         f"The run {api.situation}.",
     )
-    return Feedback(not problem, f"{api.situation}, {problem}", plot), api.writes
+    return Feedback(not problem, f"{api.situation}{start}, {problem}", plot), api.writes
 
 
-def _cluster_with_pods() -> Cluster:
-    runtimes = {f"work-{number}": second - 1 for number, second in enumerate(FINISH_TIMES)}
+def _cluster_with_pods(earlier: int, times: tuple[int, ...]) -> Cluster:
+    runtimes = {f"work-{number}": second - 1 for number, second in enumerate(times)}
     overrides = [{"match": {"name": name}, "exit": {"after": t}} for name, t in runtimes.items()]
     cluster = Cluster(nodes=1, controllers=[], profile={"overrides": overrides}, detail=False)
-    cluster.apply(_job(completions=len(runtimes)))
+    cluster.apply(_job(completions=earlier + len(times)))
+    job = cluster.object("job/work")
+    status = replace(job.status, succeeded=earlier)
+    cluster.server.update(replace(job, status=status), subresource="status")
     for name in runtimes:
         metadata = {"name": name, "finalizers": [TRACKING_FINALIZER]}
         cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": POD_SPEC})
@@ -224,9 +245,9 @@ def _counts(cluster: Cluster) -> tuple[int, set[str]]:
     return status.succeeded, set(listed.succeeded)
 
 
-def _explain_counts(cluster: Cluster) -> str:
+def _explain_counts(cluster: Cluster, pods: int) -> str:
     """Describe what is wrong with the final state, or return an empty string."""
-    (succeeded, uncounted), pods = _counts(cluster), len(FINISH_TIMES)
+    succeeded, uncounted = _counts(cluster)
     result = f"{pods} pods succeeded and you counted {succeeded}."
     if held := len(cluster.objects(Pod)):
         return f"{result} The finalizer is still on {held} of them, which blocks their deletion."
@@ -248,9 +269,9 @@ def _explain_counts(cluster: Cluster) -> str:
     return ""
 
 
-def _explain_early_count(counted: list[tuple[int, int]]) -> str:
+def _explain_early_count(counted: list[tuple[int, int]], succeeded: list[tuple[int, int]]) -> str:
     for second, count in counted:
-        actual = sum(time <= second for time in FINISH_TIMES)
+        actual = max(pods for time, pods in succeeded if time <= second)
         if count > actual:
             return f"your counter was {count} when only {actual} pods had succeeded."
     return ""

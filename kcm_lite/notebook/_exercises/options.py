@@ -5,13 +5,14 @@ from __future__ import annotations
 import copy
 import itertools
 import reprlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from typing import Any
 
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.groups import KubeControllerManagerOptions
+from kcm_lite.manager.options import new_options
 from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.start import run
 from kcm_lite.manager.validation import Problem
@@ -58,13 +59,24 @@ COMMAND_LINES = (
         ("concurrent_rc_syncs", "mirroring-concurrent-service-endpoint-syncs", WORKERS),
         "Look for `concurrent` anywhere in the flag's name.",
     ),
-    _CommandLine(f"--{WORKERS}=1", (), "One worker is enough."),
 )
+VALID = _CommandLine(
+    f"--{WORKERS}=1 --concurrent-job-syncs=500", (), "Any worker count from 1 up is valid."
+)
+
+
+def _command_lines() -> Iterator[_CommandLine]:
+    yield from COMMAND_LINES
+    others = [name for name in flags_of(new_options()) if "concurrent" in name and name != WORKERS]
+    hint = "Apply one rule to every flag in `values`, instead of listing names or numbers."
+    for number, name in enumerate(others):
+        yield _CommandLine(f"--{name}={-number} --{WORKERS}=0", (name, WORKERS), hint)
+    yield VALID
 
 
 def check_validate_workers(validate: Callable[..., Any]) -> Feedback:
     plot = None
-    for line in COMMAND_LINES:
+    for line in _command_lines():
         options = parse_options(["--controllers=deployment,replicaset", *line.args.split()])
         values = {name: flag.value for name, flag in flags_of(options).items()}
         result = validate(copy.deepcopy(values), known_names())
@@ -157,6 +169,19 @@ SOURCES = (
         f"--{WORKERS}=8 --min-resync-period=1h --kube-api-qps=50",
         "Apply the whole file with `set_defaults` and `to_internal`, and then all of the flags.",
     ),
+    _Sources(
+        "several groups",
+        {
+            "ReplicaSetController": {"ConcurrentRSSyncs": 3},
+            "JobController": {"ConcurrentJobSyncs": 9},
+            "DeploymentController": {"ConcurrentDeploymentSyncs": 7},
+            "GarbageCollectorController": {"EnableGarbageCollector": False},
+        },
+        "--concurrent-job-syncs 4",
+        f"--{WORKERS}=3 --concurrent-job-syncs=4 --concurrent-deployment-syncs=7 "
+        "--enable-garbage-collector=false",
+        "The file can set any field of any group, and `args` can contain any flag.",
+    ),
     _Sources("defaults", {}, "", "", "Start from a new component config on every call."),
 )
 
@@ -189,6 +214,36 @@ def check_load_options(load: Callable[..., Any]) -> Feedback:
     )
 
 
+MISSPELLED: dict[str, dict[str, Any]] = {
+    "qps": {"Generic": {"ClientConnection": {"Burst": 60, "qps": 50.0}}},
+    "ConcurrentSyncs": {"JobController": {"ConcurrentSyncs": 2}},
+    "ReplicasetController": {"ReplicasetController": {"ConcurrentRSSyncs": 2}},
+}
+
+
+def check_load_strictly(load: Callable[..., Any]) -> Feedback:
+    """Like `check_load_options`, which stored notebooks use, but unknown fields are errors."""
+    feedback = check_load_options(load)
+    if not feedback.passed:
+        return feedback
+    unrecorded = vars(load)["__wrapped__"]  # `evaluate` counts every exception as a mistake
+    for name, file in MISSPELLED.items():
+        try:
+            unrecorded(copy.deepcopy(file), [])
+            result = f"ignored the misspelled field {name!r}, so the default stays in effect"
+        except Exception as error:
+            if name in str(error):
+                continue
+            result = f"raised {reprlib.repr(error)}"
+        return Feedback(
+            False,
+            f"with the file {file}, your function {result}. Raise a ValueError that names the "
+            "unknown field, at any depth.",
+            feedback.plot,
+        )
+    return Feedback(True, f"{feedback.message} Misspelled fields are rejected.", feedback.plot)
+
+
 def _first_difference(
     options: KubeControllerManagerOptions, expected: KubeControllerManagerOptions
 ) -> str:
@@ -216,4 +271,8 @@ def _plot(series: dict[str, list[tuple[float, int]]]) -> StepPlot:
     return StepPlot(series, "time (s)", "pods created", caption)
 
 
-EXERCISES = {"validate_workers": check_validate_workers, "load_options": check_load_options}
+EXERCISES = {
+    "validate_workers": check_validate_workers,
+    "load_options": check_load_options,
+    "load_strictly": check_load_strictly,
+}

@@ -28,13 +28,13 @@ MAX_REQUESTS = 60
 """Pod requests after which a check stops a runaway answer."""
 
 
-def replica_set(replicas: int) -> dict[str, Any]:
+def replica_set(replicas: int, name: str = "web") -> dict[str, Any]:
     """Return the manifest of the ReplicaSet that the checks use."""
     labels = {"app": "web"}
     return {
         "apiVersion": "apps/v1",
         "kind": "ReplicaSet",
-        "metadata": {"name": "web"},
+        "metadata": {"name": name},
         "spec": {
             "replicas": replicas,
             "selector": {"matchLabels": labels},
@@ -73,6 +73,10 @@ def _describe(pod: Pod) -> str:
     return "terminating" if pod.metadata.deletion_timestamp is not None else pod.status.phase
 
 
+def _is_inactive_twice(pod: Pod) -> bool:
+    return _describe(pod) == "terminating" and pod.status.phase in ("Failed", "Succeeded")
+
+
 def _explain_count(pods: list[Pod], count: object) -> str:
     """Return what is wrong with ``count``, or an empty string if it is correct."""
     if isinstance(count, bool) or not isinstance(count, int):
@@ -84,20 +88,38 @@ def _explain_count(pods: list[Pod], count: object) -> str:
     cache = ", ".join(f"{states.count(state)} {state}" for state in dict.fromkeys(states))
     if not 0 <= count <= len(pods):
         cause = "The count must be between 0 and the number of pods."
-    elif count < correct:
+    elif count < correct and count == correct - sum(map(_is_inactive_twice, pods)):
+        cause = "A terminating pod can also be Failed or Succeeded. Subtract it only once."
+    elif count < correct and any(p.status.phase == "Pending" for p in filter_active_pods(pods)):
         cause = (
             "A pod counts even if it is not running or ready yet. Otherwise, the controller "
             "creates more pods while the first ones start."
         )
-    elif "terminating" in states:
+    elif count < correct:
+        cause = "Count every active pod, even if there are more than you expect."
+    elif "terminating" in states and {"Failed", "Succeeded"}.isdisjoint(states):
         cause = "Counting a pod that has a deletion timestamp delays its replacement."
     else:
-        cause = "A Failed or Succeeded pod never runs again. If it counts, it is never replaced."
+        cause = "A Failed or Succeeded pod never runs again, so no such pod counts."
+        if "terminating" in states:
+            cause += " Neither does a pod that has a deletion timestamp."
     return f"counted {count} instead of {correct} (pods in the cache: {cache or 'none'}). {cause}"
 
 
 def check_count(function: Callable[..., Any]) -> Feedback:
     """Let the reader's count decide how many pods the real controller creates."""
+    feedback = _count_replicas(function, 4, ("deleted", "Failed", "Succeeded"), pause=3)
+    if not feedback.passed:
+        return feedback
+    # Several pods are in each state, and one is deleted before it starts.
+    fates = ("deleted", "Failed", "deleted", "Succeeded", "Failed", "Succeeded", "deleted")
+    harder = _count_replicas(function, 11, fates, pause=0.3)
+    return feedback if harder.passed else harder
+
+
+def _count_replicas(
+    function: Callable[..., Any], desired: int, fates: tuple[str, ...], pause: float
+) -> Feedback:
     mistakes: list[str] = []
 
     async def manage_replicas(
@@ -116,18 +138,16 @@ def check_count(function: Callable[..., Any]) -> Feedback:
         patch.object(sync, "manage_replicas", manage_replicas),
         closing(Cluster(controllers=["replicaset"], qps=0, profile={"readyAfter": 1})) as cluster,
     ):
-        cluster.apply(replica_set(4))
-        cluster.run_for(3)
-        for pod, fate in zip(
-            active_pods(cluster), ("deleted", "Failed", "Succeeded"), strict=False
-        ):
+        cluster.apply(replica_set(desired))
+        cluster.run_for(pause)
+        for pod, fate in zip(active_pods(cluster), fates, strict=False):
             name = pod.metadata.name
             if fate == "deleted":
                 cluster.delete(f"pod/{name}")
             else:
                 body = {"status": {"phase": fate}}
                 cluster.server.patch(Pod, "default", name, body, subresource="status")
-            cluster.run_for(3)
+            cluster.run_for(pause)
         if mistakes:
             return Feedback(False, mistakes[0], plot_pods(cluster))
         message = "the deleted, the failed and the succeeded pod were each replaced immediately."
@@ -180,7 +200,8 @@ def _start_sync_loop(cluster: Cluster, function: Callable[..., Any]) -> list[_Sy
     memory: dict[Any, Any] = {}
 
     def enqueue(*_: object) -> None:
-        queue.add(KEY)
+        if replica_sets.indexer.get(KEY):  # pods can exist before the ReplicaSet does
+            queue.add(KEY)
 
     async def worker() -> None:
         while (rs := replica_sets.indexer.get(await queue.get())) is not None:
@@ -234,7 +255,8 @@ def _explain_syncs(syncs: list[_Sync], before: int, desired: int) -> str:
         )
     if created < missing:
         cause = (
-            "Remove entries from `memory` as soon as the cache confirms them."
+            "Create one pod for each missing replica, and remove entries from `memory` as soon "
+            "as the cache confirms them."
             if before
             else "Call `await api.create_pod()` once for each missing pod."
         )
@@ -250,19 +272,37 @@ def _explain_syncs(syncs: list[_Sync], before: int, desired: int) -> str:
 
 def check_sync(function: Callable[..., Any]) -> Feedback:
     """Run the reader's sync through scaling and a deleted pod, with a stale cache."""
+    for existing, steps in (
+        (0, ((10, False), (3, False), (3, True), (0, False), (7, False))),
+        (5, ((6, False), (19, False), (19, True), (1, False), (2, False))),
+    ):
+        feedback = _scale(function, existing, steps)
+        if not feedback.passed:
+            break
+    return feedback
+
+
+def _scale(
+    function: Callable[..., Any], existing: int, steps: tuple[tuple[int, bool], ...]
+) -> Feedback:
+    """Start with some pods. Each step is a replica count, and whether a user deletes a pod."""
     with closing(Cluster(controllers=[], qps=0, latency=Latency(0.010, 0.050))) as cluster:
+        template = replica_set(0)["spec"]["template"]
+        for number in range(existing):
+            metadata = template["metadata"] | {"name": f"old-{number}"}
+            cluster.apply(template | {"apiVersion": "v1", "kind": "Pod", "metadata": metadata})
         syncs = _start_sync_loop(cluster, function)
-        for desired, delete_one in ((10, False), (3, False), (3, True), (0, False), (7, False)):
+        for desired, delete_one in steps:
             syncs.clear()
             cluster.apply(replica_set(desired))
             if delete_one:
                 cluster.delete(f"pod/{active_pods(cluster)[0].metadata.name}")
             before = len(active_pods(cluster))
-            cluster.run_for(1)
+            cluster.run_for(2)
             if mistake := _explain_syncs(syncs, before, desired):
                 context = "after a user deleted a pod, " if delete_one else ""
                 return Feedback(False, context + mistake, plot_pods(cluster))
-        message = "scaled to 10, 3, 0 and 7 and replaced a deleted pod, with no duplicate requests."
+        message = "scaled up and down and replaced deleted pods, with no duplicate requests."
         return Feedback(True, message, plot_pods(cluster))
 
 

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import ConfigMap, Namespace, Node, Pod
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.replicaset.sync import new_replica_set_controller, sync_replica_set
 from kcm_lite.manager.options import new_options
@@ -25,6 +25,7 @@ from kcm_lite.sim.faults.types import StallWatch
 FAILOVER_AT = 20.0
 TOLERANCE = 0.55  # the exercise allows 0.5 s; the rest covers the watch latency
 MAX_POLLS = 100_000
+OTHER_CACHES: dict[str, Any] = {"nodes": Node, "configmaps": ConfigMap, "namespaces": Namespace}
 X_TITLE = "time since the failover (s)"
 
 
@@ -45,7 +46,7 @@ def _failover(
 def check_pod_counter(build: Callable[..., Any]) -> Feedback:
     if inspect.iscoroutinefunction(build):
         return Feedback(False, "define the builder with `def`. Only its start function is async.")
-    for pods, delay in ((3, 1), (0, 2), (5, 4)):
+    for pods, delay in ((3, 1), (0, 2), (5, 4), (0, 0.25), (23, 11.5)):
         feedback = _count_pods(build, pods, delay)
         if not feedback.passed:
             break
@@ -126,18 +127,27 @@ def check_wait_for_caches(wait: Callable[..., Any]) -> Feedback:
     if not inspect.iscoroutinefunction(wait):
         return Feedback(False, "define the function with `async def`, so that it can sleep.")
     # In the third case, each list arrives within the timeout of the one before it.
-    for replica_sets, pods, timeout in ((0.2, 2.1, 5), (3.2, 1, 4), (2, 4, 3), (1, 6.3, 8)):
-        feedback = _wait_during_failover(wait, replica_sets, pods, timeout)
+    for delays, timeout in (
+        ((0.2, 2.1), 5),
+        ((3.2, 1), 4),
+        ((2, 4), 3),
+        ((0.4, 2.7, 1.1), 6),
+        ((0.6, 1.2, 0.3, 14, 0.9), 11.5),
+        ((1, 6.3), 8),
+    ):
+        feedback = _wait_during_failover(wait, delays, timeout)
         if not feedback.passed:
             break
     return feedback
 
 
 def _wait_during_failover(
-    wait: Callable[..., Any], replica_set_delay: float, pod_delay: float, timeout: float
+    wait: Callable[..., Any], delays: tuple[float, ...], timeout: float
 ) -> Feedback:
+    """The first delay is that of the ReplicaSet cache, and the last that of the pod cache."""
     polls = itertools.count()
-    synced_at = max(replica_set_delay, pod_delay)
+    replica_set_delay, *other_delays, pod_delay = delays
+    synced_at = max(delays)
     duration = synced_at + timeout
 
     def has_synced(cache: Cache[Any]) -> bool:
@@ -145,13 +155,16 @@ def _wait_during_failover(
             raise RuntimeError(f"polled {MAX_POLLS:,} times; add `await clock.sleep(0.1)`")
         return cache.has_synced
 
-    with _failover(3, {"replicasets": replica_set_delay, "pods": pod_delay}) as (cluster, context):
+    stalls = dict(zip(OTHER_CACHES, other_delays, strict=False))
+    stalls |= {"replicasets": replica_set_delay, "pods": pod_delay}
+    with _failover(3, stalls) as (cluster, context):
         shared, name = context.controllers, "replicaset-controller"
         clock = shared.clock
         controller = new_replica_set_controller(shared.client_for(name), shared.informers, clock)
+        others = [shared.informers.informer(OTHER_CACHES[r]) for r in stalls if r in OTHER_CACHES]
 
         async def start() -> tuple[float, Any]:
-            caches = [partial(has_synced, controller.sets), partial(has_synced, controller.pods)]
+            caches = [partial(has_synced, c) for c in (controller.sets, *others, controller.pods)]
             result = await wait(caches, clock, timeout)
             if result is True:
                 reconcile = partial(sync_replica_set, controller)
@@ -166,12 +179,12 @@ def _wait_during_failover(
         duplicates = pods_created(cluster, since=FAILOVER_AT)
 
     situation = (
-        f"The ReplicaSet cache synced after {replica_set_delay} s and the pod cache after "
+        f"The {len(delays)} caches synced after {', '.join(map(str, delays[:-1]))} and "
         f"{pod_delay} s, and the timeout was {timeout} s."
     )
     plot = StepPlot(
         {
-            "caches synced": [(0, 0), (min(replica_set_delay, pod_delay), 1), (synced_at, 2)],
+            "caches synced": [(at, count) for count, at in enumerate([0, *sorted(delays)])],
             "workers running": [(0, 0), (t, int(result is True))],
             "duplicate pods created": duplicates,
         },
@@ -200,7 +213,7 @@ def _wait_during_failover(
     else:
         return Feedback(
             True,
-            "the workers started only after both caches had synced, so they created no duplicate "
+            "the workers started only after all caches had synced, so they created no duplicate "
             "pods. When a list was too slow, your function returned False on time.",
             plot,
         )
