@@ -62,6 +62,9 @@ def register_controller(
 ) -> None:
     """Register a controller, so that every cluster or manager started afterwards runs it.
 
+    Some built-in controllers, such as those for volumes and certificates, are replaced if you use
+    their name. To replace any other, call `unregister_controller` first.
+
     Args:
         name: The name for ``--controllers``, where the ``-controller`` suffix is optional.
         build: Builds the controller and returns a function that starts it. It must request its
