@@ -13,23 +13,6 @@ from typing import NamedTuple
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.cron import Schedule, load_location
 
-
-# %% book/kubernetes/22_cronjob.ipynb#cj-format
-def format_schedule(cron_job: CronJob) -> str:
-    """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
-
-    No prefix is added if the time zone is unset or invalid, or if the schedule already has one.
-    """
-    spec = cron_job.spec
-    if spec.time_zone is None or "TZ" in spec.schedule:
-        return spec.schedule
-    try:
-        load_location(spec.time_zone)
-    except ValueError:
-        return spec.schedule
-    return f"TZ={spec.time_zone} {spec.schedule}"
-
-
 # %% book/kubernetes/22_cronjob.ipynb#cj-due
 MANY_MISSED = 100
 """More missed runs than this trigger a warning, because they suggest clock skew."""
@@ -114,3 +97,19 @@ def next_schedule_time_duration(cron_job: CronJob, now: datetime, schedule: Sche
     last_run = due.latest or (now if due.missed else due.since)
     next_run = schedule.next(last_run)
     return 0.0 if next_run is None else (next_run + PADDING - now).total_seconds()
+
+
+# %% book/kubernetes/22_cronjob.ipynb#cj-format
+def format_schedule(cron_job: CronJob) -> str:
+    """Return a CronJob's schedule with ``spec.timeZone`` added as a ``TZ=`` prefix.
+
+    No prefix is added if the time zone is unset or invalid, or if the schedule already has one.
+    """
+    spec = cron_job.spec
+    if spec.time_zone is None or "TZ" in spec.schedule:
+        return spec.schedule
+    try:
+        load_location(spec.time_zone)
+    except ValueError:
+        return spec.schedule
+    return f"TZ={spec.time_zone} {spec.schedule}"
