@@ -36,6 +36,14 @@ DIRECTIVE = re.compile(
     r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\._?[a-z][a-z0-9_]*)*)[ \t]*(?:\r?\n|\Z)"
 )
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
+ONCE_GENERATED = {
+    "apiserver": ("admission", "patch", "subresources", "transport"),
+    "client": ("clientset", "deltafifo", "events", "metrics"),
+    "controllers.job": ("legacy", "metrics"),
+    "reconcile": ("podcontrol", "podtally", "podutil"),
+    "": ("clock", "eventloop"),
+}
+"""Ordinary modules that readers' stored notebooks still export to, by package."""
 _CachedFunction = type(cache(len))
 
 
@@ -129,6 +137,9 @@ class Session:
             if not f"{name}.".startswith(f"{error.name}."):
                 raise
             return self._new_module(name)
+        package, _, last = directive["module"].rpartition(".")
+        if last in ONCE_GENERATED.get(package, ()):
+            return module, []
         if shipped_source(module) and not shipped_source(module).startswith("# Generated from"):
             raise EditError(
                 f"{name} is not generated from a notebook, so a cell cannot replace its code. "
@@ -238,6 +249,8 @@ def _removed_names(module: ModuleType, cell: list[Statement]) -> list[str]:
     """Return the names that the shipped version of a cell defines and this version does not."""
     lines = shipped_source(module).split("\n")
     starts = [number for number, line in enumerate(lines, 1) if line.startswith("# %% ")]
+    if not starts:
+        return []
     cell_of = {
         name: bisect(starts, statement.node.lineno)
         for statement in shipped_statements(module)

@@ -2,6 +2,7 @@
 
 import functools
 import importlib
+import inspect
 import multiprocessing
 import sys
 import traceback
@@ -243,6 +244,18 @@ def test_an_edit_without_its_full_effect_says_so(user, old, new, message):
 def test_a_wrong_directive_is_rejected(first_line, message):
     with pytest.raises(EditError, match=message):
         run(f"{first_line}\nX = 1")
+
+
+def test_a_stored_notebook_can_export_to_a_module_that_is_no_longer_generated():
+    from kcm_lite.reconcile import podutil
+
+    source = f"#| export reconcile.podutil\n{inspect.getsource(podutil.is_pod_active)}"
+    try:
+        assert SESSION.run_cell(source, "<c>", {}) == []
+        SESSION.run_cell(source.replace("    return", "    return 'mine' or"), "<c>", {})
+        assert podutil.is_pod_active(None) == "mine"
+    finally:
+        SESSION.restore()
 
 
 def test_a_new_module_exists_only_in_memory(sample):
