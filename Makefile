@@ -2,7 +2,8 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
-# make test      run the unit tests on all cores
+# make test      run the unit tests on all cores, except those marked as slow
+# make test-all  run the slow ones too
 # make differential
 #                compare kcm-lite with kube-controller-manager on real control planes
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
@@ -23,7 +24,10 @@ endif
 # Jupyter does not start as root unless it is told to.
 AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 
-.PHONY: book serve lab test differential lint export clean clean-all
+# Without cached bytecode, every kernel and subprocess would compile the package again.
+unexport PYTHONDONTWRITEBYTECODE
+
+.PHONY: book serve lab test test-all differential lint export clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -40,8 +44,13 @@ lab: $(VENV)/dev-ready
 	  --LabApp.app_settings_dir=binder
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
+PYTEST := $(BIN)/pytest -q -n logical --dist loadfile
+
 test: $(VENV)/dev-ready
-	$(BIN)/pytest -q -m "not book" -n logical --dist loadfile
+	$(PYTEST) -m "not book and not slow"
+
+test-all: test
+	$(PYTEST) -m "not book and slow"
 
 differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential

@@ -4,16 +4,33 @@ Hypothesis tries the same examples in every run, without a limit on real time.
 ``pytest --hypothesis-profile=search`` looks for new ones.
 """
 
+import gc
+import os
+
 import pytest
 from hypothesis import HealthCheck, settings
 
 from kcm_lite import Cluster
+from tests.support.tools import ROOT
 
 settings.register_profile(
     "same", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.register_profile("search", settings.get_profile("same"), derandomize=False)
 settings.load_profile("same")
+
+# Frequent garbage collections are expensive in a process that has imported every test.
+gc.set_threshold(200_000)
+os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/in_kernel.py")  # the same for kernels
+
+
+def pytest_itemcollected(item):
+    if item.get_closest_marker("book") and not item.path.is_relative_to(ROOT / "tests/browser"):
+        raise pytest.UsageError(f"{item.nodeid}: CI runs book tests only in tests/browser")
+
+
+def pytest_collection_finish():
+    gc.freeze()  # later collections skip the modules and the test items
 
 
 @pytest.fixture(scope="session")

@@ -1,6 +1,6 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
-- ``execute``: parallel notebook execution
+- ``execute``, ``in_kernel``: parallel notebook execution
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code is folded, and the labels of the folds
@@ -20,6 +20,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import hashlib
 import os
 import shutil
@@ -141,6 +143,9 @@ def share_navigation(made: dict[tuple[Any, ...], str]) -> Callable[..., None]:
 def setup(app: Sphinx) -> dict[str, Any]:
     """Register everything with Sphinx."""
     os.environ["KCM_STATIC_BOOK"] = "1"  # the kernels inherit it; Explorer asks for it
+    os.environ["PYTHONSTARTUP"] = str(HERE / "in_kernel.py")
+    gc.set_threshold(200_000)  # Sphinx keeps most of its objects, so collections free little
+    atexit.register(gc.freeze)
     render.coalesce_streams = cells.join_streams
     if cells.FigureMime not in render.load_mime_renders():
         render.load_mime_renders().append(cells.FigureMime)
@@ -155,7 +160,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_autodocumenter(reference.StructDocumenter)
     app.connect("autodoc-process-signature", reference.readable)
     app.add_directive("public-api", reference.PublicApi)
-    for script in ("kcm_book.js", "kcm_code.js", "kcm_link.js"):
+    for script in ("kcm_book.js", "kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
     for listener in (cache_by_package, show_version, add_static_files, repository.configure):
