@@ -284,3 +284,23 @@ def test_score_is_written_only_where_told(tmp_path: Path) -> None:
     document = json.loads(target.read_text())
     assert (document["passed"], document["failed"], document["skipped"]) == (1, 0, 0)
     assert document["runs"][0]["strict"] == [5, 5]
+
+
+def score_of(name):
+    (run,) = find_runs(OWN, [name])
+    return json.loads(score_document([result_of(run)]))["runs"][0]
+
+
+def test_an_exempt_part_counts_as_different():
+    score = score_of("dep-pod-deleted")
+    equal, total = score["strict"]
+    assert (list(score["exempt"]), total - equal) == (["writes"], 1)
+    assert not score["write_by_write"]
+    assert score_of("rs-create-3")["write_by_write"]
+
+
+def test_the_score_lists_the_tolerances_that_were_applied():
+    usual = {"base": 0.5, "spread": 0.1, "period": 0, "batch": 0}
+    assert score_of("rs-create-3")["tolerances"] == usual
+    assert score_of("job-fail-once")["tolerances"]["batch"] == 1
+    assert score_of("dep-rolling-10-fast")["tolerances"] == {}

@@ -4,9 +4,8 @@ strict  The parts that came out identical in both recordings, to the last detail
         exempt when a tie decides it; `EXEMPTIONS` says which ties, and why.
 fair    What any correct control plane must do, whatever its latencies. A part that differed
         between the recordings may equal either of them.
-times   Where a fair part is equal, its moments lie within half a second and the spread that the
-        two recordings showed themselves. A loop that looks at everything every so often may do so
-        at any moment of its period, which counts on top.
+times   Where a fair part is equal, its times must match within the sum of `tolerances`. They are
+        not compared at all if the recording machine's throughput or a race set the pace.
 """
 
 from __future__ import annotations
@@ -52,6 +51,7 @@ class Part:
     worst: float = 0.0  # largest difference of times
     late: list[tuple[str, float, float]] = field(default_factory=list)
     timed: bool = False
+    tolerances: dict[str, float] = field(default_factory=dict)
 
 
 @dataclass
@@ -139,14 +139,24 @@ def recordings(golden: Run) -> Iterator[Run]:
         yield {**golden, **second, "objects": {**golden["objects"], **second.get("objects", {})}}
 
 
+def tolerances(part: str, scenario: dict[str, Any], golden: Run) -> dict[str, float]:
+    """Return the seconds by which a part's times may differ, by reason. They add up."""
+    # A sync that just misses a pod change leaves it to the next sync.
+    races = part.startswith("settled/Job/") and changes_a_second_apart(scenario, golden)
+    return {
+        "base": TOLERANCE,
+        "spread": max(golden["timingSpread"].values(), default=0),
+        "period": free_phase(scenario, golden),
+        "batch": BATCH if races else 0.0,
+    }
+
+
 def fair_part(part: str, scenario: dict[str, Any], golden: Run, ours: Run) -> Part:
     """Compare a part with either recording; the better match counts."""
     mine = view(part, ours)
     throttled = is_bulk(golden) or steps_are_chance({}, golden)
-    spread = max(golden["timingSpread"].values(), default=0)
-    limit = TOLERANCE + spread + free_phase(scenario, golden) + 1e-6
-    if part.startswith("settled/Job/") and changes_a_second_apart(scenario, golden):
-        limit += BATCH  # the next sync sees what this one has just missed
+    allowed = tolerances(part, scenario, golden)
+    limit = sum(allowed.values()) + 1e-6
     best: Part | None = None
     for run in recordings(golden):
         theirs = view(part, run)
@@ -154,7 +164,7 @@ def fair_part(part: str, scenario: dict[str, Any], golden: Run, ours: Run) -> Pa
         if not out.ok:
             out.note = difference(theirs, mine)
         elif not throttled and (pairs := moments(part, run, ours)):
-            out.timed = True
+            out.timed, out.tolerances = True, allowed
             out.worst = max(abs(x - y) for _, x, y in pairs)
             out.late = [p for p in pairs if abs(p[1] - p[2]) > limit]
         if best is None or (out.ok, -len(out.late)) > (best.ok, -len(best.late)):

@@ -75,10 +75,9 @@ class Result:
         )
 
     def counts(self) -> tuple[tuple[int, int], tuple[int, int], tuple[int, int]]:
-        """Return (good, all) of the strict, the fair and the timed parts; exempt ones aside."""
+        """Return (equal, all) of the strict, fair and timed parts, including exempt ones."""
         assert self.verdict is not None
-        strict = [p for p in self.verdict.strict if not p.exempt]
-        fair, times = self.verdict.fair, self.verdict.times
+        strict, fair, times = self.verdict.strict, self.verdict.fair, self.verdict.times
         return (
             (sum(p.ok for p in strict), len(strict)),
             (sum(p.ok for p in fair), len(fair)),
@@ -212,6 +211,13 @@ def score_document(results: Sequence[Result]) -> str:
             strict, fair, times = r.counts()
             row |= {"strict": strict, "fair": fair, "times": times}
             row["exempt"] = {p.name: p.exempt for p in r.verdict.strict if p.exempt}
+            writes = next((p for p in r.verdict.strict if p.name == "writes"), None)
+            row["write_by_write"] = writes is not None and writes.ok
+            row["tolerances"] = {
+                reason: max(p.tolerances[reason] for p in r.verdict.times)
+                for part in r.verdict.times
+                for reason in part.tolerances
+            }
             row["worst_seconds"] = round(max((p.worst for p in r.verdict.times), default=0.0), 1)
         elif r.reason:
             row["reason"] = r.reason
