@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import posixpath
 import shutil
 import subprocess
 import sys
@@ -262,18 +263,22 @@ class MarkLiveCells(SphinxPostTransform):
     formats = ("html",)
 
     def run(self, **kwargs: object) -> None:
-        """Give the element the cell's id, and the export line, which the page does not show."""
+        """Give the element the cell's id, its export line, and the page's old addresses."""
         cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
         if not cells or self.env.docname in part_one.PAGES:
             return
         # myst-nb does not keep cell ids.
         notebook = json.loads(Path(self.env.doc2path(self.env.docname)).read_bytes())
+        moved = self.config.kcm_moved
+        folder = posixpath.dirname(self.env.docname)
+        earlier = [posixpath.relpath(o, folder) for o in moved if moved[o] == self.env.docname]
         for cell in cells:
             cell_id = notebook["cells"][cell["cell_index"]]["id"]
             block = next(cell.findall(nodes.literal_block))
             export = EXPORT.match(block.astext())
             html = (
                 f'<div class="kcm-live-cell" data-id="{escape(cell_id)}"'
+                f' data-earlier="{escape(json.dumps(earlier))}"'
                 f' data-header="{escape(export[0]) if export else ""}"></div>'
             )
             code = block.parent

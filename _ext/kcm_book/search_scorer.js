@@ -1,7 +1,7 @@
 // Sphinx reads the weights of search results from this global.
 var Scorer = {
   score([page, , , , score]) {
-    if (/^book\/api(_|$)/.test(page)) return score - 1000;
+    if (page.startsWith("book/reference/api/")) return score - 1000;
     // On a tie, prefer the page that explains a term to its definition.
     return page === "book/reference/glossary" ? score - 0.5 : score;
   },
@@ -14,3 +14,40 @@ var Scorer = {
   term: 5,
   partialTerm: 2,
 };
+
+// Sphinx wants every word of a query on the page, and ranks all such pages alike.
+if (typeof Search !== "undefined") {
+  const FILLER = new Set(`about an can could did do does explain from get happen happens how i me mean means my
+    should use using what when where which who why would you`.split(/\s+/));
+  const isContent = (word) => !FILLER.has(word) && !stopwords.includes(word);
+  const content = (text) => splitQuery(text.toLowerCase().replace(/['’]s\b/g, "")).filter(isContent);
+  const stems = (text) => content(text).map((word) => new Stemmer().stemWord(word));
+  const { _parseQuery, performTermsSearch } = Search;
+
+  // "What is an informer?" searches for "informer", and so does "how do informers work".
+  Search._parseQuery = (query) => {
+    const words = content(query.replace(/^(how .*) works?\W*$/i, "$1"));
+    const isQuestion = splitQuery(query.toLowerCase()).some((word) => FILLER.has(word));
+    return _parseQuery(isQuestion && words.length ? words.join(" ") : query);
+  };
+
+  // A page gains for each word of the query in its title, and in a glossary term that it explains.
+  Search.performTermsSearch = (terms, excluded) => {
+    const { docnames, titles, filenames, indexentries } = Search._index;
+    const results = new Map(performTermsSearch(terms, excluded).map((result) => [result[0], result]));
+    const explains = new Map();
+    for (const [entry, places] of Object.entries(indexentries)) {
+      const files = places.filter(([, , isMain]) => isMain).map(([file]) => file);
+      const words = files.length ? stems(entry) : [];
+      if (!words.length || !words.every((word) => terms.has(word))) continue;
+      for (const file of files) explains.set(file, Math.max(explains.get(file) ?? 0, words.length));
+    }
+    for (const [file, words] of explains) {
+      const page = docnames[file];
+      if (!results.has(page)) results.set(page, [page, titles[file], "", null, 0, filenames[file]]);
+      results.get(page)[4] += 15 * words;
+    }
+    for (const result of results.values()) result[4] += 10 * stems(result[1]).filter((word) => terms.has(word)).length;
+    return [...results.values()];
+  };
+}

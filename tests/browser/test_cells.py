@@ -7,6 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.browser import moved_pages
 from tests.support.livecell import Cell
 from tests.support.tools import ROOT
 
@@ -17,12 +18,18 @@ NOTEBOOKS = {
     for folder in ("", "kubernetes/", "guides/", "reference/")
     for path in sorted(ROOT.glob(f"book/{folder}*.ipynb"))
 }
-CHAPTER = "kubernetes/09_replicaset_in_depth"
 SOLUTION = re.compile(r"<summary>Solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 
 
 def tagged(chapter, tag):
     return [cell for cell in NOTEBOOKS[chapter] if tag in cell["metadata"].get("tags", ())]
+
+
+CHAPTER = next(
+    name
+    for name in reversed(NOTEBOOKS)
+    if name.startswith("kubernetes/") and tagged(name, "exercise") and tagged(name, "experiment")
+)
 
 
 def solved(chapter, starter):
@@ -185,7 +192,7 @@ def test_python_restarts_after_a_failed_download_and_after_a_crash(context, addr
 
 
 def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
-    other = Cell(page, tagged(CHAPTER, "exercise")[1])
+    other = Cell(page, tagged(CHAPTER, "experiment")[0])
     original, untouched = cell.code.input_value(), other.code.input_value()
     assert cell.button("Reset").is_disabled()
     cell.code.fill("mine = 1")
@@ -205,11 +212,18 @@ def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
     assert cell.code.input_value() == "mine = 1"
 
 
-def test_a_draft_from_the_chapters_old_address_is_kept(page, cell):
-    key = f"kcm-draft:/book/07_replicaset#{tagged(CHAPTER, 'exercise')[0]['id']}"
-    page.evaluate("(key) => localStorage.setItem(key, JSON.stringify({code: 'mine = 1'}))", key)
+def test_drafts_from_the_chapters_old_addresses_are_kept(page):
+    old = [name for name, new in moved_pages().items() if new == f"book/{CHAPTER}"]
+    drafts = list(zip(old, tagged(CHAPTER, "live"), strict=False))
+    assert len(drafts) > 1
+    save = "([key, code]) => localStorage.setItem(key, JSON.stringify({code}))"
+    for name, source in drafts:
+        page.evaluate(save, [f"kcm-draft:/{name}#{source['id']}", f"# from {name}"])
     page.reload()
-    assert cell.code.input_value() == "mine = 1"
+    keys = page.evaluate("Object.keys(localStorage)")
+    for name, source in drafts:
+        assert Cell(page, source).code.input_value() == f"# from {name}"
+        assert f"kcm-draft:/{name}#{source['id']}" not in keys, "it would return after an undo"
 
 
 def test_a_draft_of_a_changed_cell_is_kept_and_flagged(page, cell):
@@ -270,10 +284,18 @@ def test_the_keyboard_indents_and_is_never_trapped(page, cell):
 
 
 def test_the_caret_stays_on_the_highlighted_text_in_a_long_line(page, cell):
-    page.set_viewport_size({"width": 380, "height": 800})
-    cell.code.fill("x = 1\n" * 30 + "y = 1" + " + 1" * 20)
-    page.keyboard.type(" + 2")
+    """A tablet scrolls to the caret, and a phone wraps the line."""
     overflow = "(f) => [f.scrollWidth - f.clientWidth, f.scrollHeight - f.clientHeight]"
-    assert cell.code.evaluate(overflow) == [0, 0]
-    assert cell.root.locator(".kcm-editor-scroller").evaluate("(s) => s.scrollLeft") > 0
-    assert page.evaluate("document.documentElement.scrollWidth") <= 380
+    for width, scrolls in ((700, True), (380, False)):
+        page.set_viewport_size({"width": width, "height": 800})
+        cell.code.fill("x = 1\n" * 30 + "        y = 1" + " + 1" * 30 + " + 777")
+        page.keyboard.type(" + 2")
+        assert cell.code.evaluate(overflow) == [0, 0]
+        scroller = cell.root.locator(".kcm-editor-scroller")
+        assert scroller.evaluate("(s) => s.scrollLeft > 0") == scrolls
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+    cell.code.blur()  # the line now has a hanging indent, which moves its words
+    cell.root.locator(".kcm-editor .mi", has_text="777").click()
+    page.keyboard.type("0")
+    assert cell.code.input_value().endswith((" + 7077 + 2", " + 7707 + 2"))

@@ -12,6 +12,8 @@ from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, 
 
 import kcm_lite
 from tests.browser.conftest import Watched, built_pages
+from tests.support.browser import moved_pages
+from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.book
 
@@ -19,7 +21,6 @@ PAGE_BUDGET = 1_500_000
 """Bytes that a page may weigh without the scripts and styles that all pages share."""
 SHARED_BUDGET = 1_900_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
-"""What a reader may look up; each must lead to a page (Sphinx stems words: plurals do too)."""
 
 
 def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> None:
@@ -29,6 +30,7 @@ def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> No
     """
     watched = Watched(context.new_page(), site.as_uri() + "/")
     watched.open(page_path)
+    assert watched.page.evaluate(MISLABELLED) == []
     plots_follow_the_theme(watched)
     explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
     for explorer in explorers.all():
@@ -48,6 +50,7 @@ def test_on_a_phone(phone: Watched, page_path: str) -> None:
     phone.open(page_path)
     assert 0 < phone.page.evaluate(LOADED) <= SHARED_BUDGET
     assert phone.page.evaluate(WIDTH) <= 380
+    assert phone.page.evaluate(SCROLLING_CODE) == []
     for slider in phone.page.locator(".kcm-controls input[type=range]").all():
         assert slider.evaluate("(slider) => slider.offsetWidth") >= 60  # a finger's room
     for scheme in ("light", "dark"):
@@ -85,6 +88,20 @@ performance.getEntriesByType("resource")
   .reduce((sum, {encodedBodySize}) => sum + encodedBodySize, 0)
 """
 WIDTH = "Math.max(document.documentElement.scrollWidth, document.body.scrollWidth)"
+SCROLLING_CODE = """
+[...document.querySelectorAll(".cell_input pre, .highlight-python pre, .kcm-editor-scroller")]
+  .filter((block) => block.scrollWidth > block.clientWidth).map((block) => block.textContent)
+"""
+# The rules summary-name, label-content-name-mismatch and nested-interactive of axe-core.
+MISLABELLED = """
+[...document.querySelectorAll("summary, button, [role=img]")].filter((node) => {
+  if (!node.checkVisibility()) return false;
+  if (node.role === "img") return node.querySelector("a, button, [tabindex]");
+  const words = (text) => (text.toLowerCase().match(/[a-z]+/g) ?? []).join(" ");
+  const [text, label] = [words(node.innerText), words(node.ariaLabel ?? "")];
+  return label ? !label.includes(text) : node.matches("summary") && !text;
+}).map((node) => node.outerHTML.slice(0, 200))
+"""
 CONTRASTS = """
 (selector) => {
   const parse = (text) => (text.match(/[\\d.]+/g) ?? []).map(Number);
@@ -227,6 +244,50 @@ def test_the_first_address_leads_to_the_book(watched: Watched) -> None:
     watched.check()
 
 
+def test_every_old_address_leads_to_a_page_and_is_not_searched(site: Path) -> None:
+    released = (ROOT / "tests/compat/released_pages.txt").read_text(encoding="utf-8").split()
+    moved, pages = moved_pages(), built_pages(site)
+    index = (site / "searchindex.js").read_text(encoding="utf-8")
+    searched = json.loads(index.removeprefix("Search.setIndex(").removesuffix(")"))["docnames"]
+    for name in {*released, *moved}:
+        path = f"{name}.html"
+        content = (site / path).read_text(encoding="utf-8")
+        # One is for browsers with scripts, and one for those without.
+        targets = re.findall(r'(?:<script>location.replace\("|content="0; url=)([^"]+)"', content)
+        if name in moved:
+            assert [urljoin(path, target) for target in targets] == [f"{moved[name]}.html"] * 2
+            path = f"{moved[name]}.html"
+        assert path in pages, name
+        assert (name in searched) == (name not in moved), name
+
+
+@pytest.mark.parametrize(
+    ("path", "groups"),
+    [
+        ("book/index.html", []),
+        ("book/guides/serve_a_cluster.html", ["Guides"]),
+        ("book/reference/glossary.html", ["Reference"]),
+        ("book/reference/api/client.html", ["API reference"]),
+    ],
+)
+def test_only_the_current_group_is_open_in_the_sidebar(
+    site: Path, path: str, groups: list[str]
+) -> None:
+    content = (site / path).read_text(encoding="utf-8")
+    assert re.findall(r">([^<]+)</a><details open", content) == groups
+    assert content.count("</a><details>") > 2
+
+
+def test_a_plot_without_javascript_says_what_it_shows(browser: Browser, address: str) -> None:
+    with browser.new_context(java_script_enabled=False) as context:
+        page = context.new_page()
+        page.goto(f"{address}book/1_startup.html")
+        plot = page.locator(".kcm-plot").first
+        shown = plot.evaluate("(plot) => getComputedStyle(plot, '::before').content")
+        assert "needs JavaScript" in shown
+        assert str(plot.get_attribute("aria-label"))[:20] in shown
+
+
 def test_an_old_address_leads_to_its_section(watched: Watched) -> None:
     watched.page.goto(f"{watched.origin}book/08c_job_pods.html?x=1#delete-excess-pods")
     watched.page.wait_for_url("**/book/kubernetes/12_job_policies.html?x=1#delete-excess-pods")
@@ -249,6 +310,11 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
         assert re.search(r" · \d+ lines?$", folds.first.locator("summary p").first.inner_text())
         switch.press("Enter")
     assert watched.page.locator("details.hide.above-input[open]").count() == 0
+    buttons = watched.page.locator(".bd-header-article button:visible").all()
+    assert buttons
+    for button in buttons:
+        button.focus()
+        expect(button).to_have_css("outline-style", "solid")
     watched.check()
 
 

@@ -11,7 +11,7 @@ PAGES = {
     "rolling update": "5_deployment",
     "maxSurge": "5_deployment",
     "leader election": "1_startup",
-    "finalizer": "kubernetes/06_deletion",
+    "finalizer": "4_job",
     "exponential backoff": "1_startup",
     "workqueue": "1_startup",
     "HPA": "kubernetes/23_autoscaling",
@@ -28,6 +28,28 @@ PAGES = {
     "cordonNode": "reference/scenario_file",
     "kcm_faults": "reference/pytest_plugin",
 }
+FIRST = {
+    "what is an informer": "1_startup",
+    "write my own operator": "kubernetes/30_your_own_controller",
+    "OOMKilled": "guides/how_pods_behave",
+    "how do I test my operator?": "kubernetes/31_test_your_operator",
+    "how does a rolling update work": "5_deployment",
+    "What's a finalizer?": "4_job",
+    "why is my pod in CrashLoopBackOff": "guides/how_pods_behave",
+    "what happens when a node dies": "kubernetes/24_when_a_node_dies",
+    "which pod is deleted first": "kubernetes/10_scale_down",
+    "how to write a scenario": "guides/write_a_scenario",
+}
+RESULTS = "(query) => Search._performSearch(...Search._parseQuery(query)).map(([page]) => page)"
+
+
+@pytest.fixture(scope="module")
+def ranking(browser, address):
+    """Rank the pages for a query, without loading the search page and its summaries again."""
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.goto(f"{address}search.html")
+        yield lambda query: [p.removeprefix("book/") for p in page.evaluate(RESULTS, query)][::-1]
 
 
 def search(watched, query):
@@ -40,10 +62,19 @@ def search(watched, query):
 
 
 @pytest.mark.parametrize("query", PAGES)
-def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(watched, query):
-    pages = search(watched, query)
+def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(ranking, query):
+    pages = ranking(query)
     assert PAGES[query] in pages[:3]
-    assert pages == sorted(pages, key=lambda page: page.startswith("api"))
+    assert pages == sorted(pages, key=lambda page: page.startswith("reference/api/"))
+
+
+@pytest.mark.parametrize("query", FIRST)
+def test_a_question_finds_the_right_page_first(ranking, query):
+    assert ranking(query)[0] == FIRST[query]
+
+
+def test_the_page_shows_the_ranking(watched, ranking):
+    assert search(watched, "what is an informer") == ranking("what is an informer") != []
 
 
 def test_a_function_is_found_in_the_api_reference(watched):

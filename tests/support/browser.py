@@ -1,6 +1,14 @@
 """Read and operate the book's widgets in a browser."""
 
+import yaml
 from playwright.sync_api import Locator, Page
+
+from tests.support.tools import ROOT
+
+
+def moved_pages() -> dict[str, str]:
+    config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
+    return dict(config["sphinx"]["config"]["kcm_moved"])
 
 
 def settings(explorer: Locator) -> list[str]:

@@ -87,6 +87,9 @@
     // The page shines through translucent tiles, so their labels need the page's colour of text.
     plot.classList.toggle("kcm-tinted", data.some((trace) => String(trace.colorscale).includes("rgba")));
     await Plotly.react(plot, data, layout, config);
+    // An image cannot contain the toolbar's buttons. The group's label still replaces the drawing.
+    plot.setAttribute("role", "group");
+    for (const layer of plot.querySelectorAll(".main-svg")) layer.setAttribute("aria-hidden", "true");
     await Plotly.relayout(plot, colours(layout));
     plot.dataset.drawn = (+plot.dataset.drawn || 0) + 1;
   }

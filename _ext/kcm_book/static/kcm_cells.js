@@ -7,10 +7,19 @@
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
     + "Reset shows the new version, and you can undo that.";
   const KEYS = "Ctrl+Enter or Shift+Enter runs the code. Tab indents. To leave the editor, press Esc and then Tab.";
-  // Hosts may serve the same page as /book/, /book/index and /book/index.html. The pages in
-  // book/kubernetes/ keep the keys of their old addresses, so that readers keep their drafts.
-  const page = location.pathname.replace(/\/$/, "/index").replace(/\.html$/, "")
-    .replace(/\/book\/kubernetes(?=\/[^/]+$)/, "/book");
+  // Hosts may serve the same page as /book/, /book/index and /book/index.html.
+  const keyOf = (page, id) =>
+    `kcm-draft:${new URL(page, location.href).pathname.replace(/\/$/, "/index").replace(/\.html$/, "")}#${id}`;
+
+  // Moves a draft that was saved under one of the page's old addresses.
+  function adoptDraft(key, oldKeys) {
+    try {
+      const old = !readDraft(key) && oldKeys.find(readDraft);
+      if (!old) return;
+      localStorage.setItem(key, localStorage.getItem(old));
+      localStorage.removeItem(old);
+    } catch { /* storage is blocked */ }
+  }
 
   // Returns {code, base, reset}: the reader's text, the book's text that it started from, and
   // whether Reset has set it aside.
@@ -188,7 +197,9 @@
 
   let previous;
   for (const controls of document.querySelectorAll(".kcm-live-cell:not(.kcm-compact)")) {
-    const cell = new Cell(controls, `kcm-draft:${page}#${controls.dataset.id}`);
+    const { id, earlier } = controls.dataset;
+    const cell = new Cell(controls, keyOf(location.href, id));
+    adoptDraft(cell.key, JSON.parse(earlier).map((page) => keyOf(page, id)));
     cell.load();
     if (previous?.header && cell.root.matches(".tag_experiment")) [cell.partner, previous.partner] = [previous, cell];
     previous = cell;

@@ -34,7 +34,7 @@
   window.KcmEditor = class {
     field = document.createElement("textarea");
     #gutter = document.createElement("div");
-    #bands = document.createElement("div");
+    #lines;
     #findChanges;
     #pre;
     #firstLine;
@@ -54,17 +54,18 @@
       const [root, scroller, layers] = ["kcm-editor", "kcm-editor-scroller", "kcm-editor-layers"]
         .map((className) => Object.assign(document.createElement("div"), { className }));
       this.#gutter.className = "kcm-editor-gutter";
-      this.#bands.className = "kcm-editor-bands";
       for (const node of [pre, this.#gutter]) node.setAttribute("aria-hidden", "true");
       pre.replaceWith(root);
-      layers.append(this.#bands, pre, field);
+      layers.append(pre, field);
       scroller.append(layers);
       root.append(this.#gutter, scroller);
+      this.#lines = [...pre.children]; // see kcm_lines.js
       this.#numberLines();
 
       field.addEventListener("input", () => this.#paint());
       field.addEventListener("keydown", (event) => this.#onKey(event));
       field.addEventListener("focus", () => this.#loadHighlighter());
+      pre.addEventListener("click", (event) => this.#editAt(event));
       field.addEventListener("pointerdown", () => { this.#tabIndents = true; });
       field.addEventListener("blur", () => { this.#tabIndents = false; });
     }
@@ -88,6 +89,20 @@
       this.#replace(0, this.field.value.length, text);
     }
 
+    // On a phone, the block has hanging indents until it has the focus. A <textarea> cannot have
+    // them, so it would put the caret in the wrong place.
+    #editAt({ clientX: x, clientY: y, target }) {
+      const caret = document.caretPositionFromPoint?.(x, y) ?? document.caretRangeFromPoint(x, y);
+      const before = new Range();
+      before.setStart(this.#pre, 0);
+      before.setEnd(caret.offsetNode ?? caret.startContainer, caret.offset ?? caret.startOffset);
+      const { length } = before.toString();
+      const { top } = target.getBoundingClientRect();
+      this.field.setSelectionRange(length, length);
+      this.field.focus({ preventScroll: true });
+      scrollBy({ top: target.getBoundingClientRect().top - top, behavior: "instant" });
+    }
+
     #replace(start, end, text) {
       this.field.setSelectionRange(start, end);
       // Although it is deprecated, execCommand is the only way to edit that keeps the undo history.
@@ -109,6 +124,7 @@
       const painted = new DocumentFragment();
       for (const token of this.#prism?.tokenize(text, this.#prism.languages.python) ?? [text]) painted.append(render(token));
       this.#pre.replaceChildren(painted);
+      this.#lines = window.kcmSplitLines(this.#pre);
       this.#numberLines();
     }
 
@@ -117,9 +133,11 @@
       const changed = this.#findChanges?.(lines);
       const numbers = lines.map((_, i) => this.#firstLine + i);
       this.#gutter.textContent = numbers.map((n, i) => (changed ? `${n} ${changed[i] ? "+" : " "}` : n)).join("\n");
+      this.#lines.forEach((line, i) => {
+        line.dataset.number = numbers[i] ?? "";
+        line.classList.toggle("kcm-changed", Boolean(changed?.[i]));
+      });
       if (!changed) return;
-      this.#bands.replaceChildren(...changed.map((is) =>
-        Object.assign(document.createElement("div"), { className: is ? "kcm-changed" : "" })));
       this.field.setAttribute("aria-label", `Python code. Changed lines: ${numbers.filter((_, i) => changed[i]).join(", ") || "none"}`);
     }
 
