@@ -21,6 +21,7 @@ from kcm_lite.api.core import ConfigMap, Event, Pod
 from kcm_lite.api.scheme import unregister
 from kcm_lite.controllers.registry import unregister_controller
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, WatchLag
+from kcm_lite.testing.podcounts import pod_counts
 from kcm_lite.trace import ApiWrite
 from tests.parity.client import Client
 from tests.support.programs import require
@@ -47,6 +48,27 @@ def test_the_cells_tagged_example_are_the_code_of_the_file():
 @pytest.mark.parametrize("name", ["crd.yaml", "rbac.yaml", "web.yaml"])
 def test_the_chapter_shows_the_manifest(name):
     assert read(name) in re.findall(r'(?:```yaml|"""\\)\n(.*?)(?:```|""")', CHAPTER, re.DOTALL)
+
+
+def run_cell(cell_id, *edits):
+    (source,) = ["".join(cell["source"]) for cell in CELLS if cell["id"] == cell_id]
+    for old, new in edits:
+        assert old in source
+        source = source.replace(old, new)
+    return subprocess.check_output([sys.executable, "-c", source], text=True, timeout=180)
+
+
+def test_the_solution_gives_every_pod_of_the_small_fleet_the_new_image():
+    (solution,) = re.findall(r"```python\n(if name .*)\n```", CHAPTER)
+    assert run_cell("small-fleet").count("nginx:1.28") == 1
+    assert run_cell("small-fleet", ("if name not in desired:", solution)).count("nginx:1.28") == 3
+
+
+def test_the_answer_fixes_both_bugs_of_the_note_controller():
+    retry = ("StatusError", "AlreadyExists")
+    watch = ("context.informers.informer(ConfigMap)", "loop.owns(ConfigMap)")
+    assert run_cell("note-controller").count("False") == 2
+    assert run_cell("note-controller", retry, watch).count("True") == 4
 
 
 # ---- In the simulator. The chapter itself runs the lifecycle under faults and crashes.
@@ -95,6 +117,20 @@ def test_scaling_converges_despite_errors_and_watch_lag(cluster, error, replicas
     cluster.scale("fleet/web", replicas)
     cluster.run_for(30)
     assert_converged(cluster, replicas)
+
+
+def test_a_converged_fleet_causes_no_writes(cluster):
+    cluster.run_for(300)
+    assert max(write.t for write in cluster.trace.of(ApiWrite, agent=NAME)) < 10
+
+
+def test_a_lost_response_under_watch_lag_causes_a_temporary_surplus(cluster):
+    cluster.inject(CallError(error="reset", resource="pods", verb="create", times=1))
+    cluster.inject(WatchLag(resource="pods", seconds=1))
+    cluster.scale("fleet/web", 6)
+    cluster.run_for(60)
+    assert max(count.pods for count in pod_counts(cluster, "fleet/web")) > 6
+    assert_converged(cluster, 6)
 
 
 def test_scaling_down_deletes_unready_pods_first(cluster):

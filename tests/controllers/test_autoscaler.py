@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
@@ -20,6 +21,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.trace import ApiWrite
 from tests.support import manifests
 from tests.support.sim import scenario
 
@@ -397,3 +399,16 @@ def test_a_startup_spike_scales_up_until_it_has_passed():
 def test_a_load_needs_a_value_and_pods_to_put_it_on(load, problem):
     with pytest.raises(ValueError, match=problem):
         Cluster(load=[{"metric": "queue", **load}])
+
+
+def test_a_random_load_keeps_the_replicas_within_their_bounds():
+    rng = random.Random(0)
+    total = {t: rng.choice([0, rng.uniform(0, 6)]) for t in range(0, 900, 60)}
+    cluster = Cluster(load=[{"target": "deployment/web", "metric": "cpu", "total": total}])
+    cluster.apply(workload())
+    cluster.apply(autoscaler(behavior={"scaleDown": {"stabilizationWindowSeconds": 0}}))
+    cluster.run_until(900)
+    counts = [
+        w.new.spec.replicas for w in cluster.trace.of(ApiWrite, resource="deployments", code=200)
+    ]
+    assert (min(counts), max(counts)) == (2, 10)

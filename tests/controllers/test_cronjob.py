@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from datetime import UTC, datetime
 from typing import Any
 
@@ -128,3 +129,27 @@ def test_a_run_beside_a_manual_job_breaks_no_promise() -> None:
     cluster.run_until(130)
     assert len(jobs(cluster)) == 2
     assert [str(v) for v in violations(cluster.trace)] == []
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_random_restarts_neither_lose_nor_duplicate_a_run(seed):
+    rng, cluster = random.Random(seed), cluster_with(successfulJobsHistoryLimit=50)
+    for _ in range(6):
+        cluster.run_for(rng.uniform(5, 100))
+        cluster.manager.kill()
+        cluster.run_for(rng.uniform(0, 40))
+        cluster.manager.start()
+    cluster.run_for(1)
+    assert len(jobs(cluster)) == cluster.now // 60
+
+
+def test_a_run_that_misses_its_deadline_leaves_no_event():
+    cluster = cluster_with(startingDeadlineSeconds=10)
+    cluster.run_until(30)
+    cluster.manager.kill()
+    cluster.run_until(90)
+    cluster.manager.start()
+    cluster.run_until(110)
+    assert jobs(cluster) == reasons(cluster) == []
+    cluster.run_until(121)
+    assert reasons(cluster) == ["SuccessfulCreate"]

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import random
 from typing import Any
 
 import pytest
 
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
-from kcm_lite.api.meta import DeleteOptions, ObjectMeta
+from kcm_lite.api.meta import DeleteOptions, ObjectMeta, replace
 from kcm_lite.api.services import (
     Endpoint,
     EndpointAddress,
@@ -353,3 +354,23 @@ def test_either_field_gives_a_pod_its_address(said: object) -> None:
     cluster.run_for(10)
     assert stored.status.pod_ip == "10.9.8.7"
     assert cluster.objects(EndpointSlice)[0].endpoints[0].addresses == ("10.9.8.7",)
+
+
+def test_a_pod_change_writes_one_slice_and_every_pod_is_in_exactly_one():
+    rng, pods = random.Random(1), list(range(40))
+    slices = {f"s{n}": existing(f"s{n}", *pods[n : n + 10]) for n in range(0, 40, 10)}
+    for new in range(100, 250):
+        if rng.random() < 0.5 and len(pods) > 20:
+            pods.remove(rng.choice(pods))
+        else:
+            pods.append(new)
+        desired = {PORTS: {identity(e): e for e in endpoints(*pods)}}
+        plan = plan_writes(WEB, list(slices.values()), desired, "IPv4", 10)
+        assert len(plan.create) + len(plan.update) + len(plan.delete) == 1
+        created = [replace(s, metadata=replace(s.metadata, name=f"s{new}")) for s in plan.create]
+        slices |= {s.metadata.name: s for s in plan.update + created}
+        for deleted in plan.delete:
+            del slices[deleted.metadata.name]
+        assert max(len(s.endpoints) for s in slices.values()) <= 10
+        listed = [e.addresses for s in slices.values() for e in s.endpoints]
+        assert sorted(listed) == sorted(e.addresses for e in endpoints(*pods))
