@@ -7,6 +7,7 @@
 - ``part_one``: the badges and controls of the first part's cells
 - ``opening``: a copy of a chapter's main Explorer at the top of its page
 - ``moved``: old addresses of pages
+- ``navigation``: the list of pages in the sidebar
 - ``mathml``: formulas as MathML, which browsers draw themselves
 - ``repository``: where the project lives in public, and the launch links that follow from it
 - ``reference``: the API reference
@@ -25,7 +26,6 @@ import gc
 import hashlib
 import os
 import shutil
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -43,6 +43,7 @@ from kcm_book import (
     manual,
     mathml,
     moved,
+    navigation,
     opening,
     part_one,
     progress,
@@ -116,30 +117,6 @@ def drop_thebe(
     ]
 
 
-def share_navigation(made: dict[tuple[Any, ...], str]) -> Callable[..., None]:
-    """Make the list of pages once for all pages of source code in equally deep folders.
-
-    There are hundreds, and each took longer for that list than for everything else.
-    """
-
-    def share(
-        app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
-    ) -> None:
-        if not pagename.startswith("_modules/"):
-            return
-        make, depth = context["toctree"], pagename.count("/")
-
-        def toctree(**options: Any) -> str:
-            key = (depth, *sorted(options.items()))
-            if key not in made:
-                made[key] = make(**options)
-            return made[key]
-
-        context["toctree"] = toctree
-
-    return share
-
-
 def setup(app: Sphinx) -> dict[str, Any]:
     """Register everything with Sphinx."""
     os.environ["KCM_STATIC_BOOK"] = "1"  # the kernels inherit it; Explorer asks for it
@@ -166,7 +143,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     for listener in (cache_by_package, show_version, add_static_files, repository.configure):
         app.connect("config-inited", listener)
     app.connect("html-page-context", drop_thebe, priority=900)
-    app.connect("html-page-context", share_navigation({}))
+    app.connect("html-page-context", navigation.share_navigation({}))
+    app.connect("html-page-context", navigation.skip_sections)
     app.connect("html-page-context", source_pages.correct_links_to_reference)
     app.connect("env-updated", source_pages.drop_modules_without_source)
     app.add_config_value("kcm_moved", {}, "html", (dict,))

@@ -19,7 +19,8 @@ import kcm_lite
 from tests.support.tools import INDEX, PAGE, ROOT, build_book, code, lay_book, text, write_notebook
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import cells, digest_of, reference, repository, share_navigation
+from kcm_book import cells, digest_of, reference, repository
+from kcm_book.navigation import share_navigation
 
 
 @pytest.fixture(scope="module")
@@ -447,13 +448,13 @@ def test_pages_of_source_code_share_their_navigation() -> None:
     share, asked = share_navigation({}), []
 
     def shown(page: str) -> str:
-        def make(**options: Any) -> str:
+        def make() -> str:
             asked.append(page)
-            return f"{'../' * page.count('/')}index {options}"
+            return f"{'../' * page.count('/')}index"
 
-        context: dict[str, Any] = {"toctree": make}
+        context: dict[str, Any] = {"sidebars": []}
         share(None, page, "page.html", context, None)
-        return str(context["toctree"](maxdepth=2))
+        return str(context["shared"](caller=make))
 
     assert shown("_modules/kcm_lite/clock") == shown("_modules/kcm_lite/trace")
     assert shown("_modules/kcm_lite/api/core").startswith("../../../index")
