@@ -2,7 +2,7 @@
 
 `ADMISSION` lists the plugins.
 
-See: chapter *Patches, admission and latency*; upstream ``k8s.io/apiserver/pkg/admission`` and
+See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/admission`` and
 ``plugin/pkg/admission``.
 """
 

@@ -1,6 +1,6 @@
 """The patch verb: merge patch, strategic merge patch, JSON patch and server-side apply.
 
-See: chapter *Patches, admission and latency*; RFC 7386, RFC 6902, and upstream
+See: chapter *The API server*; RFC 7386, RFC 6902, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
 """
 

@@ -1,6 +1,6 @@
 """The scale, binding, finalize and eviction subresources.
 
-See: chapter *Patches, admission and latency*;
+See: chapter *The API server*;
 upstream ``pkg/registry/core/pod/storage`` and others.
 """
 

@@ -1,6 +1,6 @@
 """The simulated network between clients and the API server: it adds latency and keeps order.
 
-See: chapter *Patches, admission and latency*.
+See: chapter *The API server*.
 """
 
 from __future__ import annotations

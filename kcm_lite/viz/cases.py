@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import plotly.graph_objects as go
-from plotly.subplots import make_subplots
 
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.sim._analysis.results import assertion_lines
@@ -83,32 +82,31 @@ def summed(changes: Iterable[tuple[float, int]], end: float) -> Steps:
 
 def case_figure(run: Run) -> go.Figure:
     """Plot a run's pod counts and controller writes over time."""
-    figure = make_subplots(rows=2, cols=1, shared_xaxes=True, vertical_spacing=0.08)
     rows = [(pods_over_time(run), STATES.values()), (writes_over_time(run), ANSWERS.values())]
-    for row, (curves, looks) in enumerate(rows, 1):
-        for name, colour in dict(looks).items():
-            steps = curves.get(name, [])
-            figure.add_scatter(
-                x=[t for t, _ in steps],
-                y=[count for _, count in steps],
-                name=_LEGEND.get(name, name),
-                mode="lines",
-                line={"shape": "hv", "color": colour, "width": 2},
-                row=row,
-                col=1,
-            )
-    figure.update_layout(
-        height=380,
-        margin={"l": 60, "r": 16, "t": 8, "b": 44},
-        legend={"orientation": "h", "y": 1.0, "yanchor": "bottom", "x": 0},
-        template="none",
-        font={"size": 13},
-    )
-    figure.update_xaxes(range=[0, run.scenario.until])
-    figure.update_xaxes(title_text="seconds", row=2)
-    for row, title in ((1, "pods"), (2, "total writes")):
-        figure.update_yaxes(title_text=title, rangemode="tozero", row=row)
-    return figure
+    lines = [
+        {
+            "x": [t for t, _ in curves.get(name, [])],
+            "y": [count for _, count in curves.get(name, [])],
+            "name": _LEGEND.get(name, name),
+            "mode": "lines",
+            "line": {"shape": "hv", "color": color, "width": 2},
+            "yaxis": axis,
+        }
+        for axis, (curves, looks) in zip(("y", "y2"), rows, strict=True)
+        for name, color in dict(looks).items()
+    ]
+    # One constructor call is several times faster than make_subplots and the update methods.
+    layout = {
+        "height": 380,
+        "margin": {"l": 60, "r": 16, "t": 8, "b": 44},
+        "legend": {"orientation": "h", "y": 1.0, "yanchor": "bottom", "x": 0},
+        "template": "none",
+        "font": {"size": 13},
+        "xaxis": {"title": {"text": "seconds"}, "range": [0, run.scenario.until], "anchor": "y2"},
+        "yaxis": {"title": {"text": "pods"}, "rangemode": "tozero", "domain": [0.54, 1]},
+        "yaxis2": {"title": {"text": "total writes"}, "rangemode": "tozero", "domain": [0, 0.46]},
+    }
+    return go.Figure(lines, layout)
 
 
 def case_readout(run: Run) -> str:
