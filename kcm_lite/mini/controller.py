@@ -42,6 +42,7 @@ async def worker(controller: Controller) -> None:
             if controller.expectations.satisfied(key):
                 await controller.sync(controller, key)
                 queue.forget(key)
+                controller.expectations.satisfied(key)  # requeue for the timeout
         except Exception as error:
             log_failure(f"Syncing {controller.kind} {key}", error)
             queue.add_rate_limited(key)

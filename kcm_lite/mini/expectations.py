@@ -24,8 +24,6 @@ class Expectations:
 
     def raise_creations(self, key: str) -> None:
         """Expect one more pod. Call this before sending the request."""
-        if key not in self.creations:  # a timer per pod would cause a sync per pod
-            self.queue.add_after(key, EXPECTATIONS_TIMEOUT)
         self.creations[key] = self.creations.get(key, 0) + 1
         self.deadlines[key] = asyncio.get_running_loop().time() + EXPECTATIONS_TIMEOUT
 

@@ -152,3 +152,12 @@ def test_compare_stories_explains_a_bug(capsys, monkeypatch, name, replacement, 
     assert detail in output
     assert max(map(len, output.splitlines())) <= 80
     assert _sandbox._open == before
+
+
+def test_retries_of_a_blocked_replica_set_do_not_multiply(sandbox):
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"}}
+    sandbox.apply(quota | {"spec": {"hard": {"pods": "0"}}})
+    sandbox.start(run, new_config("--leader-elect=false")).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(2 * 3600)
+    in_second_hour = [r for r in sandbox.requests if r.code == 403 and r.time > 3600]
+    assert 3 <= len(in_second_hour) <= 12  # the backoff is 1,000 seconds by now
