@@ -1,6 +1,6 @@
 """A typed, rate-limited client for the Kubernetes API.
 
-See: chapter *Clients, events, metrics*; upstream ``k8s.io/client-go/rest`` and ``kubernetes``.
+See: chapter *Options in depth*; upstream ``k8s.io/client-go/rest`` and ``kubernetes``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The 1.22 queue between the reflector and the cache, which groups changes by object.
 
-See: chapter *Legacy code from 1.22*; client-go ``tools/cache/delta_fifo.go``.
+See: chapter *Informers*; client-go ``tools/cache/delta_fifo.go``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Record Kubernetes Events, with deduplication, aggregation and spam filtering.
 
-See: chapter *Clients, events, metrics*; client-go ``tools/record``.
+See: chapter *ReplicaSet in depth*; client-go ``tools/record``.
 """
 
 from __future__ import annotations

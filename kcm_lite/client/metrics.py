@@ -1,6 +1,6 @@
 """Prometheus metric types, and the metrics for work queues, clients and leader election.
 
-See: chapter *Clients, events, metrics*; upstream ``k8s.io/component-base/metrics``.
+See: chapter *The work queue*; upstream ``k8s.io/component-base/metrics``.
 """
 
 from __future__ import annotations

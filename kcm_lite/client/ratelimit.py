@@ -9,7 +9,7 @@
 >>> limiter.when("default/web")
 0.005
 
-See: chapter *The work queue*, section *Exponential backoff*; client-go
+See: chapter *The work queue*, section *Rate limiters*; client-go
 ``util/workqueue/default_rate_limiters.go`` and ``golang.org/x/time/rate``.
 """
 

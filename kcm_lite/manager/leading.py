@@ -87,7 +87,7 @@ def start(manager: Manager) -> None:
 
 
 def terminate(manager: Manager) -> None:
-    """Handle SIGTERM by exiting with status 0.
+    """Handle SIGTERM by exiting with status 0. By default, upstream is killed by the signal.
 
     The lease is released only if the feature gate named by ``RELEASE_ON_EXIT`` is enabled.
     """

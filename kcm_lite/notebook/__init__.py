@@ -18,12 +18,13 @@ from kcm_lite.notebook._chapters import download as _download
 from kcm_lite.notebook._chapters import figures as _figures
 from kcm_lite.notebook._chapters import kernel as _chapter_kernel
 from kcm_lite.notebook._chapters.figures import Plot
-from kcm_lite.notebook._chapters.stories import compare_stories
+from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
 from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.viz.explorer import Control
 
 __all__ = [
     "Plot",
+    "both_managers",
     "check",
     "compare_edit",
     "compare_stories",

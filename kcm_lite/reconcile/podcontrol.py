@@ -1,6 +1,6 @@
 """Create, delete and patch pods on behalf of a controller, and record events.
 
-See: appendix *Pod utilities*; upstream ``RealPodControl`` in ``controller_utils.go``.
+See: chapter *ReplicaSet in depth*; upstream ``RealPodControl`` in ``controller_utils.go``.
 """
 
 from __future__ import annotations

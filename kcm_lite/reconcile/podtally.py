@@ -1,6 +1,6 @@
 """Count each owner's pods by state, so that a sync does not have to iterate over them.
 
-See: appendix *Pod utilities*.
+See: chapter *ReplicaSet in depth*.
 """
 
 from __future__ import annotations

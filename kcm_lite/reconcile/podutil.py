@@ -1,6 +1,6 @@
 """Pod state predicates, and an index of pods by controller.
 
-See: appendix *Pod utilities*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
+See: chapter *ReplicaSet in depth*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
 """
 
 from __future__ import annotations

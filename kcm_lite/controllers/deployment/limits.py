@@ -148,25 +148,6 @@ def deployment_progressing(d: Deployment, status: DeploymentStatus) -> bool:
     )
 
 
-# %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119
-def resolve_fenceposts(
-    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
-) -> tuple[int, int]:
-    """Convert maxSurge and maxUnavailable to numbers of pods, at least one of which is nonzero.
-
-    Raises:
-        ValueError: A limit is a string but not a percentage.
-    """
-
-    def to_pods(limit: IntOrString | None, *, round_up: bool) -> int:
-        value = 0 if limit is None else limit
-        return int32(get_scaled_value_from_int_or_percent(value, desired, round_up))
-
-    surge = to_pods(max_surge, round_up=True)
-    unavailable = to_pods(max_unavailable, round_up=False)
-    return surge, 1 if surge == 0 and unavailable == 0 else unavailable
-
-
 # %% book/kubernetes/13_deployment_in_depth.ipynb#690ef2e2
 UNLIMITED = 2**31 - 1  # disables revisionHistoryLimit or progressDeadlineSeconds
 EPOCH = datetime.fromtimestamp(0, UTC)
@@ -201,3 +182,22 @@ def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
     if not limits and available([new]) < wanted(d):
         limits.append(f"{available([new])} of {wanted(d)} new pods are available")
     return "; ".join(limits)
+
+
+# %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119
+def resolve_fenceposts(
+    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
+) -> tuple[int, int]:
+    """Convert maxSurge and maxUnavailable to numbers of pods, at least one of which is nonzero.
+
+    Raises:
+        ValueError: A limit is a string but not a percentage.
+    """
+
+    def to_pods(limit: IntOrString | None, *, round_up: bool) -> int:
+        value = 0 if limit is None else limit
+        return int32(get_scaled_value_from_int_or_percent(value, desired, round_up))
+
+    surge = to_pods(max_surge, round_up=True)
+    unavailable = to_pods(max_unavailable, round_up=False)
+    return surge, 1 if surge == 0 and unavailable == 0 else unavailable

@@ -119,6 +119,15 @@ def count_terminating(sets: Sequence[ReplicaSet]) -> int | None:
     return None if None in counts else sum(n for n in counts if n is not None)
 
 
+# %% book/kubernetes/14_deployment_status.ipynb#d18aac86
+def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condition | None:
+    """Return a ReplicaFailure condition to copy, checking the new ReplicaSet first."""
+    for rs in [*([] if new is None else [new]), *old]:
+        if c := _conditions.find_condition(rs.status.conditions, REPLICA_FAILURE):
+            return replace(c, last_update_time=c.last_transition_time)
+    return None
+
+
 # %% book/kubernetes/14_deployment_status.ipynb#9fd59339
 def has_progress_deadline(d: Deployment) -> bool:
     """Return whether the Deployment has a progress deadline."""
@@ -161,15 +170,6 @@ def estimate_progress(
         text = f"{name} has timed out progressing."
         return with_condition(status, condition(second, PROGRESSING, "False", TIMED_OUT, text))
     return status
-
-
-# %% book/kubernetes/14_deployment_status.ipynb#d18aac86
-def replica_failure(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> Condition | None:
-    """Return a ReplicaFailure condition to copy, checking the new ReplicaSet first."""
-    for rs in [*([] if new is None else [new]), *old]:
-        if c := _conditions.find_condition(rs.status.conditions, REPLICA_FAILURE):
-            return replace(c, last_update_time=c.last_transition_time)
-    return None
 
 
 # %% book/kubernetes/14_deployment_status.ipynb#1f74e03a

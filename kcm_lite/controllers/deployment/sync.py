@@ -104,6 +104,23 @@ async def claim_replica_sets(dc: DeploymentController, d: Deployment) -> list[Re
     return by_creation(await claim_objects(manager, [*sets, *orphans]))
 
 
+# %% book/kubernetes/13_deployment_in_depth.ipynb#6532b11f
+async def sync_status_only(dc: DeploymentController, view: SyncState) -> None:
+    """Update the status of a Deployment that is being deleted, without scaling anything."""
+    new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
+    await sync_deployment_status(dc, view, new, old)
+
+
+async def refuse_to_select_all(dc: DeploymentController, d: Deployment) -> None:
+    """Record a warning about an empty selector, which validation normally rejects."""
+    message = "This deployment is selecting all pods. A non-empty selector is required."
+    dc.recorder.event(d, "Warning", "SelectingAll", message)
+    if d.status.observed_generation < d.metadata.generation:
+        status = replace(d.status, observed_generation=d.metadata.generation)
+        with suppress(StatusError, OSError):
+            await dc.client.update_status(replace(d, status=status))
+
+
 # %% book/kubernetes/13_deployment_in_depth.ipynb#071b76f4
 MAX_RETRIES = 15
 """How many times a failing key is retried before it is dropped until its next event."""
@@ -121,23 +138,6 @@ async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
         d = dc.deployments.indexer.get(key)
         if d is not None:
             decide(dc, d, "give up", d, f"failed {MAX_RETRIES + 1} times in a row: {error}")
-
-
-# %% book/kubernetes/13_deployment_in_depth.ipynb#6532b11f
-async def sync_status_only(dc: DeploymentController, view: SyncState) -> None:
-    """Update the status of a Deployment that is being deleted, without scaling anything."""
-    new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
-    await sync_deployment_status(dc, view, new, old)
-
-
-async def refuse_to_select_all(dc: DeploymentController, d: Deployment) -> None:
-    """Record a warning about an empty selector, which validation normally rejects."""
-    message = "This deployment is selecting all pods. A non-empty selector is required."
-    dc.recorder.event(d, "Warning", "SelectingAll", message)
-    if d.status.observed_generation < d.metadata.generation:
-        status = replace(d.status, observed_generation=d.metadata.generation)
-        with suppress(StatusError, OSError):
-            await dc.client.update_status(replace(d, status=status))
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#41bcb7a7

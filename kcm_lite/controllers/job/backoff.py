@@ -21,35 +21,6 @@ from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.controllers.job.indexes import number_in
 from kcm_lite.reconcile.podutil import pod_ready_condition
 
-# %% book/kubernetes/12_job_policies.ipynb#c036c895
-POD_FAILURE_BACKOFF, MAX_POD_FAILURE_BACKOFF = 10.0, 600.0
-"""The initial and the maximum delay, in seconds."""
-
-
-def remaining_time(
-    failures: int,
-    elapsed: float,
-    base: float = POD_FAILURE_BACKOFF,
-    maximum: float = MAX_POD_FAILURE_BACKOFF,
-) -> float:
-    """Return the remaining backoff delay in seconds.
-
-    Args:
-        failures: The number of consecutive failures. With 0, there is no delay.
-        elapsed: Seconds since the last failure.
-        base: The delay after the first failure.
-        maximum: The delay at which doubling stops.
-    """
-    if failures == 0:
-        return 0.0
-    wait = base
-    for _ in range(1, failures):
-        wait *= 2
-        if wait >= maximum:
-            wait = maximum
-            break
-    return max(round(wait - elapsed, 9), 0.0)
-
 
 # %% book/kubernetes/12_job_policies.ipynb#af4d4e34
 @dataclass(frozen=True, slots=True)
@@ -118,6 +89,36 @@ def _latest(end: datetime | None, statuses: Iterable[ContainerStatus]) -> dateti
         if end is None or end < ended.finished_at:
             end = ended.finished_at
     return end
+
+
+# %% book/kubernetes/12_job_policies.ipynb#c036c895
+POD_FAILURE_BACKOFF, MAX_POD_FAILURE_BACKOFF = 10.0, 600.0
+"""The initial and the maximum delay, in seconds."""
+
+
+def remaining_time(
+    failures: int,
+    elapsed: float,
+    base: float = POD_FAILURE_BACKOFF,
+    maximum: float = MAX_POD_FAILURE_BACKOFF,
+) -> float:
+    """Return the remaining backoff delay in seconds.
+
+    Args:
+        failures: The number of consecutive failures. With 0, there is no delay.
+        elapsed: Seconds since the last failure.
+        base: The delay after the first failure.
+        maximum: The delay at which doubling stops.
+    """
+    if failures == 0:
+        return 0.0
+    wait = base
+    for _ in range(1, failures):
+        wait *= 2
+        if wait >= maximum:
+            wait = maximum
+            break
+    return max(round(wait - elapsed, 9), 0.0)
 
 
 # %% book/kubernetes/12_job_policies.ipynb#42e43081

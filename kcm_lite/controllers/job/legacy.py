@@ -2,7 +2,7 @@
 
 Kubernetes used the work queue for pod failure backoff up to v1.26.
 
-See: chapter *Legacy code from 1.22*; ``pkg/controller/job`` of v1.22.
+See: chapter *Job in depth*; ``pkg/controller/job`` of v1.22.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The Job controller's metrics. Its work queues report their metrics separately.
 
-See: chapter *Clients, events, metrics*; upstream ``pkg/controller/job/metrics``.
+See: chapter *Job in depth*; upstream ``pkg/controller/job/metrics``.
 """
 
 from __future__ import annotations

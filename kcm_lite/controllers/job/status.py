@@ -107,24 +107,6 @@ def enact_job_finished(jc: JobController, view: SyncState) -> bool:
     return True
 
 
-# %% book/kubernetes/11_job_in_depth.ipynb#b17874b1
-def note_suspension(jc: JobController, view: SyncState) -> bool:
-    """Update the Suspended condition and the start time. Return whether they changed."""
-    now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
-    what = "suspended" if on else "resumed"
-    new = condition(SUSPENDED, str(on), f"Job{what.capitalize()}", f"Job {what}", now)
-    conditions = with_condition(view.status.conditions, new)
-    if conditions is None:
-        return False
-    start = view.status.start_time
-    if not on or jc.gates.clear_start_time:
-        start = None if on else now
-    view.status = replace(view.status, conditions=conditions, start_time=start)
-    decide(jc, view.key, what, view.key, f"spec.suspend is {str(on).lower()}")
-    jc.recorder.event(view.job, "Normal", what.capitalize(), f"Job {what}")
-    return True
-
-
 # %% book/kubernetes/11_job_in_depth.ipynb#b6d07301
 def record_job_finished(jc: JobController, view: SyncState) -> None:
     """Record a finished Job's events and metrics, and exclude the Job from further syncs."""
@@ -142,3 +124,21 @@ def record_job_finished(jc: JobController, view: SyncState) -> None:
         message = "Too many succeeded pods running after completion count reached"
         jc.recorder.event(job, "Warning", "TooManySucceededPods", message)
     jc.recorder.event(job, "Normal", "Completed", "Job completed")
+
+
+# %% book/kubernetes/11_job_in_depth.ipynb#b17874b1
+def note_suspension(jc: JobController, view: SyncState) -> bool:
+    """Update the Suspended condition and the start time. Return whether they changed."""
+    now, on = jc.clock.timestamp(), bool(view.job.spec.suspend)
+    what = "suspended" if on else "resumed"
+    new = condition(SUSPENDED, str(on), f"Job{what.capitalize()}", f"Job {what}", now)
+    conditions = with_condition(view.status.conditions, new)
+    if conditions is None:
+        return False
+    start = view.status.start_time
+    if not on or jc.gates.clear_start_time:
+        start = None if on else now
+    view.status = replace(view.status, conditions=conditions, start_time=start)
+    decide(jc, view.key, what, view.key, f"spec.suspend is {str(on).lower()}")
+    jc.recorder.event(view.job, "Normal", what.capitalize(), f"Job {what}")
+    return True

@@ -162,6 +162,23 @@ def full_controllers(**options: Any) -> Sandbox:
     return sandbox
 
 
+def both_managers(**options: Any) -> dict[str, Sandbox]:
+    """Return two identical clusters, under the keys ``small manager`` and ``full manager``.
+
+    One runs `kcm_lite.mini`, and the other runs the full versions of the same controllers. Both
+    have a garbage collector, and neither uses leader election.
+
+    Args:
+        options: The arguments of `kcm_lite.sim.Sandbox`, apart from ``controllers``.
+    """
+    # Imported here, so that the first part still opens after a broken edit has been exported.
+    from kcm_lite.mini.manager import run
+    from kcm_lite.mini.options import new_config
+
+    small = Sandbox(**options).start(run, new_config("--leader-elect=false"))
+    return {"small manager": small, "full manager": full_controllers(**options)}
+
+
 def is_active(pod: dict[str, Any]) -> bool:
     """Return whether a pod has neither finished nor been deleted."""
     finished = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
