@@ -2,7 +2,7 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
-# make test      run the unit tests on all cores, except those marked as slow
+# make test      run the unit tests on all cores, except those in tests/slow.py
 # make test-all  run the slow ones too
 # make differential
 #                compare kcm-lite with kube-controller-manager on real control planes

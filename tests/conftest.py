@@ -11,6 +11,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from kcm_lite import Cluster
+from tests.slow import SLOW
 from tests.support.tools import ROOT
 
 settings.register_profile(
@@ -25,6 +26,8 @@ os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/in_kernel.py")  # the sa
 
 
 def pytest_itemcollected(item):
+    if item.nodeid.removeprefix("tests/").startswith(SLOW) or "control_plane" in item.fixturenames:
+        item.add_marker("slow")
     if item.get_closest_marker("book") and not item.path.is_relative_to(ROOT / "tests/browser"):
         raise pytest.UsageError(f"{item.nodeid}: CI runs book tests only in tests/browser")
 

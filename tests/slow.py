@@ -1,0 +1,40 @@
+"""The tests that ``make test`` leaves to ``make test-all``, as prefixes of their IDs in tests/.
+
+Every test that uses the ``control_plane`` fixture is slow too.
+"""
+
+SLOW = (
+    # Real control planes, and programs that run in real time
+    "differential/",
+    "parity/",
+    "book/test_first_part.py::test_the_kubectl_session",
+    "book/test_guides.py::test_a_guide_works_with_a_served_cluster",
+    "book/test_guides.py::test_the_controller_manager_guide",
+    "cli/test_examples.py::test_an_example_and_the_commands",
+    "manager/test_process.py",
+    "remote/test_manager.py",
+    "serve/test_helm.py",
+    "serve/test_kubectl.py",
+    "serve/test_resilience.py",
+    "testing/test_isolation.py",
+    "testing/test_served_notices.py",
+    # Whole chapters, exports and Sphinx builds
+    "book/test_first_part.py::test_the_experiments_match_the_text",
+    "book/test_guides.py::test_the_publish_guide",
+    "notebook/test_chapters.py::test_an_edit_to_an_exported_cell",
+    "notebook/test_chapters.py::test_the_invited_edit",
+    "notebook/test_equivalence.py",
+    "notebook/test_export.py",
+    "tools/test_book.py",
+    "tools/test_live.py::test_a_book_without_the_files",
+    "workbook/test_kernel.py",
+    "workbook/test_site.py::test_every_cell_prints",
+    # Searches through many seeds and faults
+    "conformance/test_convergence.py",
+    "conformance/test_mutation.py::test_seeded_mutants",
+    "controllers/test_trackers.py::test_trackers_do_not_change_the_trace",
+    "mini/test_properties.py",
+    "sim/test_faults_recovery.py",
+    "sim/test_random.py",
+    "sim/test_scoring.py::test_the_incremental_choice",
+)
