@@ -24,7 +24,14 @@ CONDA_PACKAGES = {
     "kubectl": "kubernetes-client",
 }
 
-CHROMIUM_NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"]
+CHROMIUM_NAMES = [
+    "chromium-headless-shell",  # the fastest, because it builds no browser window for each test
+    "chromium",
+    "chromium-browser",
+    "google-chrome",
+    "google-chrome-stable",
+    "chrome",
+]
 
 # The oldest usable version, and the arguments that print the version without contacting a cluster.
 MINIMUM_VERSIONS = {
