@@ -18,18 +18,12 @@ NOTEBOOKS = {
     for folder in ("", "kubernetes/", "guides/", "reference/")
     for path in sorted(ROOT.glob(f"book/{folder}*.ipynb"))
 }
+CHAPTER = "kubernetes/09_replicaset_in_depth"
 SOLUTION = re.compile(r"<summary>Solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 
 
 def tagged(chapter, tag):
     return [cell for cell in NOTEBOOKS[chapter] if tag in cell["metadata"].get("tags", ())]
-
-
-CHAPTER = next(
-    name
-    for name in reversed(NOTEBOOKS)
-    if name.startswith("kubernetes/") and tagged(name, "exercise") and tagged(name, "experiment")
-)
 
 
 def solved(chapter, starter):
