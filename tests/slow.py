@@ -18,6 +18,7 @@ SLOW = (
     "serve/test_resilience.py",
     "testing/test_isolation.py",
     "testing/test_served_notices.py",
+    "testing/test_shared.py",
     # Whole chapters, exports and Sphinx builds
     "book/test_first_part.py::test_the_experiments_match_the_text",
     "book/test_guides.py::test_the_publish_guide",
