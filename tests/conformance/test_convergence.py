@@ -6,8 +6,8 @@ All scenarios and points: ``python -m tests.convergence`` (see there).
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -15,25 +15,30 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import replace as changed
 from kcm_lite.api.yaml import load_documents
 from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.controllers.deployment import rolling
 from kcm_lite.controllers.garbagecollector import sync as garbagecollector
 from kcm_lite.controllers.garbagecollector.graph import identity_of, process_delete, process_update
+from kcm_lite.controllers.horizontalpodautoscaler import sync as hpa_sync
+from kcm_lite.controllers.job import manage, tracking
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.scenario.parse import parse_scenario
 from tests.convergence.__main__ import main
-from tests.convergence.explained import EXPLAINED
-from tests.convergence.library import Sample, find_samples
+from tests.convergence.explained import EXPLAINED, explained_by
+from tests.convergence.library import find_samples
 from tests.convergence.points import (
+    DEFAULT_KINDS,
     KINDS,
     Failure,
     Point,
     check_point,
     check_points,
-    explained_by,
     faults_after,
+    problems,
     spread,
 )
 from tests.convergence.repro import scenario_file, shrink
@@ -57,6 +62,8 @@ CHOSEN = (
     "rs-release",
 )
 POINTS = 5  # a scenario and kind of fault
+TABLE_POINTS = 40  # the same limit for the book's table
+SLOW = ("case-dep-no-deadline-outside-rollout", "case-wq-bucket")  # POINTS suffice there too
 
 
 def unexplained(points: list[Point]) -> list[str]:
@@ -71,11 +78,32 @@ def test_a_sample_comes_right_after_every_fault(name: str) -> None:
     sample = SAMPLES[name]
     writes = run_to_end(sample.scenario()).writes
     assert writes > 1
-    for kind in KINDS:
+    for kind in DEFAULT_KINDS:
         ks = spread(writes, POINTS)
         points = check_points(sample, kind, ks)
         assert [p.k for p in points] == ks
         assert not unexplained(points)
+
+
+AFTER_A_STALE_LIST = {
+    "dep-recreate": {"forward", "size"},
+    "dep-rolling-1": {"forward", "size"},
+    "job-backoff-2": {"end", "size"},
+    "job-success-count": {"end"},
+    "rs-quota-slowstart": {"forward"},
+}
+"""The invariants that a stale list violates, and ``end`` if it changes a Job's pod counts."""
+
+
+@pytest.mark.parametrize("name", CHOSEN)
+def test_a_sample_recovers_from_a_stale_list(name):
+    scenario = SAMPLES[name].scenario()
+    faults = [read_fault(entry) for entry in KINDS["stale"][1]]
+    expected, endings = run_forked(scenario, faults, spread(run_to_end(scenario).writes, POINTS))
+    found = [problem for ending in endings.values() for problem in problems(expected, ending)]
+    assert {what for what, _ in found} == AFTER_A_STALE_LIST.get(name, set())
+    for text in (text for what, text in found if what == "end"):
+        assert re.match(r"(\d+ x )?Pod |Job/job: (with )?status\.(failed|succeeded)=[^;]+$", text)
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -134,6 +162,69 @@ def test_a_controller_without_expectations_is_found(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(ConsistencyStore, "ensure_ready", lambda self, owner, *more: None)
     points = check_points(SAMPLES["rs-pod-deleted"], "drop", [1, 2, 3])
     assert {f.what for p in points for f in p.failures} == {"size"}
+
+
+def anomalies(name, kind, ks):
+    """Return the subjects of a sample's unexplained anomalies."""
+    points = check_points(SAMPLES[name], kind, ks)
+    return {f.what for point in points for f in point.failures if not f.explained}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_deployment_that_exceeds_its_surge_is_found(kind, monkeypatch):
+    assert "surge" not in anomalies("dep-pct-3", kind, [30])
+    monkeypatch.setattr(rolling, "new_rs_new_replicas", lambda d, sets, new: d.spec.replicas)
+    assert "surge" in anomalies("dep-pct-3", kind, [30])
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_job_that_creates_a_pod_too_many_is_found(kind, monkeypatch):
+    create = manage.create_missing
+    monkeypatch.setattr(manage, "create_missing", lambda jc, view, n: create(jc, view, n + 1))
+    assert "size" in anomalies("job-backoff-2", kind, [3])
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_job_that_counts_each_pod_twice_is_found(kind, monkeypatch):
+    count = tracking.with_counted
+
+    def twice(status, waiting):
+        once = count(status, waiting)
+        more = once.succeeded - status.succeeded
+        return changed(once, succeeded=once.succeeded + more) if more else once
+
+    monkeypatch.setattr(tracking, "with_counted", twice)
+    assert "counts" in anomalies("job-5-2", kind, [3])
+
+
+@pytest.mark.parametrize("name", ["job-backoff-2", "case-job-deadline-first"])
+def test_a_job_that_counts_a_pod_again_after_a_crash_is_found(name, monkeypatch):
+    """Its final state differs in the same field as after a backoff reset."""
+    note = tracking.note_ended_pods
+
+    def counts_the_recorded_pods(view, waiting):
+        view.status = changed(view.status, failed=view.status.failed + len(view.uncounted.failed))
+        return note(view, waiting)
+
+    monkeypatch.setattr(tracking, "note_ended_pods", counts_the_recorded_pods)
+    assert run_to_end(SAMPLES[name].scenario()).broken == ()
+    assert anomalies(name, "crash", range(3, 7)) >= {"counts", "end"}
+
+
+def test_an_autoscaler_that_erases_its_scale_time_after_a_restart_is_found(monkeypatch):
+    """The difference has the same text as the known cause."""
+    set_replicas, scaled = hpa_sync.set_replicas, []
+
+    def remembers_it_in_memory(hc, view, *args, rescaled=False):
+        set_replicas(hc, view, *args, rescaled=rescaled)
+        if rescaled:
+            scaled.append(hc)
+        if not any(hc is other for other in scaled):
+            view.hpa = changed(view.hpa, status=changed(view.hpa.status, last_scale_time=None))
+
+    monkeypatch.setattr(hpa_sync, "set_replicas", remembers_it_in_memory)
+    (failure,) = check_point(SAMPLES["case-hpa-tolerance-above"], "crash", 39).failures
+    assert failure == Failure("end", "HorizontalPodAutoscaler/h: without status.lastScaleTime")
 
 
 def test_a_controller_that_breaks_down_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -230,11 +321,16 @@ def test_points_are_spread_evenly(n: int, most: int | None, expected: list[int])
 # ---- what is explained, and the table of the book
 
 
+def trace_of(name, kind, k):
+    return run_to_end(SAMPLES[name].scenario(faults_after(kind, k))).trace
+
+
 @pytest.mark.parametrize(
     ("name", "kind", "what", "text"),
     [
         ("rs-create-3", "crash", "size", "size: ReplicaSet/web has 4 active pods, maximum 3"),
         ("rs-create-3", "drop", "size", "size: ReplicaSet/web has 4 active pods, maximum 3"),
+        ("rs-create-3", "stale", "size", "size: ReplicaSet/web has 4 active pods, maximum 3"),
         ("rs-create-3", "stale", "end", "ReplicaSet/web: status.replicas=2, not 3"),
         ("rs-create-3", "stale", "end", "ReplicaSet/web: status.readyReplicas=2, not 3"),
         ("job-5-2", "crash", "end", "Job/job: with status.failed=1"),
@@ -243,7 +339,26 @@ def test_points_are_spread_evenly(n: int, most: int | None, expected: list[int])
     ],
 )
 def test_what_must_not_happen_is_not_explained(name: str, kind: str, what: str, text: str) -> None:
-    assert explained_by(SAMPLES[name], kind, what, text) == ""
+    assert explained_by(kind, what, text, trace_of(name, kind, 3)) == ""
+
+
+@pytest.mark.parametrize(
+    ("cause", "name", "k", "harmless"),
+    [
+        (EXPLAINED[0], "job-success-count", 13, 17),
+        (EXPLAINED[1], "case-job-deadline-first", 4, 1),
+        (EXPLAINED[2], "case-job-waves", 25, 20),
+        (EXPLAINED[3], "case-hpa-tolerance-above", 26, 39),
+    ],
+    ids=["success", "backoff", "delay", "hpa"],
+)
+def test_a_known_cause_needs_its_mechanism_in_the_trace(cause, name, k, harmless):
+    (failure,) = check_point(SAMPLES[name], "crash", k).failures
+    assert failure.explained == cause.name
+    assert explained_by("crash", "end", failure.text, trace_of(name, "crash", harmless)) == ""
+    trace = trace_of(name, "crash", k)
+    others = {failure.text.replace("failed=", "failed=1"), f"2 x {failure.text}"} - {failure.text}
+    assert not any(explained_by("crash", "end", text, trace) for text in others)
 
 
 def table() -> dict[str, Any]:
@@ -252,13 +367,17 @@ def table() -> dict[str, Any]:
     return document
 
 
-def test_the_table_of_the_book_has_every_scenario_and_point_and_no_failure() -> None:
+def test_the_table_of_the_book_has_every_scenario_and_no_failure() -> None:
     rows = {row["id"]: row for row in table()["scenarios"]}
-    stale = f"stale: python -m tests.convergence --table book/data/{TABLE.name} --only ..."
+    stale = f"stale: python -m tests.convergence --points {TABLE_POINTS} --table {TABLE} --only ..."
     assert list(rows) == list(SAMPLES), stale
     for name, row in rows.items():
-        assert row["points"] == dict.fromkeys(KINDS, row["writes"]), name
+        least = min(row["writes"], POINTS if name in SLOW else TABLE_POINTS)
+        assert tuple(row["points"]) == DEFAULT_KINDS, name
+        assert min(row["points"].values()) >= least, name
         assert row["failed"] == 0, name
+        if "release" in SAMPLES[name].raw:
+            assert not row["explained"], f"{name}: the book counts only anomalies of 1.36"
     for name in CHOSEN:
         assert rows[name]["writes"] == run_to_end(SAMPLES[name].scenario()).writes, stale
 
@@ -293,15 +412,3 @@ def test_a_scenario_that_breaks_a_promise_without_faults_fails() -> None:
     row = Row.of(SAMPLES["gc-chain"], 1, ["size: too many"], [])
     assert row.failed == 1
     assert "    without faults: size: too many" in row.line()
-
-
-def sample_of(raw: dict[str, Any]) -> Sample:
-    return Sample("x", "case", raw)
-
-
-def test_only_what_is_really_there_excuses_other_victims() -> None:
-    text = "ReplicaSet/web: status.readyReplicas=2, not 3"
-    alike = sample_of({"objects": [{"kind": "ReplicaSet"}]})
-    unlike = sample_of({"objects": [{"kind": "ReplicaSet"}], "kubelet": {"overrides": [{}]}})
-    found: Callable[[Sample], str] = lambda s: explained_by(s, "stale", "end", text)  # noqa: E731
-    assert (found(alike), found(unlike)) == ("", "different pods chosen for scale-down")

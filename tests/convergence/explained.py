@@ -1,258 +1,183 @@
-"""What upstream, too, does not keep under these faults: one table, each entry with its reason."""
+"""The known causes of anomalies. Each one requires evidence of its mechanism in the run's trace.
+
+No cause excuses a violated invariant, an unstable final state, or anything after a dropped watch.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from tests.convergence.library import Sample
+from kcm_lite.api.batch import TRACKING_FINALIZER, Job, is_condition_true
+from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import controller_of
+from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as AUTOSCALER
+from kcm_lite.controllers.job.backoff import remaining_time
+from kcm_lite.controllers.job.types import AGENT as JOB
+from kcm_lite.trace import ApiWrite, Note, Trace
+
+SECOND = 1.0  # the precision of the timestamps from which a backoff is measured
 
 
-def anywhere(sample: Sample) -> bool:
-    """Whether an explanation holds for a scenario: for every one."""
-    return True
+@dataclass(frozen=True)
+class Crash:
+    """The successful writes of a run, before and after the manager crashed."""
+
+    before: list[ApiWrite]
+    after: list[ApiWrite]
+    restarted: float
+
+    @classmethod
+    def of(cls, trace: Trace) -> Crash:
+        """Split a trace with one crash and one restart."""
+        crashed, restarted = trace.of(Note, source="fault")
+        at = trace.records.index(crashed)
+        before, after = (
+            [w for w in records if isinstance(w, ApiWrite) and w.code < 300]
+            for records in (trace.records[:at], trace.records[at:])
+        )
+        return cls(before, after, restarted.t)
+
+    @property
+    def writes(self) -> list[ApiWrite]:
+        """All writes of the run."""
+        return self.before + self.after
+
+    def job(self, name: str) -> Job | None:
+        """Return a Job's last state."""
+        states = (w.new for w in reversed(self.writes) if w.name == name)
+        return next((job for job in states if isinstance(job, Job)), None)
 
 
 @dataclass(frozen=True)
 class Explanation:
-    """A deviation that is as it has to be.
+    """A way in which a crash changes the final state, under upstream's logic too.
 
     Attributes:
-        name: In a few words.
-        kinds: Under which faults.
-        what: About what: a promise, ``end``, ``stay``.
-        text: A regular expression that the failure's text matches.
-        reason: Why; and where upstream does the same.
-        applies: In which scenarios.
+        name: A short description.
+        text: A regular expression for the whole difference.
+        shown_by: Whether a run shows the mechanism, given the expression's named groups.
+        reason: The mechanism, and where upstream has it.
     """
 
     name: str
-    kinds: tuple[str, ...]
-    what: str
     text: str
+    shown_by: Callable[..., bool]
     reason: str
-    applies: Callable[[Sample], bool] = anywhere
 
-    def covers(self, sample: Sample, kind: str, what: str, text: str) -> bool:
-        """Whether this explains a failure."""
-        return (
-            kind in self.kinds
-            and what == self.what
-            and re.search(self.text, text) is not None
-            and self.applies(sample)
-        )
+    def covers(self, text: str, crash: Crash) -> bool:
+        """Whether this explains a difference in the final state."""
+        match = re.fullmatch(self.text, text)
+        return match is not None and self.shown_by(crash, **match.groupdict())
 
 
-def has_success_policy(sample: Sample) -> bool:
-    """Whether a Job can be over while pods of it run."""
-    return has_field(sample, "successPolicy")
+def pod_states(writes: Iterable[ApiWrite], job: str) -> Iterable[tuple[ApiWrite, Pod]]:
+    """Yield the writes to a Job's pods, each with the pod that it left behind."""
+    for w in writes:
+        if isinstance(w.new, Pod) and (owner := controller_of(w.new)) and owner.name == job:
+            yield w, w.new
 
 
-def has_unlike_pods(sample: Sample) -> bool:
-    """Whether pods of one owner fare differently, so that it shows which of them stay."""
-    return "overrides" in (sample.raw.get("kubelet") or {}) or any(
-        obj["kind"] == "Pod" for obj in sample.raw["objects"]
+def deleted_pods(writes: Iterable[ApiWrite], job: str) -> set[str]:
+    """Return the pods that the Job controller deleted."""
+    return {w.name for w, _ in pod_states(writes, job) if (w.agent, w.verb) == (JOB, "delete")}
+
+
+def creation_times(writes: Iterable[ApiWrite], job: str) -> dict[str, float]:
+    """Return when each of a Job's pods was created."""
+    return {w.name: w.t for w, _ in pod_states(writes, job) if w.old is None}
+
+
+def failure_times(writes: Iterable[ApiWrite], job: str) -> dict[str, float]:
+    """Return when each of a Job's pods failed."""
+    times: dict[str, float] = {}
+    for w, pod in pod_states(writes, job):
+        if pod.status.phase == "Failed":
+            times.setdefault(w.name, w.t)
+    return times
+
+
+def counts_pods_deleted_on_success(crash: Crash, job: str, failed: str) -> bool:
+    """Whether the failures are exactly the deleted pods that had their finalizer at the crash."""
+    last = crash.job(job)
+    if not (last and last.spec.success_policy and is_condition_true(last, "Complete")):
+        return False
+    pods = {w.name: pod for w, pod in pod_states(crash.before, job)}
+    deleted = deleted_pods(crash.before, job)
+    return int(failed) == sum(TRACKING_FINALIZER in pods[n].metadata.finalizers for n in deleted)
+
+
+def skips_a_backoff(crash: Crash, job: str, failed: str) -> bool:
+    """Whether the new manager retried early, and the status counts each failed pod once."""
+    failures = failure_times(crash.writes, job)
+    if not failure_times(crash.before, job) or int(failed) != len(failures):
+        return False
+    for created in creation_times(crash.after, job).values():
+        earlier = [t for t in failures.values() if t < created]
+        if remaining_time(len(earlier), created - max(earlier)) > SECOND:
+            return True
+    return False
+
+
+def deletes_a_delayed_pod(crash: Crash, job: str) -> bool:
+    """Whether the Job failed and deleted one pod, which was created right after the restart."""
+    last, created = crash.job(job), creation_times(crash.after, job)
+    delayed = {name for name, t in created.items() if t < crash.restarted + SECOND}
+    deleted = deleted_pods(crash.writes, job)
+    return (
+        last is not None
+        and is_condition_true(last, "Failed")
+        and len(deleted) == 1
+        and deleted <= delayed
     )
 
 
-def has_failing_pods(sample: Sample) -> bool:
-    """Whether a Job's pods fail, so that it waits between them."""
-    return "exit" in (sample.raw.get("kubelet") or {}) and has_field(sample, "backoffLimit")
+def crashes_after_the_only_scaling(crash: Crash) -> bool:
+    """Whether the autoscaler scaled only once, and that was its last write before the crash."""
+    own = [w for w in crash.before if w.agent == AUTOSCALER and w.resource != "events"]
+    scalings = [w for w in crash.writes if (w.agent, w.subresource) == (AUTOSCALER, "scale")]
+    return bool(own) and scalings == own[-1:]
 
-
-def has_deadline(sample: Sample) -> bool:
-    """Whether a Job may take only so long."""
-    return has_field(sample, "activeDeadlineSeconds")
-
-
-def has_field(sample: Sample, name: str) -> bool:
-    """Whether the spec of an object says so."""
-    return any(name in obj.get("spec", {}) for obj in sample.raw["objects"])
-
-
-def changes_twice(sample: Sample) -> bool:
-    """Whether something is changed, and changed again."""
-    return len(sample.raw.get("actions") or ()) > 1
-
-
-def has_silent_node(sample: Sample) -> bool:
-    """Whether a machine falls silent."""
-    return any(action.get("stopHeartbeat") for action in sample.raw.get("actions") or ())
-
-
-STALE = ("stale",)
 
 EXPLAINED: tuple[Explanation, ...] = (
     Explanation(
-        "pods deleted before Job success is recorded",
-        ("crash", "stale"),
-        "end",
-        r"^Job/\S+: with status\.failed=\d+$",
+        "pods deleted on Job success count as failed",
+        r"Job/(?P<job>\S+): with status\.failed=(?P<failed>\d+)",
+        counts_pods_deleted_on_success,
         "When a Job meets its success policy, one sync deletes the remaining pods and removes "
-        "their finalizers without counting them. If the manager crashes between the deletions and "
-        "the status update, the next manager counts the terminating pods as failed. Upstream's "
-        "trackJobStatusAndRemoveFinalizers also checks isPodFailed before it checks why the Job "
-        "finished.",
-        has_success_policy,
+        "their finalizers without counting them. After a crash between those steps, the next "
+        "manager counts the terminating pods as failed, as upstream's "
+        "trackJobStatusAndRemoveFinalizers does.",
     ),
     Explanation(
         "Job backoff reset by a restart",
-        ("crash", "stale"),
-        "end",
-        r"^(Job/\S+: status\.failed=\d+, not \d+$|(\d+ x )?Pod \S+ is (missing|unexpected): )",
-        "The number of consecutive pod failures, which determines the backoff, is kept in memory. "
-        "A restarted manager creates the next pod immediately, so the Job may run one pod more or "
-        "fewer before it reaches its deadline or failure limit. Upstream's podBackoffStore also "
-        "starts empty, and getNewFinishedPods skips pods that are already recorded.",
-        has_failing_pods,
+        r"Job/(?P<job>\S+): status\.failed=(?P<failed>\d+), not \d+",
+        skips_a_backoff,
+        "The number of consecutive failures is kept in memory, as in upstream's backoffStore. A "
+        "restarted manager retries early, so more pods can fail before the Job's deadline.",
+    ),
+    Explanation(
+        "delayed pod deleted when its Job fails",
+        r"Pod (?P<job>\S+)-\* is missing: .* phase=Failed scheduled",
+        deletes_a_delayed_pod,
+        "The restart delays one pod of a parallel Job. That pod is still running when the Job "
+        "fails, so it is deleted instead of remaining as a failed pod.",
     ),
     Explanation(
         "HPA lastScaleTime not recorded",
-        ("crash", "stale"),
-        "end",
-        r"^HorizontalPodAutoscaler/\S+: without status\.lastScaleTime$",
+        r"HorizontalPodAutoscaler/\S+: without status\.lastScaleTime",
+        crashes_after_the_only_scaling,
         "The HorizontalPodAutoscaler (HPA) controller scales its target before it updates the "
-        "HPA's status. If the manager crashes between the two writes, the next manager finds the "
-        "correct replica count and never records the scaling. Upstream's reconcileAutoscaler also "
-        "sets lastScaleTime only when it rescales.",
-    ),
-    Explanation(
-        "surge calculated from stale ReplicaSets",
-        ("drop", "stale"),
-        "surge",
-        r"has \d+ replicas across its ReplicaSets, maximum \d+$",
-        "The Deployment controller adds up the replica counts in its cache, and does not track its "
-        "own writes. After a dropped watch, the Deployment cache may catch up before the "
-        "ReplicaSet cache, so the controller can exceed maxSurge until the next sync. Upstream's "
-        "NewRSNewReplicas does not use expectations either.",
-    ),
-    Explanation(
-        "new pods missing from the cache",
-        STALE,
-        "size",
-        r"has \d+ active pods, maximum \d+$",
-        "The manager keeps its expectations and the resource versions of its writes in memory. If "
-        "it receives a stale list after a restart, it creates duplicates of the pods that it "
-        "cannot see, and deletes the surplus later. Upstream's expectations and ConsistencyStore "
-        "also start empty; see kubernetes/kubernetes#59848.",
-    ),
-    Explanation(
-        "deleted pods still in the cache",
-        STALE,
-        "enough",
-        r"has \d+ active pods left, minimum \d+$",
-        "The controller counts cached pods that have already been deleted, so it deletes a pod "
-        "that is still needed and has to replace it later. Upstream's manageReplicas also counts "
-        "the pods in its cache.",
-    ),
-    Explanation(
-        "availability overestimated from the cache",
-        STALE,
-        "floor",
-        r"keeps \d+ of \d+ available pods, minimum \d+$",
-        "A rolling update relies on the cached replica counts and status of its ReplicaSets. A "
-        "stale cache can show more available pods than actually exist. Upstream's "
-        "reconcileOldReplicaSets also reads the cache without using expectations.",
-    ),
-    Explanation(
-        "Job deadline expires while the cache is stale",
-        STALE,
-        "end",
-        r"^Job/.* status\.conditions\.Failed=True DeadlineExceeded(;|$)",
-        "While its cache is stale, the manager makes no progress on a resumed Job, but that time "
-        "still counts towards the Job's deadline. Upstream's pastActiveDeadline also measures from "
-        "the start time in the status.",
-        has_deadline,
-    ),
-    Explanation(
-        "status calculated from a stale object",
-        STALE,
-        "forward",
-        r"has observed generation \d+, then \d+$",
-        "After a conflict, the controller retries the status update on the latest object, but "
-        "reuses the status that it calculated from the stale object. As a result, "
-        "observedGeneration can decrease. Upstream's updateReplicaSetStatus also sets "
-        "ObservedGeneration before it retries.",
-    ),
-    Explanation(
-        "pods created for a stale StatefulSet spec",
-        STALE,
-        "numbered",
-        r"creates \S+, although its highest ordinal is -?\d+$",
-        "A restarted manager that reads an outdated StatefulSet creates the pods for the old spec, "
-        "and deletes them when its cache catches up. For the upstream issue, see "
-        "kubernetes/kubernetes#59848.",
-    ),
-    Explanation(
-        "PVC adopted by a deleted StatefulSet",
-        STALE,
-        "adopted",
-        r"PersistentVolumeClaim/\S+ was adopted by StatefulSet/",
-        "The controller checks that a StatefulSet still exists before it adopts a pod, but not "
-        "before it sets the owner of a PersistentVolumeClaim (PVC). The PVC is then garbage "
-        "collected, as the retention policy requires. Upstream's UpdatePodClaimForRetentionPolicy "
-        "also relies on the cache.",
-    ),
-    Explanation(
-        "finished pod deleted as surplus",
-        STALE,
-        "freed",
-        r"released pod \S+ \((Succeeded|Failed)\) before it was counted$",
-        "The Job controller removes the finalizer from surplus pods and deletes them without "
-        "counting them. A pod that is active in a stale cache may already have finished, in which "
-        "case another pod repeats its work. Upstream's deleteJobPods also patches pods based on "
-        "their cached state.",
-    ),
-    Explanation(
-        "duplicate pods counted in Job status",
-        STALE,
-        "end",
-        r"^Job/\S+: ((; )?(with |without )?status\.(succeeded|failed)=\d+(, not (\d+|true))?)+$",
-        "Duplicate pods run and are each counted once, so a Job can report more successes than its "
-        "completions or more failures than its limit. Upstream reports extra successes with a "
-        "TooManySucceededPods warning.",
-    ),
-    Explanation(
-        "different pods remain",
-        STALE,
-        "end",
-        r"^(\d+ x )?Pod[ /]",
-        "The final set of pods depends on which pods were duplicated and which surplus pods were "
-        "deleted. The pod counts in each workload's status are still compared with the fault-free "
-        "run.",
-    ),
-    Explanation(
-        "different pod count on a failed node",
-        STALE,
-        "end",
-        r"^\w+/.*: (with|without) status\.terminatingReplicas=\d+$",
-        "Pods on an unreachable node remain in the terminating state. Their number depends on "
-        "which pods were duplicated and which surplus pods were deleted.",
-        has_silent_node,
-    ),
-    Explanation(
-        "different pods chosen for scale-down",
-        STALE,
-        "end",
-        r"^ReplicaSet/\S+: ((; |with |without )*status\.(ready|available)Replicas=[0-9, not]+)+$",
-        "If the pods differ permanently, for example because one never becomes ready, a scale-down "
-        "based on a stale cache can leave a different number of ready pods. Upstream also ranks "
-        "pods for deletion by their cached state.",
-        has_unlike_pods,
-    ),
-    Explanation(
-        "intermediate change never observed",
-        STALE,
-        "end",
-        r"^Job/\S+: without status\.conditions\.Suspended=False JobResumed$"
-        r"|^\w+/.*: (with )?annotations\.deployment\S+/revision(-history)?=[0-9, not]+$"
-        r"|^ReplicaSet/(?!.* spec\.replicas=).* is missing: ",
-        "If a user changes an object twice while the cache is stale, the controller never acts on "
-        "the intermediate state. A briefly suspended Job gets no Suspended condition, and a "
-        "short-lived pod template gets no ReplicaSet or revision. An upstream sync also sees only "
-        "the latest state.",
-        changes_twice,
+        "HPA's status. After a crash between those writes, the replica count is already correct, "
+        "and upstream's reconcileAutoscaler also sets lastScaleTime only when it rescales.",
     ),
 )
-"""All of them; the first that covers a failure explains it."""
+
+
+def explained_by(kind: str, what: str, text: str, trace: Trace) -> str:
+    """Return the name of an anomaly's known cause, or an empty string if it has none."""
+    if (kind, what) != ("crash", "end"):
+        return ""
+    crash = Crash.of(trace)
+    return next((e.name for e in EXPLAINED if e.covers(text, crash)), "")

@@ -8,7 +8,7 @@ from typing import Any
 
 from kcm_lite.sim.checks.endstate import differences
 from kcm_lite.sim.faults.types import read_fault
-from tests.convergence.explained import EXPLAINED
+from tests.convergence.explained import explained_by
 from tests.convergence.library import Sample
 from tests.convergence.runs import Ending, run_forked, run_to_end
 
@@ -32,6 +32,14 @@ KINDS: Mapping[str, tuple[str, Sequence[Mapping[str, Any]]]] = {
     ),
 }
 """The faults: what happens, and the entries of ``faults`` without their moment."""
+
+DEFAULT_KINDS = ("crash", "drop")
+"""The faults that can affect a default 1.36 cluster, and that the book's table counts.
+
+``stale`` needs an API server that rejects streaming lists. Since 1.35, an informer starts with a
+streaming list without a ``resourceVersion``, which waits until the watch cache has caught up with
+etcd. A lagging replica then only delays the restart.
+"""
 
 
 def faults_after(kind: str, k: int) -> list[dict[str, Any]]:
@@ -75,7 +83,12 @@ def check_points(sample: Sample, kind: str, ks: Iterable[int]) -> list[Point]:
     """Run a sample with a fault after each of these writes, and judge the runs."""
     faults = [read_fault(entry) for entry in KINDS[kind][1]]
     expected, endings = run_forked(sample.scenario(), faults, ks)
-    return [judged(sample, kind, k, expected, ending) for k, ending in endings.items()]
+    points = []
+    for k, ending in endings.items():
+        if any(problems(expected, ending)):  # finding the cause needs the trace
+            ending = run_to_end(sample.scenario(faults_after(kind, k)))
+        points.append(judged(sample, kind, k, expected, ending))
+    return points
 
 
 def check_point(sample: Sample, kind: str, k: int) -> Point:
@@ -88,7 +101,7 @@ def check_point(sample: Sample, kind: str, k: int) -> Point:
 def judged(sample: Sample, kind: str, k: int, expected: Ending, ending: Ending) -> Point:
     """Compare a run with the one without fault."""
     failures = [
-        Failure(what, text, explained_by(sample, kind, what, text))
+        Failure(what, text, explained_by(kind, what, text, ending.trace))
         for what, text in problems(expected, ending)
     ]
     return Point(sample.id, kind, k, tuple(failures), ending.moved)
@@ -105,11 +118,6 @@ def problems(expected: Ending, ending: Ending) -> Iterable[tuple[str, str]]:
         yield "stay", text
     for violation in ending.broken:
         yield violation.rule, str(violation)
-
-
-def explained_by(sample: Sample, kind: str, what: str, text: str) -> str:
-    """Return the name of the rule that explains a failure; empty: there is none."""
-    return next((e.name for e in EXPLAINED if e.covers(sample, kind, what, text)), "")
 
 
 def spread(n: int, most: int | None) -> list[int]:

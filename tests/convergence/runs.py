@@ -14,7 +14,7 @@ import gc
 import os
 import pickle
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kcm_lite.api.batch import CronJob
@@ -25,6 +25,7 @@ from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of
 from kcm_lite.sim.scenario.steps import ActionFailed, perform
+from kcm_lite.trace import Trace
 
 PATIENCE = 1500.0
 STAY = 300.0  # seconds for which the end must last
@@ -42,6 +43,7 @@ class Ending:
         writes: How many writes the manager committed.
         moved: Places of actions that were done later than planned, and when.
         error: What ended the run, if it was not its time.
+        trace: The run's trace. It is empty for a forked run, because it is slow to pickle.
     """
 
     state: EndState
@@ -50,6 +52,7 @@ class Ending:
     writes: int = 0
     moved: tuple[tuple[str, float], ...] = ()
     error: str = ""
+    trace: Trace = field(default_factory=Trace, compare=False)
 
 
 NOWHERE = EndState(())
@@ -70,7 +73,7 @@ def finish(cluster: Cluster, scenario: Scenario) -> Ending:
         cluster.run_for(STAY)
         later = end_state(cluster)
         broken = tuple(violations(cluster.trace))
-        return Ending(state, later, broken, cluster.transport.writes, moved)
+        return Ending(state, later, broken, cluster.transport.writes, moved, trace=cluster.trace)
     except Exception as error:  # a crash of a controller is a finding like any other
         return Ending(NOWHERE, NOWHERE, error=f"{type(error).__name__}: {error}")
     finally:
@@ -117,7 +120,7 @@ def run_forked(
         ending = finish(cluster, scenario)
         if answer_to is not None:
             with open(answer_to, "wb") as pipe:
-                pickle.dump(ending, pipe)
+                pickle.dump(replace(ending, trace=Trace()), pipe)
         return ending, found
     finally:
         if answer_to is not None:

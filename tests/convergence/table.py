@@ -98,8 +98,8 @@ def table_document(rows: Sequence[Row], kinds: Sequence[str], before: str = "") 
         "explained": [
             {
                 "name": e.name,
-                "faults": e.kinds,
-                "about": e.what,
+                "faults": ["crash"],
+                "about": "end",
                 "reason": e.reason,
                 "points": used[e.name],
             }
