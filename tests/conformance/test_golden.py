@@ -302,5 +302,5 @@ def test_an_exempt_part_counts_as_different():
 def test_the_score_lists_the_tolerances_that_were_applied():
     usual = {"base": 0.5, "spread": 0.1, "period": 0, "batch": 0}
     assert score_of("rs-create-3")["tolerances"] == usual
-    assert score_of("job-fail-once")["tolerances"]["batch"] == 1
+    assert score_of("cj-allow")["tolerances"]["batch"] == 1
     assert score_of("dep-rolling-10-fast")["tolerances"] == {}
