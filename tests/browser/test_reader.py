@@ -53,6 +53,7 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
     assert json.loads(Path(download.value.path()).read_text(encoding="utf-8"))["cells"]
 
     if (site / "_static/live").exists():  # else the page leads to the command line
+        page.get_by_label("Pages in Guides").press("Enter")
         follow(page, "Paste your Deployment")
         page.get_by_label("Your manifest").fill(MANIFEST)
         run(page)
