@@ -906,7 +906,8 @@ fault.staleCache:
   text: >-
     Freezes an API server replica at an earlier state. A controller manager that starts during the
     fault sends its list and watch requests to that replica, while its other requests go to the
-    up-to-date server. Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
+    up-to-date server. The replica rejects streaming lists, which prevent this in a default cluster
+    of 1.35 or later. Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
   shares: [window]
   keys:
     behind: How far the replica lags behind when the fault starts.

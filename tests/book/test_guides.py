@@ -167,27 +167,19 @@ def test_links_point_to_existing_files(name):
 
 
 def test_the_readme_reports_the_recorded_results():
-    calls, runs, faults = (
+    small, differential, conformance, faults = (
         json.loads((guides.BOOK / f"data/{name}.json").read_bytes())
-        for name in ("fidelity_vectors", "fidelity_golden", "convergence")
+        for name in ("conformance_mini", "differential", "conformance", "convergence")
     )
-    same, different = (sum(call[key] for call in calls.values()) for key in ("passed", "failed"))
-    stories = json.loads((guides.BOOK / "data/differential.json").read_bytes())["stories"]
-    groups = json.loads((guides.BOOK / "data/conformance.json").read_bytes())["groups"]
-    groups["all"] = {(g, name): r for g, tests in groups.items() for name, r in tests.items()}
-    score = {
-        g: f"{[*tests.values()].count('passed')} of {len(tests)}" for g, tests in groups.items()
-    }
+    stories, small_results = differential["stories"], list(small["tests"].values())
+    results = [result for tests in conformance["groups"].values() for result in tests.values()]
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
-        f"passes {score['all']} Kubernetes conformance tests",
-        f"{score['sig-apps']} for workloads and {score['sig-api-machinery']} for API machinery",
-        f"{same:,} of {same + different:,} calls recorded from Kubernetes {runs['release']}",
-        f"{runs['passed']} of {runs['passed'] + runs['failed']} scenarios",
-        f"In {sum(bool(run.get('exempt')) for run in runs['runs'])} of them",
-        f"{sum(story['agree'] for story in stories)} of {len(stories)} stories",
-        f"{faults['points']:,} simulated runs",
-        f"{sum(cause['points'] for cause in faults['explained']):,} anomalies",
+        f"passes {small_results.count('passed')} of the {len(small_results)} Kubernetes",
+        f"{sum(story['agree'] for story in stories)} of {len(stories)} test scenarios",
+        f"passes {results.count('passed')} of {len(results)} Kubernetes conformance tests",
+        f"none of {faults['points']:,} simulated runs",
+        f" {sum(cause['points'] for cause in faults['explained']):,} ended in a different state",
     ):
         assert claim in readme
     assert faults["failed"] == 0, "the README says that all anomalies have known causes"
