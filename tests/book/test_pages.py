@@ -25,6 +25,8 @@ PAGES = [
     if path.suffix in (".ipynb", ".md") and ".ipynb_checkpoints" not in path.parts
 ]
 SECOND_PART = sorted(name for name in NOTEBOOKS if name.startswith("kubernetes/"))
+CONTINUING = {*range(1, 5), *range(7, 19)}
+"""The numbers of the second part's chapters whose subject the first part introduces."""
 
 
 def cells(page: str, kind: str) -> list[str]:
@@ -130,8 +132,16 @@ def test_chapters_are_numbered_in_reading_order() -> None:
 
 @pytest.mark.parametrize("page", support.MAIN_CHAPTERS)
 def test_a_main_chapter_says_where_a_real_cluster_shows_it(page: str) -> None:
-    (text,) = [cell for cell in cells(page, "markdown") if "## On a real cluster" in cell]
+    (text,) = [cell for cell in cells(page, "markdown") if "## In Kubernetes" in cell]
     assert "$ kubectl " in text
+
+
+@pytest.mark.parametrize("page", [p for p in SECOND_PART if int(p[11:13]) in CONTINUING])
+def test_a_chapter_that_continues_the_first_part_opens_with_the_small_manager(page: str) -> None:
+    """The build runs the cell, so its assertion keeps the comparison true."""
+    first = next(cell for cell in cells(page, "code") if "enable_live_cells" not in cell)
+    assert "both_managers(" in first or "kcm_lite.mini" in first
+    assert "\nassert " in first or "expect_error(" in first
 
 
 def test_every_controller_has_its_line() -> None:

@@ -12,15 +12,15 @@ from tests.support.browser import readout, settings
 pytestmark = pytest.mark.book
 
 LAB = "book/kubernetes/13_deployment_in_depth.html"
-SET = re.compile(r"#explorer=the-rollout-lab&replicas=4-pods&surgeUnavailable=1/0&readyAfter=2s&")
+SET = re.compile(r"#explorer=the-rollout-lab&surgeUnavailable=1/0&readyAfter=2s&")
 
 
 def test_the_address_leads_back_to_the_settings(watched: Watched) -> None:
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
+    explorer = watched.page.locator(".kcm-explorer")
     pages = watched.page.evaluate("history.length")
     explorer.get_by_label("surge / unavailable").select_option("1 / 0")
-    explorer.get_by_role("slider", name="replicas").press("Home")
+    explorer.get_by_role("slider", name="ready after").press("Home")
     watched.page.wait_for_url(SET)
     assert watched.page.evaluate("history.length") == pages
     link, seen = watched.page.url, (settings(explorer), readout(explorer))
@@ -35,24 +35,24 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
     """The one that is meant changes, and comes into view; so also while the page is open."""
     page = f"{watched.origin}book/kubernetes/12_job_policies.html"
     watched.page.goto(page)
-    explorers = watched.page.locator(".kcm-explorer:not(#kcm-opening *)").all()
+    explorers = watched.page.locator(".kcm-explorer").all()
     start = [settings(explorer) for explorer in explorers]
     for name, changed in (
-        ("backoff-with-parallel-pods&backoffLimit=0&parallelism=4", 1),
-        ("deadline-or-backoff-limit&backoffLimit=0", 2),
+        ("backoff-with-parallel-pods&backoffLimit=0&parallelism=4", 0),
+        ("deadline-or-backoff-limit&backoffLimit=0", 1),
     ):
         watched.page.goto(f"{page}#explorer={name}")
         expect(explorers[changed]).to_be_in_viewport()
         assert settings(explorers[changed])[0] == "0" != start[changed][0]
-    assert settings(explorers[0]) == start[0]
-    assert settings(explorers[1])[1] == "3"
+    assert settings(explorers[0])[1] == "3"
+    assert settings(explorers[1])[1] == start[1][1]
     watched.check()
 
 
 @pytest.mark.parametrize(
     "fragment",
     [
-        "explorer=the-rollout-lab&replicas=7-pods&gone=1",
+        "explorer=the-rollout-lab&readyAfter=7s&gone=1",
         "replicas",
         "run=rollout&t=3",
         "%E0%A4%A=%",
@@ -60,7 +60,7 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
 )
 def test_what_is_unknown_changes_nothing(watched: Watched, fragment: str) -> None:
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
+    explorer = watched.page.locator(".kcm-explorer")
     start = settings(explorer)
     watched.page.goto("about:blank")
     watched.page.goto(f"{watched.origin}{LAB}#{fragment}")
@@ -70,9 +70,9 @@ def test_what_is_unknown_changes_nothing(watched: Watched, fragment: str) -> Non
 
 
 def test_a_section_has_its_address_still(watched: Watched) -> None:
-    watched.page.goto(f"{watched.origin}{LAB}#synopsis")
-    expect(watched.page.locator("#synopsis")).to_be_in_viewport()
-    assert watched.page.url.endswith("#synopsis")
+    watched.page.goto(f"{watched.origin}{LAB}#the-sync")
+    expect(watched.page.locator("#the-sync")).to_be_in_viewport()
+    assert watched.page.url.endswith("#the-sync")
     watched.check()
 
 
@@ -94,8 +94,8 @@ def test_a_button_copies_the_link(
     """By keyboard, and it says so; from a server and from the file system."""
     watched = Watched(context.new_page(), address if served else site.as_uri() + "/")
     watched.page.goto(f"{watched.origin}{LAB}")
-    explorer = watched.page.locator("#kcm-opening .kcm-explorer")
-    explorer.get_by_role("slider", name="replicas").press("Home")
+    explorer = watched.page.locator(".kcm-explorer")
+    explorer.get_by_role("slider", name="ready after").press("Home")
     button = explorer.get_by_role("button", name="Copy link")
     button.press("Enter")
     expect(explorer.get_by_role("status").filter(has_text="Link copied")).to_be_visible()

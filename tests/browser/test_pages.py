@@ -321,7 +321,7 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
 def test_the_opening_explorer_is_at_the_top_and_in_place(watched: Watched) -> None:
     """A shared link sets both copies, and a reload returns to the one that was used."""
     page = watched.page
-    watched.open("book/kubernetes/13_deployment_in_depth.html")
+    watched.open("book/kubernetes/23_autoscaling.html")
     top = page.locator("#kcm-opening .kcm-explorer")
     in_place = page.locator(".tag_opening .kcm-explorer")
     expect(top).to_be_in_viewport()
