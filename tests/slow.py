@@ -4,7 +4,7 @@ Every test that uses the ``control_plane`` fixture is slow too.
 """
 
 SLOW = (
-    # Real control planes, and programs that run in real time
+    # Real control planes, and other programs
     "differential/",
     "parity/",
     "book/test_first_part.py::test_the_kubectl_session",
@@ -15,10 +15,13 @@ SLOW = (
     "remote/test_manager.py",
     "serve/test_helm.py",
     "serve/test_kubectl.py",
+    "serve/test_long_running.py",
     "serve/test_resilience.py",
     "testing/test_isolation.py",
     "testing/test_served_notices.py",
     "testing/test_shared.py",
+    "viz/test_sweep.py::test_a_script_can_sweep",
+    "viz/test_sweep.py::test_dask",
     # Whole chapters, exports and Sphinx builds
     "book/test_first_part.py::test_the_experiments_match_the_text",
     "book/test_guides.py::test_the_publish_guide",
@@ -30,9 +33,10 @@ SLOW = (
     "tools/test_live.py::test_a_book_without_the_files",
     "workbook/test_kernel.py",
     "workbook/test_site.py::test_every_cell_prints",
-    # Searches through many seeds and faults
+    # Many seeds, faults or vectors
     "conformance/test_convergence.py",
     "conformance/test_mutation.py::test_seeded_mutants",
+    "conformance/test_vectors.py",
     "controllers/test_trackers.py::test_trackers_do_not_change_the_trace",
     "mini/test_properties.py",
     "sim/test_faults_recovery.py",
