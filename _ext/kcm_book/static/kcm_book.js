@@ -86,11 +86,16 @@
         : trace);
     // The page shines through translucent tiles, so their labels need the page's colour of text.
     plot.classList.toggle("kcm-tinted", data.some((trace) => String(trace.colorscale).includes("rgba")));
+    // A relayout with the theme's colors would draw the plot a second time.
+    for (const [path, value] of Object.entries(colours(layout))) {
+      const keys = path.split(".");
+      const last = keys.pop();
+      keys.reduce((parent, key) => (parent[key] = { ...parent[key] }), layout)[last] = value;
+    }
     await Plotly.react(plot, data, layout, config);
     // An image cannot contain the toolbar's buttons. The group's label still replaces the drawing.
     plot.setAttribute("role", "group");
     for (const layer of plot.querySelectorAll(".main-svg")) layer.setAttribute("aria-hidden", "true");
-    await Plotly.relayout(plot, colours(layout));
     plot.dataset.drawn = (+plot.dataset.drawn || 0) + 1;
   }
 
