@@ -29,6 +29,7 @@ sphinx:
     - sphinx.ext.napoleon
     - sphinx.ext.viewcode
   config:
+    numfig: false # no figure is numbered, and numbering would load every page a second time
     # Old addresses of pages, and where their text is now.
     kcm_moved:
       book/01_startup: book/kubernetes/01_startup_in_depth

@@ -30,6 +30,15 @@ from kcm_lite.viz.sweep import cores
 
 ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
+LAUNCHER = """
+import gc, runpy, sys
+gc.disable()  # the imports create no garbage
+sys.modules["debugpy"] = None  # nobody debugs a build, and the import is slow
+import ipykernel.kernelapp
+gc.freeze()
+gc.enable()
+runpy.run_module("ipykernel_launcher", run_name="__main__", alter_sys=True)
+"""
 
 
 class Execution:
@@ -40,6 +49,10 @@ class Execution:
         self.notebook = nbformat.read(path, as_version=4)
         self._timeout = timeout
         self._kernel = AsyncKernelManager()
+        spec = self._kernel.kernel_spec
+        assert spec is not None
+        spec.argv = [sys.executable, "-P", "-c", LAUNCHER, "-f", "{connection_file}"]
+        spec.env["OPENBLAS_NUM_THREADS"] = "1"  # NumPy's idle threads spin when they start
         self._cancelled = threading.Event()
 
     def run(self) -> float:

@@ -7,6 +7,7 @@ explains each term, so its links become index entries, which Sphinx ranks highes
 from __future__ import annotations
 
 import re
+from functools import cache
 from pathlib import Path
 from posixpath import dirname, normpath
 
@@ -14,6 +15,7 @@ from docutils import nodes
 from sphinx import addnodes
 from sphinx.application import Sphinx
 from sphinx.config import Config
+from sphinx.search.en import SearchEnglish
 
 GLOSSARY = "book/reference/glossary.md"
 ENTRY = re.compile(
@@ -42,7 +44,17 @@ def use_scorer(app: Sphinx, config: Config) -> None:
     config.html_search_scorer = str(Path(__file__).with_name("search_scorer.js"))
 
 
+class English(SearchEnglish):
+    """Sphinx's English, which would otherwise stem the same words again for every page."""
+
+    def init(self, options: dict[str, str]) -> None:
+        """Create the stemmer, with a cache."""
+        super().init(options)
+        self.stemmer.stemWord = cache(self.stemmer.stemWord)
+
+
 def setup(app: Sphinx) -> None:
     """Register the listeners."""
+    app.add_search_language(English)
     app.connect("config-inited", use_scorer)
     app.connect("doctree-read", index_glossary_terms)
