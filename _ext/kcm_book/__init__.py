@@ -1,6 +1,6 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
-- ``execute``, ``in_kernel``: parallel notebook execution
+- ``execute``, ``kernels``, ``kernel_template``, ``in_kernel``: parallel notebook execution
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code is folded, and the labels of the folds

@@ -25,20 +25,12 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
+from kcm_book.kernels import kernel_managers
 from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
 
 ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
-LAUNCHER = """
-import gc, runpy, sys
-gc.disable()  # the imports create no garbage
-sys.modules["debugpy"] = None  # nobody debugs a build, and the import is slow
-import ipykernel.kernelapp
-gc.freeze()
-gc.enable()
-runpy.run_module("ipykernel_launcher", run_name="__main__", alter_sys=True)
-"""
 
 
 class Execution:
@@ -48,16 +40,12 @@ class Execution:
         self.path = path
         self.notebook = nbformat.read(path, as_version=4)
         self._timeout = timeout
-        self._kernel = AsyncKernelManager()
-        spec = self._kernel.kernel_spec
-        assert spec is not None
-        spec.argv = [sys.executable, "-P", "-c", LAUNCHER, "-f", "{connection_file}"]
-        spec.env["OPENBLAS_NUM_THREADS"] = "1"  # NumPy's idle threads spin when they start
+        self._kernel: AsyncKernelManager | None = None
         self._cancelled = threading.Event()
 
-    def run(self) -> float:
+    def run(self, kernel: AsyncKernelManager) -> float:
         """Fill in the notebook's outputs, and return the duration in seconds."""
-        start = time.monotonic()
+        start, self._kernel = time.monotonic(), kernel
         client = NotebookClient(
             self.notebook,
             self._kernel,
@@ -79,7 +67,7 @@ class Execution:
     def cancel(self) -> None:
         """Terminate the kernel and its children. An interrupt does not stop every kind of cell."""
         self._cancelled.set()
-        if self._kernel.has_kernel:
+        if self._kernel is not None and self._kernel.has_kernel:
             with suppress(RuntimeError):  # the kernel has just exited
                 run_sync(self._kernel.signal_kernel)(signal.SIGTERM)
 
@@ -105,8 +93,8 @@ def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
         return
 
     report("Running notebooks")
-    with ThreadPoolExecutor(min(cores(), MAX_KERNELS)) as pool:
-        futures = {pool.submit(execution.run): execution for execution in pending}
+    with kernel_managers() as new_manager, ThreadPoolExecutor(min(cores(), MAX_KERNELS)) as pool:
+        futures = {pool.submit(execution.run, new_manager()): execution for execution in pending}
         try:
             for count, future in enumerate(as_completed(futures), 1):
                 execution = futures[future]

@@ -168,7 +168,7 @@ def test_only_pieces_of_one_stream_that_follow_each_other_are_joined() -> None:
 
 
 def test_the_version_is_on_every_page(site: Path) -> None:
-    pages = [path.read_text(encoding="utf-8") for path in (site / "book").glob("*.html")]
+    pages = [path.read_text(encoding="utf-8") for path in (site / "book").rglob("*.html")]
     pages = [page for page in pages if 'http-equiv="refresh"' not in page]  # forwards from old ones
     assert len(pages) == 3
     for page in pages:
@@ -229,6 +229,25 @@ def test_a_failing_notebook_stops_the_others(tmp_path):
         toc.write("- file: book/slow\n")
     assert "ZeroDivisionError" in build_book(root).stderr
     assert not (root / "book/finished").exists()
+
+
+def test_a_kernel_that_dies_fails_the_build(tmp_path):
+    done = build_book(lay_book(tmp_path, [PAGE[0], code("dies", "import os; os._exit(1)")]))
+    assert done.returncode != 0
+    assert "book/page.ipynb: ERROR: Kernel died" in done.stderr
+
+
+def test_no_notebook_sees_the_changes_of_another(tmp_path):
+    change = "import kcm_lite\nassert not hasattr(kcm_lite, 'changed')\nkcm_lite.changed = True"
+    root = lay_book(tmp_path, [PAGE[0], code("change", change)])
+    with (root / "_toc.yml").open("a") as toc:
+        for number in range(5):  # more than can run concurrently
+            cells = [text("title", f"# Page {number}"), code("change", f"{change}  # {number}")]
+            write_notebook(root / f"book/{number}.ipynb", cells)
+            toc.write(f"- file: book/{number}\n")
+    done = build_book(root)
+    assert done.returncode == 0, done.stderr
+    assert "6/6]" in done.stdout
 
 
 def test_a_warning_in_a_cell_fails_the_build(tmp_path):
