@@ -87,6 +87,7 @@ def _content(body: list[ast.stmt], ships: bool) -> str:
         names = ", ".join(node.name for node in found)
         text = (ast.get_docstring(found[0]) or "").partition("\n")[0].replace("`", "")
         return f"{names}: {text.rstrip('.')}" if len(found) == 1 and text else names
+    body = [node for node in body if "= TypeVar(" not in ast.unparse(node)]  # "T" says nothing
     if all(isinstance(node, ast.Import | ast.ImportFrom | ast.Expr) for node in body):
         return "Imports" if ships or len(body) > 1 else "Code"
     constants = [

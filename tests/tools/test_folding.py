@@ -32,6 +32,7 @@ def test_a_chapter_opens_with_one_picture_at_most(name: str) -> None:
         ("#| export a.b\ndef _f(): ...", [], "_f · 1 line"),
         ("#| export a.b\nLIMIT = 3", [], "LIMIT · 1 line"),
         ("#| export a.b\nimport os\nimport sys", [], "Imports · 2 lines"),
+        ("#| export a.b\nimport os\nT = TypeVar('T')", [], "Imports · 2 lines"),
         ("#| export a.b\ndef f(): ...", ["open"], ""),
         ("x = plot()\ncaptioned(x, 'so')", [], "Plotting code · 2 lines"),
         ("await f()\nExplorer(f, {})", [], "Plotting code · 2 lines"),
