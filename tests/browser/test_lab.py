@@ -48,7 +48,7 @@ Explorer(
 )""",
     ),
     code("figure", "captioned(go.Figure(go.Bar(y=[1, 2]), {'height': 200}), 'Two bars.')"),
-    text("link", "[A Markdown page](summary.md)"),
+    text("link", "[A Markdown page](kubernetes/32_summary.md)"),
 ]
 
 EDIT = [
@@ -260,7 +260,8 @@ def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
 
 
 def test_the_file_browser_opens_markdown_rendered(page):
-    page.evaluate("void jupyterapp.commands.execute('filebrowser:open-path', {path: 'summary.md'})")
+    open_path = "(path) => void jupyterapp.commands.execute('filebrowser:open-path', {path})"
+    page.evaluate(open_path, "kubernetes/32_summary.md")
     page.locator(".jp-MarkdownViewer h1").wait_for(timeout=60_000)
     page.evaluate(CLOSE_SUMMARY)
 
@@ -275,7 +276,7 @@ def test_no_plot_offers_to_upload_itself(page, run_all):
 
 
 CLOSE_SUMMARY = """
-[...jupyterapp.shell.widgets("main")].find(({ title }) => title.label === "summary.md").dispose()
+[...jupyterapp.shell.widgets("main")].find(({ title }) => title.label === "32_summary.md").dispose()
 """
 FILLED = """
 (output) => {

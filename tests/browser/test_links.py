@@ -104,5 +104,5 @@ def test_a_button_copies_the_link(
     field = watched.page.locator("body > textarea")
     field.press("Control+v")
     assert field.input_value() == watched.page.url
-    assert "&replicas=4-pods&" in watched.page.url
+    assert "&readyAfter=2s&" in watched.page.url
     watched.check()
