@@ -2,7 +2,7 @@
 
 """The ReplicationController controller, which reuses the ReplicaSet controller's code.
 
-See: chapter *ReplicaSet*; upstream ``pkg/controller/replication``.
+See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replication``.
 """
 
 from __future__ import annotations

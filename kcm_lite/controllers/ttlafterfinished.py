@@ -2,7 +2,7 @@
 
 """The TTL-after-finished controller, which deletes finished Jobs when their TTL expires.
 
-See: chapter *Job*; upstream ``pkg/controller/ttlafterfinished``.
+See: chapter *Job in depth*; upstream ``pkg/controller/ttlafterfinished``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Option validation, with upstream's error messages in upstream's order.
 
-See: chapter *Options to config*; upstream ``Validate`` of the option groups,
+See: chapter *Options in depth*; upstream ``Validate`` of the option groups,
 ``component-base/compatibility``, ``component-base/logs/api/v1``.
 """
 

@@ -1,6 +1,6 @@
 """Turn command-line arguments into a completed config, following upstream's steps.
 
-See: chapter *Options to config*; upstream ``NewControllerManagerCommand``.
+See: chapter *Options in depth*; upstream ``NewControllerManagerCommand``.
 """
 
 from __future__ import annotations

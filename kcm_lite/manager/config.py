@@ -2,7 +2,7 @@
 
 """Config: the validated copy of the options that the manager runs with.
 
-See: chapter *Options to config*; upstream ``Config``, ``ApplyTo`` and ``Complete``.
+See: chapter *Options in depth*; upstream ``Config``, ``ApplyTo`` and ``Complete``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Any problem with a file raises `InvalidOptions`, which identifies the flag.
 
-See: chapter *Options to config*; upstream ``client-go/tools/clientcmd``,
+See: chapter *Options in depth*; upstream ``client-go/tools/clientcmd``,
 ``controller-manager/pkg/leadermigration/config``.
 """
 

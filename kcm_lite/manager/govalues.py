@@ -2,7 +2,7 @@
 
 Invalid values raise ``ValueError`` with Go's error message.
 
-See: chapter *Options to config*, *Declare each setting once*.
+See: chapter *Options in depth*, *Declare each setting once*.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Each setting has a field name, a flag, a default and help text. A group's ``sect
 under which ``--help`` lists its flags. Settings without a flag are set in code. The groups follow
 the order of upstream's ``ApplyTo`` and ``Validate``.
 
-See: chapter *Options to config*, *Declare each setting once*.
+See: chapter *Options in depth*, *Declare each setting once*.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Options, which refer to settings in the component config so that flags can overwrite them.
 
-See: chapter *Options to config*; upstream ``cmd/kube-controller-manager/app/options``.
+See: chapter *Options in depth*; upstream ``cmd/kube-controller-manager/app/options``.
 """
 
 from __future__ import annotations

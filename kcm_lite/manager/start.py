@@ -2,7 +2,7 @@
 
 """Build, start and stop the controllers that a completed config enables.
 
-See: chapter *Startup*; upstream ``CreateControllerContext``, ``BuildControllers`` and
+See: chapter *Startup in depth*; upstream ``CreateControllerContext``, ``BuildControllers`` and
 ``RunControllers``.
 """
 

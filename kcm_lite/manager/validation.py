@@ -2,7 +2,7 @@
 
 """Validation: find every problem with the options before any file or port is opened.
 
-See: chapter *Options to config*; upstream ``Validate``.
+See: chapter *Options in depth*; upstream ``Validate``.
 """
 
 from __future__ import annotations

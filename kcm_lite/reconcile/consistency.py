@@ -10,7 +10,7 @@
 ...     print(error)
 read version: 41 is not as new as written version: 42 for group resource pods
 
-See: chapter *Expectations*; upstream ``pkg/controller/util/consistency``.
+See: chapter *Expectations in depth*; upstream ``pkg/controller/util/consistency``.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ False
 >>> expectations.satisfied_expectations("default/web")
 True
 
-See: chapter *Expectations*; upstream ``pkg/controller/controller_utils.go``.
+See: chapter *Expectations in depth*; upstream ``pkg/controller/controller_utils.go``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Slow start: repeat an operation in growing batches, and stop when a batch fails.
 
-See: chapter *ReplicaSet*; upstream ``slowStartBatch``.
+See: chapter *ReplicaSet in depth*; upstream ``slowStartBatch``.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@
 >>> resolve_fenceposts("25%", "25%", 10)
 (3, 2)
 
-See: chapter *Deployment*; upstream ``pkg/controller/deployment/util`` and ``rolling.go``.
+See: chapter *Deployment in depth*; upstream ``pkg/controller/deployment/util`` and ``rolling.go``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """The two Deployment strategies: RollingUpdate and Recreate.
 
-See: chapter *Deployment*; upstream ``rolling.go`` and ``recreate.go``.
+See: chapter *Deployment in depth*; upstream ``rolling.go`` and ``recreate.go``.
 """
 
 from __future__ import annotations

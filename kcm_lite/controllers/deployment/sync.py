@@ -2,7 +2,7 @@
 
 """The Deployment controller's sync, retries and wiring.
 
-See: chapter *Deployment*; upstream ``pkg/controller/deployment``.
+See: chapter *Deployment in depth*; upstream ``pkg/controller/deployment``.
 """
 
 from __future__ import annotations

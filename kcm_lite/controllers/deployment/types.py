@@ -2,7 +2,7 @@
 
 """The Deployment controller's feature gates, dependencies and per-sync state.
 
-See: chapter *Deployment*; upstream ``DeploymentController``.
+See: chapter *Deployment in depth*; upstream ``DeploymentController``.
 """
 
 from __future__ import annotations

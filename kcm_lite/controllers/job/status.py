@@ -2,7 +2,8 @@
 
 """Decide whether a Job has succeeded, failed or been suspended, and set its conditions.
 
-See: chapter *Job*; upstream ``syncJob`` and ``enactJobFinished`` in ``pkg/controller/job``.
+See: chapter *Job in depth*; upstream ``syncJob`` and ``enactJobFinished`` in
+``pkg/controller/job``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """The Job controller, which runs pods to completion and counts each pod exactly once.
 
-See: chapter *Job*; upstream ``pkg/controller/job``.
+See: chapter *Job in depth*; upstream ``pkg/controller/job``.
 """
 
 from __future__ import annotations

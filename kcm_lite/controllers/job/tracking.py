@@ -2,7 +2,7 @@
 
 """Count every pod exactly once: record its UID, remove its finalizer, then increment the counter.
 
-See: chapter *Job*; upstream ``trackJobStatusAndRemoveFinalizers``.
+See: chapter *Job in depth*; upstream ``trackJobStatusAndRemoveFinalizers``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """The Job controller's state, its feature gates, and the working state of one sync.
 
-See: chapter *Job*; upstream ``pkg/controller/job``.
+See: chapter *Job in depth*; upstream ``pkg/controller/job``.
 """
 
 from __future__ import annotations

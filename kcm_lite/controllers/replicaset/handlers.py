@@ -2,7 +2,7 @@
 
 """Event handlers, which map ReplicaSet and pod events to the keys that need a sync.
 
-See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset``.
+See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """Create or delete pods to reach the desired replica count, and set expectations for them.
 
-See: chapter *ReplicaSet*; upstream ``manageReplicas``.
+See: chapter *ReplicaSet in depth*; upstream ``manageReplicas``.
 """
 
 from __future__ import annotations

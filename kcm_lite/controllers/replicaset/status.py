@@ -2,7 +2,7 @@
 
 """Calculate a ReplicaSet's status, and write it when it changes.
 
-See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset/replica_set_utils.go``.
+See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset/replica_set_utils.go``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 """The ReplicaSet controller, which maintains the desired number of pods from one template.
 
-See: chapter *ReplicaSet*; upstream ``pkg/controller/replicaset``.
+See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset``.
 """
 
 from __future__ import annotations

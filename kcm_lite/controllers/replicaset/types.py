@@ -2,7 +2,8 @@
 
 """The ReplicaSet controller's state, feature gates, metrics and supported kinds.
 
-See: chapter *ReplicaSet*; upstream ``ReplicaSetController`` in ``pkg/controller/replicaset``.
+See: chapter *ReplicaSet in depth*; upstream ``ReplicaSetController`` in
+``pkg/controller/replicaset``.
 """
 
 from __future__ import annotations
