@@ -21,14 +21,21 @@ import msgspec
 import kcm_lite
 
 Parameter = list[Any]  # name, kind, whether it is required
+RELEASED = Path(__file__).parent / "data/released"
 
 
 def released_records() -> dict[str, dict[str, dict[str, Any]]]:
     """Return the recorded public names, by commit and module."""
     return {
         path.name[4:].partition(".")[0]: json.loads(gzip.decompress(path.read_bytes()))
-        for path in (Path(__file__).parent / "data/released").glob("api-*.json.gz")
+        for path in RELEASED.glob("api-*.json.gz")
     }
+
+
+def notebook_imports() -> dict[str, list[str]]:
+    """Return the private names that readers' stored notebooks import, by module."""
+    lines = (RELEASED / "notebook_imports.txt").read_text(encoding="utf-8").splitlines()
+    return {module: names for module, *names in map(str.split, lines[1:])}
 
 
 def parameters_of(thing: Any) -> list[Parameter] | None:

@@ -14,7 +14,7 @@ from unittest import mock
 import pytest
 
 from kcm_lite._compat import MOVED
-from tests.released import released_records, source_modules
+from tests.released import notebook_imports, released_records, source_modules
 from tests.support.tools import ROOT
 
 CURRENT = set(source_modules())
@@ -36,6 +36,8 @@ CURRENT = set(source_modules())
         # A package that is gone
         "import kcm_lite.sim.command.reading; kcm_lite.sim.command.reading.read_input",
         "from kcm_lite.sim.command.reading import *; read_input",
+        # A module that a program reached as an attribute, because the package had imported it
+        "import kcm_lite.sim.cluster; kcm_lite.api.serial.to_wire",
         # A name that left a module
         "from kcm_lite.apiserver.patch import MERGE_KEYS",
         "from kcm_lite.apiserver.patch import *; MERGE_KEYS, merge_patch",
@@ -87,10 +89,15 @@ def test_an_unknown_name_is_still_an_error(module):
         exec(f"from kcm_lite.{module} import nonsense")
 
 
+@pytest.mark.parametrize(("module", "names"), notebook_imports().items())
+def test_the_private_imports_of_stored_notebooks_work(module, names):
+    exec(f"from {module} import {', '.join(names)}" if names else f"import {module}")
+
+
 def test_every_row_leads_directly_from_a_released_module_to_a_current_name():
     released = {module for record in released_records().values() for module in record}
     for old, moved in MOVED.items():
-        assert old in {*released, "kcm_lite"}
+        assert old in {*released, *notebook_imports(), "kcm_lite"}
         assert set(moved.modules) <= CURRENT, old
         for name, (new, current) in moved.names.items():
             assert new in CURRENT, old
