@@ -31,8 +31,8 @@ from typing import Any
 
 from runs import web
 
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.apps import Deployment
-from kcm_lite.api.serial import decode
 from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock

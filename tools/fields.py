@@ -1,4 +1,4 @@
-"""Generate ``kcm_lite/api/fields.json``, whose notation ``kcm_lite/api/_fields.py`` describes.
+"""Generate ``kcm_lite/api/_codec/fields.json``, whose notation ``fieldtable.py`` describes.
 
 Field numbers, serialization and merge strategies come from the Go types in a checkout of the
 current Kubernetes release. Required fields and the history of each field come from the OpenAPI
@@ -16,10 +16,10 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kcm_lite.api._catalog import CURRENT_RELEASE
-from kcm_lite.api._fields import CRD_SCHEMA, OLDEST_RELEASE
+from kcm_lite.api._codec.fieldtable import CRD_SCHEMA, OLDEST_RELEASE
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 
-TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "fields.json"
+TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "_codec" / "fields.json"
 FIRST, LAST = OLDEST_RELEASE[1], CURRENT_RELEASE[1]
 """The minor releases that the table tells apart."""
 

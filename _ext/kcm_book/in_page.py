@@ -12,7 +12,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api.yaml import ManifestError
+from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.cli._parser import parser
 from kcm_lite.cli._simulate import options_of, simulate
 from kcm_lite.sim._analysis.changes import changes_of

@@ -20,7 +20,7 @@ import msgspec
 import yaml
 
 import kcm_lite
-from kcm_lite.api.yamlscalars import resolve_key
+from kcm_lite.api._codec.yamlscalars import resolve_key
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.input import chance, check, durations
 from kcm_lite.sim.nodes import load, profile, shape

@@ -120,11 +120,13 @@ def add_moved_names(module: ModuleType) -> None:
         if target := moved.locate(name):
             # The search may have imported a submodule of that name, which takes precedence.
             return namespace[name] if name in namespace else getattr(*target)
+        if f"{path}.{name}" in MOVED:  # the package used to import it, which set this attribute
+            return import_module(f"{path}.{name}")
         if own_lookup is not None:
             return own_lookup(name)
         raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name)
 
-    if moved.names or moved.modules:
+    if moved.names or moved.modules or (moved.is_package and own_lookup):
         namespace["__getattr__"] = lookup
 
 

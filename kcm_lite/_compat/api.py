@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._catalog import BUILT_IN, REMOVED_IN, APIResource
-from kcm_lite.api._conversion import from_storage_version, to_storage_version
-from kcm_lite.api._fields import ReleaseRange, field_types
-from kcm_lite.api._quota import LEGACY_COUNTS
+from kcm_lite.api._codec.fieldtable import ReleaseRange, field_types
+from kcm_lite.api._codec.serial import PARTIAL_TYPES
+from kcm_lite.api._kinds.catalog import BUILT_IN, REMOVED_IN, APIResource
+from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
+from kcm_lite.api._kinds.strategy import complete_strategy
+from kcm_lite.api._objects.quota import LEGACY_COUNTS
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import RESOURCES, Resource, Rules, Strategy, resource_of
-from kcm_lite.api.serial import _PARTIAL_TYPES
-from kcm_lite.api.strategy import _complete
 
 if TYPE_CHECKING:
     from kcm_lite.apiserver.extensions import Extensions
@@ -107,14 +107,14 @@ def names_of(name: str) -> frozenset[str]:
 
 CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
     struct: names_of(name) - {field.encode_name for field in msgspec.structs.fields(struct)}
-    for struct, name in _PARTIAL_TYPES.items()
+    for struct, name in PARTIAL_TYPES.items()
 }
 """The fields that each type does not model."""
 
 
 def strategy(kind: type[Object], *, generation: bool = False, **hooks: Any) -> Strategy[Any]:
     """Build a kind's strategy from the hooks of `Rules`."""
-    return _complete(Rules(**hooks), resource_of(kind), generation)
+    return complete_strategy(Rules(**hooks), resource_of(kind), generation)
 
 
 def countable() -> set[str]:

@@ -28,7 +28,6 @@ from kcm_lite.client.ratelimit import (
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers import (
-    claimprotection,
     disruption,
     endpoints,
     namespace,
@@ -43,6 +42,7 @@ from kcm_lite.controllers import (
 )
 from kcm_lite.controllers import endpointslicemirroring as mirroring
 from kcm_lite.controllers._standalone import standalone_context
+from kcm_lite.controllers._volume import claimprotection
 from kcm_lite.controllers.cronjob import handlers as cronjob
 from kcm_lite.controllers.cronjob import sync as cronjob_sync
 from kcm_lite.controllers.cronjob import types as cronjob_types

@@ -6,14 +6,15 @@ from collections.abc import Callable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
-from kcm_lite.api import _cells, _printers
-from kcm_lite.api._cells import JSON
-from kcm_lite.api._patchmeta import patch_meta
-from kcm_lite.api._paths import jsonpath
-from kcm_lite.api._printers import AGE, BUILT_IN, NAME, Column
+from kcm_lite.api._codec.patchmeta import patch_meta
+from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._objects.paths import jsonpath
+from kcm_lite.api._printers import cells as _cells
+from kcm_lite.api._printers import columns as _printers
+from kcm_lite.api._printers.cells import JSON
+from kcm_lite.api._printers.columns import AGE, BUILT_IN, NAME, Column
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import BY_NAME
-from kcm_lite.api.serial import convert
 
 Cells = tuple[Any, ...]
 TextCells = Callable[[Any, datetime], tuple[str, ...]]

@@ -9,17 +9,17 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import astuple
 
-from kcm_lite.api._catalog import ALL_VERBS, BUILT_IN
-from kcm_lite.api._timestamps import add_seconds
+from kcm_lite.api._codec.serial import format_time
+from kcm_lite.api._kinds.catalog import ALL_VERBS, BUILT_IN
+from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api.errors import Expired
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
-from kcm_lite.api.serial import format_time
 from kcm_lite.api.validation._options import check_options
+from kcm_lite.apiserver._apply.fieldmanager import FieldManager, Manager
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR
-from kcm_lite.apiserver._fieldmanager import FieldManager, Manager
-from kcm_lite.apiserver._paging import check_resource_version, rewind
+from kcm_lite.apiserver._requests.paging import check_resource_version, rewind
 from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer

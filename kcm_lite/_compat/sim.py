@@ -4,17 +4,17 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from kcm_lite.api._scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
 from kcm_lite.api.core import Namespace, PodSpec, Toleration
 from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Object, ObjectMeta, replace
-from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
 from kcm_lite.api.scheme import BY_KIND, Resource
-from kcm_lite.apiserver.quiet import quiet
+from kcm_lite.apiserver._requests.quiet import quiet
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.sim._scheduler import filters
 from kcm_lite.sim.apply import apply
 from kcm_lite.sim.checks.invariants import RULES
 from kcm_lite.sim.input.manifests import Inert, _decode
-from kcm_lite.sim.nodes import _filters
 from kcm_lite.sim.nodes.machines import Machine
 
 CLOCKWORK = {name: RULES[name] for name in ("once", "bounds")}
@@ -80,19 +80,19 @@ def with_default_priority(spec: PodSpec) -> PodSpec:
 
 
 def unschedulable_message(
-    obstacles: Iterable[_filters.FilterFailure | None],
+    obstacles: Iterable[filters.FilterFailure | None],
     *,
     conflict: bool = False,
     preempts: bool = True,
 ) -> str:
     """Return the kube-scheduler message for a pod that has no pods to preempt."""
     found = [obstacle for obstacle in obstacles if obstacle is not None]
-    head = _filters.unavailable(len(found), found, _filters.NOT_NAMED)
+    head = filters.unavailable(len(found), found, filters.NOT_NAMED)
     if conflict:
-        head = f"0/{len(found)} nodes are available: {_filters.TERMS_CONFLICT}."
-    spared = [o._replace(reasons=(_filters.NO_VICTIMS,)) for o in found if not o.final]
-    tail = _filters.unavailable(len(found), spared, _filters.NOT_HELPFUL)
-    return f"{head} preemption: {tail if preempts else _filters.NEVER_PREEMPTS}"
+        head = f"0/{len(found)} nodes are available: {filters.TERMS_CONFLICT}."
+    spared = [o._replace(reasons=(filters.NO_VICTIMS,)) for o in found if not o.final]
+    tail = filters.unavailable(len(found), spared, filters.NOT_HELPFUL)
+    return f"{head} preemption: {tail if preempts else filters.NEVER_PREEMPTS}"
 
 
 CONTAINER_REFERENCES = {

@@ -52,13 +52,13 @@ from kcm_lite.api.validation.field import required as required
 from kcm_lite.api.validation.field import invalid as invalid
 
 # Manifests, selectors and quantities
-from kcm_lite.api.yaml import load_documents as load_documents
-from kcm_lite.api.yaml import read_path as read_path
-from kcm_lite.api.yaml import dump as dump
-from kcm_lite.api.yaml import ManifestError as ManifestError
-from kcm_lite.api.documents import Document as Document
-from kcm_lite.api.serial import decode as decode
-from kcm_lite.api.serial import to_wire as to_wire
+from kcm_lite.api._codec.yaml import load_documents as load_documents
+from kcm_lite.api._codec.yaml import read_path as read_path
+from kcm_lite.api._codec.yaml import dump as dump
+from kcm_lite.api._codec.yaml import ManifestError as ManifestError
+from kcm_lite.api._codec.documents import Document as Document
+from kcm_lite.api._codec.serial import decode as decode
+from kcm_lite.api._codec.serial import to_wire as to_wire
 from kcm_lite.api.selectors import Selector as Selector
 from kcm_lite.api.selectors import parse_selector as parse_selector
 from kcm_lite.api.selectors import label_selector_as_selector as label_selector_as_selector

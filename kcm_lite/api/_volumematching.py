@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api._storage import (
+from kcm_lite.api._objects.storage import (
     BOUND_BY_CONTROLLER,
     access_modes_of,
     capacity_of,
@@ -23,9 +23,9 @@ from kcm_lite.api._storage import (
     with_annotations,
     with_claim_ref,
 )
+from kcm_lite.api._scheduling.nodeaffinity import parse_term, term_matches
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import OpenObject, object_key
-from kcm_lite.api.scheduling.nodeaffinity import _fits, _term
 from kcm_lite.api.selectors import Labels, label_selector_as_selector
 
 
@@ -108,8 +108,8 @@ def is_accessible(volume: OpenObject, labels: Labels) -> bool:
     required = (spec_of(volume).get("nodeAffinity") or {}).get("required")
     if required is None:
         return True
-    terms = map(_term, required.get("nodeSelectorTerms") or ())
-    return any(term is not None and _fits(term, "", labels) for term in terms)
+    terms = map(parse_term, required.get("nodeSelectorTerms") or ())
+    return any(term is not None and term_matches(term, "", labels) for term in terms)
 
 
 def find_volume_on_node(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import ClassVar
 
-from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct, Time, replace
 

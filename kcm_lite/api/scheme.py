@@ -25,8 +25,8 @@ from kcm_lite.api import (
     policy,
     services,
 )
-from kcm_lite.api._catalog import BUILT_IN, APIResource
-from kcm_lite.api._paths import has_field
+from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
+from kcm_lite.api._objects.paths import has_field
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject
 
@@ -374,7 +374,8 @@ def _register_built_in(kind: type[Object]) -> None:
         has_scale="scale" in entry.subresources,
         short_names=entry.short_names,
         fields=entry.selectable_fields,
-        rules=f"kcm_lite.api.builtin:{constant}",  # by name, because validation imports the scheme
+        # By name, because validation imports the scheme.
+        rules=f"kcm_lite.api._kinds.builtin:{constant}",
     )
 
 

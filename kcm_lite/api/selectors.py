@@ -11,8 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping
 
+from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.golang import parse_int, quote
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import LabelSelector, Struct
 from kcm_lite.api.validation.content import is_label_value, is_qualified_name
 from kcm_lite.api.validation.field import Causes, aggregate, invalid

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, cast
 
-from kcm_lite.api import _storage as storage
-from kcm_lite.api._kinds import plain
-from kcm_lite.api._quota import (
+from kcm_lite.api._kinds.lookup import plain
+from kcm_lite.api._objects import storage
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.quota import (
     calculate_status,
     changes_scope,
     matches_scopes,
@@ -22,6 +23,7 @@ from kcm_lite.api._quota import (
     resource_matcher,
     usage,
 )
+from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.core import (
     PROTECTION,
     LimitRange,
@@ -37,17 +39,15 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.errors import Cause, Forbidden
 from kcm_lite.api.golang import quote
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheduling._priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.services import Service
-from kcm_lite.apiserver._endpointcheck import ENDPOINT_CHECK
-from kcm_lite.apiserver.limitranger import violations, with_defaults
+from kcm_lite.apiserver._plugins.endpointcheck import ENDPOINT_CHECK
+from kcm_lite.apiserver._plugins.limitranger import violations, with_defaults
+from kcm_lite.apiserver._plugins.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
-from kcm_lite.apiserver.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.store import commit, listing
 
 

@@ -7,7 +7,7 @@ See: upstream ``pkg/registry/core/pod/storage/eviction.go``.
 
 from __future__ import annotations
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden, InternalError, TooManyRequests
 from kcm_lite.api.meta import replace

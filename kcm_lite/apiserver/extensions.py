@@ -8,21 +8,21 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcm_lite.api._codec.serial import format_time
+from kcm_lite.api._custom.crdvalidation import approval
+from kcm_lite.api._custom.definition import resource_of_definition
 from kcm_lite.api._custom.versions import as_stored
-from kcm_lite.api._equality import retyped
-from kcm_lite.api._kinds import plain
-from kcm_lite.api.customresources import resource_of_definition
+from kcm_lite.api._kinds.lookup import plain
+from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
+from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.errors import Forbidden
-from kcm_lite.api.frozen import frozen
 from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
-from kcm_lite.api.serial import format_time
-from kcm_lite.api.strategy import STRATEGIES, strategy_of
-from kcm_lite.api.validation._crd import approval
+from kcm_lite.apiserver._requests.quiet import quiet
 from kcm_lite.apiserver.deletion import _CRD_FINALIZER
-from kcm_lite.apiserver.quiet import quiet
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 

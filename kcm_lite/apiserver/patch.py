@@ -10,17 +10,17 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._equality import retyped
-from kcm_lite.api._fields import type_of
-from kcm_lite.api._patchmeta import patch_meta
+from kcm_lite.api._codec.fieldtable import type_of
+from kcm_lite.api._codec.patchmeta import patch_meta
+from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api._objects.equality import retyped
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver._applynulls import reject_nulls
-from kcm_lite.apiserver._fieldmanager import FieldManager
-from kcm_lite.apiserver._jsonpatch import edit_wire_form
+from kcm_lite.apiserver._apply.fieldmanager import FieldManager
+from kcm_lite.apiserver._apply.nulls import reject_nulls
+from kcm_lite.apiserver._requests.jsonpatch import edit_wire_form
 from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_of, update, write
 from kcm_lite.apiserver.store import Table
 

@@ -2,7 +2,7 @@
 
 """Create, update and remove objects of any kind, with the semantics of the Kubernetes API.
 
-Kind-specific rules are in the strategies (`kcm_lite.api.strategy`), and cluster-specific
+Kind-specific rules are in the strategies (`kcm_lite.api._kinds.strategy`), and cluster-specific
 policies are in the admission plugins.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/registry/generic/registry``.
@@ -15,9 +15,10 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._csr import is_request, update_request
+from kcm_lite.api._certificates.csr import is_request, update_request
 from kcm_lite.api._custom.versions import as_stored
-from kcm_lite.api._equality import retyped
+from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
+from kcm_lite.api._objects.equality import retyped
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -33,10 +34,9 @@ from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, re
 from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE, Resource, Strategy
-from kcm_lite.api.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
-from kcm_lite.apiserver._fieldmanager import FieldManager
+from kcm_lite.apiserver._apply.fieldmanager import FieldManager
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace

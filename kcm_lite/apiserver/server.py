@@ -21,18 +21,18 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._csr import is_request
-from kcm_lite.api._kinds import Kinds, plain
+from kcm_lite.api._certificates.csr import is_request
+from kcm_lite.api._kinds.lookup import Kinds, plain
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
 from kcm_lite.api.validation._options import check_options
-from kcm_lite.apiserver._accessreview import ACCESS_REVIEW, review_access
-from kcm_lite.apiserver._applycheck import check_manifest
-from kcm_lite.apiserver._fieldvalidation import validate_fields
-from kcm_lite.apiserver._paging import check_resource_version, list_page
+from kcm_lite.apiserver._apply.check import check_manifest
+from kcm_lite.apiserver._auth.accessreview import ACCESS_REVIEW, review_access
+from kcm_lite.apiserver._requests.fieldvalidation import validate_fields
+from kcm_lite.apiserver._requests.paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
 from kcm_lite.apiserver.deletion import delete, delete_collection
 from kcm_lite.apiserver.patch import patch

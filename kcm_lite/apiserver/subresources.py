@@ -11,12 +11,12 @@ from datetime import datetime
 from typing import Any
 
 from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._paths import value_at
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
 from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
 from kcm_lite.api.errors import BadRequest, InternalError, NotFound
 from kcm_lite.api.golang import quote
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import (
     Condition,
     DeleteOptions,
@@ -31,7 +31,7 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver._fieldmanager import record_scaling
+from kcm_lite.apiserver._apply.fieldmanager import record_scaling
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patched

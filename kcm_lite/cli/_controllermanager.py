@@ -15,8 +15,8 @@ from datetime import UTC, datetime
 from typing import Any, Protocol
 
 from kcm_lite._extras import install_hint
+from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.yaml import ManifestError
 from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
 from kcm_lite.cli._terminal import (

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from kcm_lite._extras import install_hint
+from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.yaml import ManifestError
 from kcm_lite.cli._terminal import (
     escape,
     print_error,

@@ -16,9 +16,9 @@ from typing import Any, TextIO
 from kcm_lite._extras import install_hint
 from kcm_lite._files import check_overwrite, check_writable, is_stdout, same_target, write_file
 from kcm_lite._progress import ProgressLine
-from kcm_lite.api._patterns import PatternSkippedWarning
+from kcm_lite.api._codec.yaml import ManifestError
+from kcm_lite.api._custom.patterns import PatternSkippedWarning
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.yaml import ManifestError
 from kcm_lite.cli._report import detect_style, report
 from kcm_lite.cli._terminal import (
     escape_json,

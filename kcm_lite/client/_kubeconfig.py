@@ -20,7 +20,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from kcm_lite.api.yaml import ManifestError, NotText, load_documents, text_of
+from kcm_lite.api._codec.yaml import ManifestError, NotText, load_documents, text_of
 
 
 class BadKubeconfig(ValueError):

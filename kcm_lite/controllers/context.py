@@ -27,7 +27,6 @@ from kcm_lite.controllers import (
     _nodeipam,
     _nodettl,
     _volume,
-    claimprotection,
     disruption,
     endpoints,
     namespace,
@@ -41,6 +40,7 @@ from kcm_lite.controllers import (
     ttlafterfinished,
 )
 from kcm_lite.controllers import endpointslicemirroring as mirroring
+from kcm_lite.controllers._volume import claimprotection
 from kcm_lite.controllers.cronjob import handlers as cronjob
 from kcm_lite.controllers.daemonset import sync as daemonset
 from kcm_lite.controllers.daemonset import types as daemonset_types

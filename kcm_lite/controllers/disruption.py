@@ -13,8 +13,8 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import NamedTuple
 
-from kcm_lite.api._conditions import find_condition
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import Conflict, NotFound, StatusError

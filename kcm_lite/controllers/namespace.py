@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 
-from kcm_lite.api._kinds import DiscoveryFailure, Kinds, NotServed
+from kcm_lite.api._kinds.lookup import DiscoveryFailure, Kinds, NotServed
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod
 from kcm_lite.api.errors import Conflict, MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, Object, replace

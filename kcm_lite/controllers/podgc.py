@@ -11,11 +11,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._scheduling.taints import OUT_OF_SERVICE_TAINT
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, object_key, replace
-from kcm_lite.api.scheduling.taints import _OUT_OF_SERVICE
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
@@ -34,7 +34,7 @@ PERIOD = 20.0
 QUARANTINE = 40.0
 """Seconds to wait for a missing node to appear in the cache."""
 
-OUT_OF_SERVICE = _OUT_OF_SERVICE
+OUT_OF_SERVICE = OUT_OF_SERVICE_TAINT
 _ACTIVE_PHASES = ("Pending", "Running", "Unknown")
 
 

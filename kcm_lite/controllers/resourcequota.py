@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._kinds import Kinds
-from kcm_lite.api._quota import (
+from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._objects.quota import (
     DEVICE_CLAIMS,
     calculate_status,
     is_charged,

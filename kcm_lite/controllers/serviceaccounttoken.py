@@ -12,9 +12,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, Preconditions, replace
-from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.client.clientset import Client

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 
-from kcm_lite.api._timestamps import add_seconds
+from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Preconditions, object_key

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from kcm_lite._extras import install_hint
 from kcm_lite._files import os_error
-from kcm_lite.api._pem import base64url, der_blocks, jws_segment
+from kcm_lite.api._certificates.pem import base64url, der_blocks, jws_segment
 from kcm_lite.api.golang import quote
 from kcm_lite.manager.files import read, refuse
 from kcm_lite.manager.groups import (

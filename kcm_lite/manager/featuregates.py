@@ -18,7 +18,7 @@ from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
 
-from kcm_lite.api._catalog import CURRENT_RELEASE
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api.golang import aggregate, parse_bool, quote
 
 # %% book/kubernetes/04_controller_selection.ipynb#782f697f

@@ -11,7 +11,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds import Kinds, PartialObject
+from kcm_lite.api._kinds.lookup import Kinds, PartialObject
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE, Resource, resource_of
 from kcm_lite.client._log import logger

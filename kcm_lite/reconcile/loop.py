@@ -24,7 +24,7 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any, Literal, NamedTuple, Protocol, TypeVar, get_args
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.clientset import Client

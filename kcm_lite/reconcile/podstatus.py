@@ -9,9 +9,9 @@ from datetime import datetime
 from functools import cache
 from typing import Any
 
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.core import Pod, PodStatus
 from kcm_lite.api.meta import Condition, replace
-from kcm_lite.api.serial import to_wire
 from kcm_lite.client.clientset import Client
 
 DISRUPTION_TARGET = "DisruptionTarget"

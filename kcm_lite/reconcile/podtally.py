@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import NamedTuple
 
+from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Pod
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
 from kcm_lite.client.cache import key_of
 from kcm_lite.client.informer import SharedInformer

@@ -12,14 +12,14 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, StatefulSet
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.golang import to_json
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import ObjectMeta, OwnerReference, controller_of, replace
 from kcm_lite.api.names import safe_encode_string
-from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.client.cache import Indexer
 from kcm_lite.client.clientset import Client
 from kcm_lite.reconcile.podcontrol import new_controller_ref

@@ -12,9 +12,9 @@ from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
+from kcm_lite.api._objects.frozen import frozen
+from kcm_lite.api._objects.memo import MOST_KNOWN, by_identity
 from kcm_lite.api.core import Pod
-from kcm_lite.api.frozen import frozen
-from kcm_lite.api.memo import MOST_KNOWN, by_identity
 from kcm_lite.api.meta import ObjectMeta, object_key, replace
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client._feed import Feed, group_of

@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._pem import der_blocks
+from kcm_lite.api._certificates.pem import der_blocks
 from kcm_lite.apiserver._auth.users import MASTERS
 from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager._users import User

@@ -14,8 +14,8 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._catalog import APIResource
-from kcm_lite.api._kinds import DiscoveryFailure, Kinds, PartialObject, plain
+from kcm_lite.api._kinds.catalog import APIResource
+from kcm_lite.api._kinds.lookup import DiscoveryFailure, Kinds, PartialObject, plain
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import BY_KIND, BY_TYPE, Resource, define

@@ -21,7 +21,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._pem import der_blocks
+from kcm_lite.api._certificates.pem import der_blocks
 from kcm_lite.client._kubeconfig import Access, ExecPlugin
 from kcm_lite.client._log import logger
 

@@ -7,14 +7,14 @@ from urllib.parse import quote
 
 import msgspec
 
-from kcm_lite.api._kinds import PartialObject
+from kcm_lite.api._codec.serial import encode, to_wire
+from kcm_lite.api._kinds.lookup import PartialObject
 from kcm_lite.api.apps import ControllerRevision
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import NOTHING
-from kcm_lite.api.serial import encode, to_wire
 
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE"}
 METHODS["deletecollection"] = "DELETE"

@@ -24,7 +24,7 @@ import msgspec
 from yarl import URL
 
 import kcm_lite
-from kcm_lite.api._kinds import NotServed, PartialObject
+from kcm_lite.api._kinds.lookup import NotServed, PartialObject
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import Expired, InternalError, NotFound, Unauthorized
 from kcm_lite.api.golang import quote

@@ -9,11 +9,11 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from kcm_lite.api._kinds import PartialObject
+from kcm_lite.api._codec.serial import decode
+from kcm_lite.api._kinds.lookup import PartialObject
 from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import INITIAL_EVENTS_END, WatchClosed, WatchEvent
-from kcm_lite.api.serial import decode
 from kcm_lite.remote.statuses import error_of
 
 

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from aiohttp import web
 
-from kcm_lite.api._json import sanitize
+from kcm_lite.api._codec.strictjson import sanitize
 from kcm_lite.api.errors import Unauthorized
 from kcm_lite.api.fieldselectors import parse_field_selector
 from kcm_lite.api.selectors import SelectorError

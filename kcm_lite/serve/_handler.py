@@ -11,11 +11,12 @@ from typing import Any
 
 from aiohttp import web
 
-from kcm_lite.api._catalog import DEPRECATED, LATEST
-from kcm_lite.api._conversion import from_storage_version
+from kcm_lite.api._codec.strictjson import sanitize
+from kcm_lite.api._codec.wire import wire_form
+from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api._custom.versions import deprecation_warning
-from kcm_lite.api._json import sanitize
-from kcm_lite.api._wire import wire_form
+from kcm_lite.api._kinds.catalog import DEPRECATED, LATEST
+from kcm_lite.api._kinds.conversion import from_storage_version
 from kcm_lite.api.errors import (
     InternalError,
     MethodNotSupported,
@@ -24,7 +25,6 @@ from kcm_lite.api.errors import (
 )
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
-from kcm_lite.api.yaml import dump
 from kcm_lite.apiserver._auth.rbac import Denied
 from kcm_lite.apiserver._auth.reviews import REVIEWS
 from kcm_lite.serve import discovery, openapi

@@ -15,7 +15,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from kcm_lite._files import check_overwrite, check_writable
-from kcm_lite.api.yaml import ManifestError, load_documents, read_text
+from kcm_lite.api._codec.yaml import ManifestError, load_documents, read_text
 from kcm_lite.serve.kubeconfig import NAME
 
 _MAX_BYTES = 1 << 16  # ours has about 2 kB

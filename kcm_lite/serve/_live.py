@@ -18,7 +18,7 @@ from typing import Any
 from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._external import current_bookmark, isolate_watchers, limit_pods
+from kcm_lite.apiserver._requests.external import current_bookmark, isolate_watchers, limit_pods
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import Latency, Watch, send

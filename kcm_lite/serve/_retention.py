@@ -10,15 +10,15 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._paths import _attributes
+from kcm_lite.api._codec.serial import encode_plan, struct_decoder
+from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._objects.frozen import freeze_plans
+from kcm_lite.api._objects.memo import clear_caches
+from kcm_lite.api._objects.paths import attribute_names
 from kcm_lite.api.core import Event
-from kcm_lite.api.frozen import _plans
-from kcm_lite.api.memo import _clear_caches
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.api.serial import _encode_plan, _struct_decoder
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.store import Table, commit
 from kcm_lite.clock import Clock
@@ -113,7 +113,7 @@ class Compactor:
             self._release_deleted_kinds(revision)
         if self._discarded > MAX_HISTORY_BYTES:  # rarely, because the caches save much work
             self._discarded = 0
-            _clear_caches()
+            clear_caches()
 
     def _release_deleted_kinds(self, revision: int) -> None:
         """Drop the tables and classes of deleted CRDs that were last used before ``revision``."""
@@ -126,10 +126,10 @@ class Compactor:
                 del tables[kind], BY_TYPE[kind]
                 with suppress(KeyError):  # a strategy is built on first use
                     del STRATEGIES[kind]
-                _plans.pop(kind, None)
+                freeze_plans.pop(kind, None)
                 # These are keyed by class, and quick to fill again.
                 cluster.server.registry.chains.clear()
-                for cached in (route, _struct_decoder, _encode_plan, _attributes):
+                for cached in (route, struct_decoder, encode_plan, attribute_names):
                     cached.cache_clear()
 
 

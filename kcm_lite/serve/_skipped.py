@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api._notices import collect
+from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._external import Response, respond
-from kcm_lite.apiserver._skipped import report_skipped_admission, skipped_outside_admission
+from kcm_lite.apiserver._plugins.skipped import report_skipped_admission, skipped_outside_admission
+from kcm_lite.apiserver._requests.external import Response, respond
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.serve._notices import Notices
 

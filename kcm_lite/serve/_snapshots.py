@@ -6,7 +6,7 @@ import asyncio
 from collections import deque
 
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._paging import check_snapshot
+from kcm_lite.apiserver._requests.paging import check_snapshot
 from kcm_lite.apiserver.store import Store
 
 PERIOD = 60.0

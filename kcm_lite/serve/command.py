@@ -19,9 +19,9 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.apiserver._podreferences import resolve_pod_references
-from kcm_lite.apiserver._podsecurity import enable_pod_security
-from kcm_lite.apiserver._servicenetwork import create_service_network
+from kcm_lite.apiserver._plugins.podreferences import resolve_pod_references
+from kcm_lite.apiserver._plugins.podsecurity import enable_pod_security
+from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
@@ -34,9 +34,9 @@ from kcm_lite.serve._nodeleases import restore_node_leases
 from kcm_lite.serve._retention import Compactor, expire_events
 from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
+from kcm_lite.sim._network.loadbalancers import assign_load_balancers
+from kcm_lite.sim._network.nodeaddresses import NodeAddresses
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.nodes._addresses import NodeAddresses
-from kcm_lite.sim.nodes._loadbalancers import assign_load_balancers
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
 from kcm_lite.sim.scenario.steps import attempt

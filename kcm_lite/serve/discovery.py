@@ -9,8 +9,8 @@ import hashlib
 from base64 import b64encode
 from typing import Any
 
-from kcm_lite.api._catalog import CURRENT_RELEASE, LATEST, APIResource
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
+from kcm_lite.api._kinds.lookup import Kinds
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite._files import is_stream, open_stream
-from kcm_lite.api.yaml import dump
+from kcm_lite.api._codec.yaml import dump
 
 NAME = "kcm-lite"
 

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
-from kcm_lite.api._catalog import LATEST, APIResource
+from kcm_lite.api._codec.fieldtable import Field, fields_of, is_atomic, type_of
 from kcm_lite.api._custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
-from kcm_lite.api._fields import Field, fields_of, is_atomic, type_of
+from kcm_lite.api._kinds.catalog import LATEST, APIResource
 
 Schema = dict[str, Any]
 

@@ -10,16 +10,22 @@ from base64 import b64encode
 from datetime import UTC, datetime
 from typing import Any
 
-from kcm_lite.api import _protobuf
-from kcm_lite.api._fields import CRD_SCHEMA, SCHEMA_UNIONS, canonical, protobuf_fields, type_of
-from kcm_lite.api._json import loads
+from kcm_lite.api._codec import protobuf
+from kcm_lite.api._codec.fieldtable import (
+    CRD_SCHEMA,
+    SCHEMA_UNIONS,
+    canonical,
+    protobuf_fields,
+    type_of,
+)
+from kcm_lite.api._codec.strictjson import loads
 from kcm_lite.api.errors import BadRequest
 
 MEDIA = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\x00"
 
-VARINT, FIXED64, BYTES, FIXED32 = _protobuf.WIRE_TYPES
-fields, varint = _protobuf.fields, _protobuf.varint
+VARINT, FIXED64, BYTES, FIXED32 = protobuf.WIRE_TYPES
+fields, varint = protobuf.fields, protobuf.varint
 
 _MALFORMED = (
     AttributeError,

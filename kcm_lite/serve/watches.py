@@ -12,7 +12,7 @@ from operator import length_hint
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
-from kcm_lite.apiserver._paging import resource_version_error
+from kcm_lite.apiserver._requests.paging import resource_version_error
 from kcm_lite.apiserver.transport import Watch
 from kcm_lite.serve._codecs import status_of
 from kcm_lite.serve._live import Live

@@ -6,12 +6,13 @@ import dataclasses
 from collections.abc import Iterable
 from contextlib import suppress
 
+from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheduling._priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
-from kcm_lite.api.serial import convert
+from kcm_lite.apiserver._requests.quiet import separate_uids
 from kcm_lite.apiserver.admission import (
     _PRIORITY_CLASS,
     CREATE,
@@ -20,7 +21,6 @@ from kcm_lite.apiserver.admission import (
     _taint_not_ready,
     _with_priority,
 )
-from kcm_lite.apiserver.quiet import _separate_uids
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.manifests import Inert
@@ -51,7 +51,7 @@ class AssumedPriorityClasses:
         for name, value in SYSTEM_CLASSES.items():
             raw = {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}}
             built_in = convert(raw | {"value": value}, _PRIORITY_CLASS)
-            with _separate_uids(self._server), suppress(AlreadyExists):
+            with separate_uids(self._server), suppress(AlreadyExists):
                 self._server.create(built_in, agent="kube-apiserver")
 
     def _note(self, reg: Registry, request: Request, obj: Object, old: Object | None) -> None:

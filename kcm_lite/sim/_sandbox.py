@@ -11,10 +11,10 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple, Self
 from urllib.parse import parse_qs
 
+from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import ObjectList, Request, WatchClosed
-from kcm_lite.api.serial import convert, decode, encode
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._plans import Plan

@@ -19,16 +19,16 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar, cast
 
-from kcm_lite.api._catalog import LATEST
+from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
-from kcm_lite.api.yaml import load_documents
+from kcm_lite.apiserver._plugins.serviceaddresses import reserve
+from kcm_lite.apiserver._requests.quiet import separate_uids
 from kcm_lite.apiserver.extensions import Extensions
-from kcm_lite.apiserver.quiet import _separate_uids
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.apiserver.serviceaddresses import reserve
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
@@ -40,6 +40,7 @@ from kcm_lite.manager._context import DiscoveryTransport, create_controller_cont
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle, Sign
 from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
+from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults._plans import Plan, read_plan
@@ -61,7 +62,6 @@ from kcm_lite.sim.input.manifests import (
 from kcm_lite.sim.input.releases import new_server
 from kcm_lite.sim.kubectl import Rollout, scale, set_image
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
-from kcm_lite.sim.nodes.kubelet import Kubelets
 from kcm_lite.sim.nodes.load import Load, SimulatedMetrics, parse_load
 from kcm_lite.sim.nodes.machines import Machines, first_nodes
 from kcm_lite.sim.nodes.profile import Profile, parse_profile
@@ -372,7 +372,7 @@ class Cluster:
             return send(self.server, live_owners(obj, self.server), manifest)
         if decoded := _decode(obj, self.server.kinds):
             # Adding a Secret or a Role to the input must not change the generated names of pods.
-            with _separate_uids(self.server):
+            with separate_uids(self.server):
                 self._write(*decoded, send)
         same = (i for i, old in enumerate(self.inert) if old[:4] == obj[:4])
         index = next(same, len(self.inert))

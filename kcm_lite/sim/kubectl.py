@@ -15,12 +15,12 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._codec.serial import format_time, to_wire
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import Invalid, NotFound, StatusError
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.scheme import Resource
-from kcm_lite.api.serial import format_time, to_wire
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.revisions import NOT_COPIED

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.yaml import SUFFIXES
+from kcm_lite.api._codec.yaml import SUFFIXES
 from kcm_lite.sim.faults._plans import read_plan
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.check import BadInput

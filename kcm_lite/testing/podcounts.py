@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of

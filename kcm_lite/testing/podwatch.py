@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.selectors import parse_selector
 from kcm_lite.client._kubeconfig import read_access

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import plotly.graph_objects as go
 
-from kcm_lite.api.yaml import load_documents
+from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.sim._analysis.results import assertion_lines
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.filters import ASIDE, controller_agents

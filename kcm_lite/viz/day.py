@@ -10,7 +10,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Node

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod, ReplicationController

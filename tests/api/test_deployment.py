@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._kinds.defaults import default_deployment
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.apps import Deployment
-from kcm_lite.api.defaults import default_deployment
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import aggregate
 
 RULES = STRATEGIES[Deployment]

@@ -6,10 +6,17 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._catalog import Release
-from kcm_lite.api._fields import CRD_SCHEMA, field_types, fields_of, kinds, manifest_fields, type_of
-from kcm_lite.api.fields import TODAY, Reading, check_fields
-from kcm_lite.api.serial import _PARTIAL_TYPES
+from kcm_lite.api._codec.fieldcheck import TODAY, Reading, check_fields
+from kcm_lite.api._codec.fieldtable import (
+    CRD_SCHEMA,
+    field_types,
+    fields_of,
+    kinds,
+    manifest_fields,
+    type_of,
+)
+from kcm_lite.api._codec.serial import PARTIAL_TYPES
+from kcm_lite.api._kinds.catalog import Release
 
 COMPLETE = Reading(complete=True)
 
@@ -136,7 +143,7 @@ def test_every_type_of_the_table_can_be_read() -> None:
 
 
 def test_types_that_are_modelled_in_part_name_only_fields_that_exist() -> None:
-    for struct, name in _PARTIAL_TYPES.items():
+    for struct, name in PARTIAL_TYPES.items():
         modelled = {*struct.__struct_encode_fields__} - {"extra", "unknownFields"}
         assert modelled <= field_types(name).keys(), struct
 

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from kcm_lite.api import _patterns
+from kcm_lite.api._custom import patterns
 from kcm_lite.cli import main
 from tests.support.manifests import crd, widget
 from tests.support.serve import collection_of, served
@@ -25,7 +25,7 @@ def simulate(tmp_path, pattern):
 @pytest.fixture
 def without_re2(monkeypatch):
     monkeypatch.setitem(sys.modules, "re2", None)
-    caches = _patterns._binding, _patterns.unavailable_warning
+    caches = patterns._binding, patterns.unavailable_warning
     for function in caches:
         function.cache_clear()
     yield
@@ -52,7 +52,7 @@ def test_serve_warns_the_client_of_skipped_patterns(without_re2):
                 response = await wire.ask("POST", collection_of(obj), obj)
             return response
 
-    with pytest.warns(_patterns.PatternSkippedWarning):
+    with pytest.warns(patterns.PatternSkippedWarning):
         response = asyncio.run(create())
     assert response.status == 201
     assert "google-re2" in response.headers["Warning"]

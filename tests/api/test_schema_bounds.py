@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api.schemas import check
+from kcm_lite.api._custom.schemas import check
 
 
 @pytest.mark.parametrize(

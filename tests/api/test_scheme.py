@@ -11,6 +11,8 @@ import msgspec
 import pytest
 
 from kcm_lite.api import batch, core
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, NotFound
 from kcm_lite.api.fieldselectors import parse_field_selector
 from kcm_lite.api.meta import Int32, Object, ObjectMeta, Struct, replace
@@ -26,8 +28,6 @@ from kcm_lite.api.scheme import (
     tell_of_new_kinds,
     unregister,
 )
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import required
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import InMemoryTransport

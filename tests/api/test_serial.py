@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcm_lite.api import apps, core
+from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
 from kcm_lite.api.apps import ReplicaSet, ReplicaSetSpec, ReplicaSetStatus
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Container, Event, Node, Pod, PodSpec, PodTemplateSpec, Toleration
@@ -25,7 +26,6 @@ from kcm_lite.api.meta import (
     OwnerReference,
 )
 from kcm_lite.api.scheme import RESOURCES
-from kcm_lite.api.serial import DecodeError, convert, decode, encode, to_wire
 
 words = st.text(st.characters(codec="utf-8", exclude_categories=["Cs"]), max_size=6)
 strings = st.dictionaries(words, words, max_size=3)

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import DecodeError, decode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import Container, Pod, PodSpec
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.api.serial import DecodeError, decode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.stored import validate_stored
 
 

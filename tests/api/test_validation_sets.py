@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import text_of
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.yaml import LARGEST, LARGEST_OBJECT, ManifestError, dump, load_documents
-from kcm_lite.api.yamlreader import DEEPEST, allowed_copies
+from kcm_lite.api._codec.yaml import LARGEST, LARGEST_OBJECT, ManifestError, dump, load_documents
+from kcm_lite.api._codec.yamlreader import DEEPEST, allowed_copies
 
 
 def read(text: str) -> Any:

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api._fields import fields_of, type_of
+from kcm_lite.api._codec.fieldtable import fields_of, type_of
+from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import ConfigMap, Container, Pod, PodSpec
 from kcm_lite.api.errors import BadRequest, Conflict, Invalid, NotFound

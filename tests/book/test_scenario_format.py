@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from jsonschema import Draft7Validator
 
-from kcm_lite.api.yaml import Document, load_documents
+from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.sim._analysis.results import as_json
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario

@@ -14,7 +14,7 @@ import pytest
 import kcm_lite
 from kcm_lite._extras import install_hint
 from kcm_lite._files import write_file
-from kcm_lite.api.yaml import dump
+from kcm_lite.api._codec.yaml import dump
 from kcm_lite.cli import main
 from kcm_lite.cli._simulate import Meter
 from kcm_lite.sim._analysis.results import truncate

@@ -2,13 +2,13 @@
 
 from types import SimpleNamespace
 
+from kcm_lite.api.strategy import strategy
 from kcm_lite.serve.kinds import ServedKinds
 from kcm_lite.serve.versions import as_asked, to_kept
 
 from kcm_lite import Cluster
 from kcm_lite.api import carried, catalog, partdefaults, plaindefaults, served
 from kcm_lite.api.core import ConfigMap, Container
-from kcm_lite.api.strategy import strategy
 
 
 def test_tables():

@@ -3,6 +3,7 @@
 from datetime import UTC, datetime
 
 from kcm_lite.api.serial import decode
+
 from kcm_lite.apiserver import patch
 from kcm_lite.serve import columns, jsonpath, storedcolumns
 from kcm_lite.serve import tables as served_tables

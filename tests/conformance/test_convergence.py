@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
-from kcm_lite.api.yaml import load_documents
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.controllers.deployment import rolling
 from kcm_lite.controllers.garbagecollector import sync as garbagecollector

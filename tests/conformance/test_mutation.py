@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.sim.nodes import kubelet
+from kcm_lite.sim._kubelet import kubelet
 from tests.mutation.drivers import WRITES, serve, simulate
 from tests.mutation.mutants import REMOVE, TIMES, Mutant, groups, mutant, mutate
 

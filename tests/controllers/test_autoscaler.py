@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.autoscaling import HPAScalingRules
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
-from kcm_lite.api.serial import convert
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import stabilize
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, group_pods, requests_of

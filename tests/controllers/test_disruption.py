@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request
-from kcm_lite.api.serial import decode
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError
 from tests.support.manifests import deployment, pod, stateful_set

@@ -9,8 +9,8 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Pod
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import ObjectMeta, OwnerReference
 from kcm_lite.api.names import new_uid
 from kcm_lite.api.request import WatchEvent

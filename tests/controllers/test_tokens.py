@@ -26,10 +26,10 @@ from cryptography.hazmat.primitives.serialization import (
     PublicFormat,
 )
 
+from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api.core import ObjectReference
 from kcm_lite.api.errors import InternalError, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, replace
-from kcm_lite.api.serial import decode, encode
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.controllers.serviceaccounttoken import ACCOUNT, ACCOUNT_UID, AGENT, TYPE
 from kcm_lite.manager._pki import self_signed

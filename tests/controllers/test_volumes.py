@@ -6,13 +6,13 @@ from contextlib import closing, suppress
 
 import pytest
 
-from kcm_lite.api import _storage as storage
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._codec.serial import decode
+from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._objects import storage
 from kcm_lite.api._volumematching import bound_to
 from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions
-from kcm_lite.api.serial import decode
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import InMemoryTransport, Latency
 from kcm_lite.client.clientset import Client

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api.yaml import dump
+from kcm_lite.api._codec.yaml import dump
 from tests.convergence.library import Sample
 from tests.convergence.points import KINDS, Point, check_point, faults_after
 

@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
+from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.scheme import RESOURCES
-from kcm_lite.api.yaml import load_documents
 from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.sim._scheduler import scheduler as _scheduler
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.nodes import _scheduler
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import Refusal

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.meta import Object
-from kcm_lite.api.serial import encode
 from tests.golden.names import TIMESTAMP, WITH_TEMPLATE, Names
 
 SPEC = {

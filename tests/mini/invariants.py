@@ -3,7 +3,7 @@
 import math
 from collections import Counter
 
-from kcm_lite.api.serial import encode
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.notebook._chapters.stories import is_active
 from kcm_lite.trace import ApiWrite
 

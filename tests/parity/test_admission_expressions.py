@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.api import _cel
-from kcm_lite.api._notices import collect
+from kcm_lite.api._custom import cel
+from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.validation.stored import validate_stored
 from tests.parity.custom import error_fields, mismatches, outcome, try_create
 from tests.support.manifests import manifest
@@ -119,7 +119,7 @@ def test_mutations_must_compile(key, source, valid):
 
 @pytest.mark.parametrize("installed", [True, False])
 def test_an_expression_that_cannot_be_checked_is_accepted_with_a_warning(monkeypatch, installed):
-    monkeypatch.setattr(_cel, "is_installed", lambda: installed)
+    monkeypatch.setattr(cel, "is_installed", lambda: installed)
     with collect() as notices:
         assert validate_stored(webhooks(("a", "(" * 40 + "true" + ")" * 40))) == []
     [warning] = notices.skipped

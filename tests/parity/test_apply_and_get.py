@@ -10,9 +10,9 @@ import pytest
 import yaml
 
 from kcm_lite import Cluster
-from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.core import Node
-from kcm_lite.api.serial import encode
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
 from tests.parity.conftest import prepared

@@ -5,10 +5,10 @@ import sys
 
 import pytest
 
-from kcm_lite.api._cel import compiler
-from kcm_lite.api._notices import CheckSkippedWarning
+from kcm_lite.api._custom.cel import compiler
+from kcm_lite.api._custom.crdvalidation import skipped_checks
+from kcm_lite.api._kinds.notices import CheckSkippedWarning
 from kcm_lite.api.errors import Invalid
-from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
@@ -310,7 +310,7 @@ def test_a_rule_that_the_library_cannot_evaluate_is_announced():
 
 
 def test_rules_are_announced_as_skipped_without_the_library(monkeypatch):
-    monkeypatch.setattr("kcm_lite.api._cel.is_installed", lambda: False)
+    monkeypatch.setattr("kcm_lite.api._custom.cel.is_installed", lambda: False)
     schema, cluster = fields(f=ruled(INTEGER, "self > 0")), Cluster()
     for manifest in (crd("a", schema), widget("a", f=0)):
         with pytest.warns(CheckSkippedWarning, match=r"pip install .*\[cel\]"):

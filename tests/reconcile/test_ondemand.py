@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.controllers.registry import register_controller, unregister_controller
 from kcm_lite.reconcile._ondemand import Trigger, on_demand
 from kcm_lite.reconcile.loop import ControlLoop

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 from aiohttp import web
 
-from kcm_lite.api._kinds import NotServed, untyped
+from kcm_lite.api._kinds.lookup import NotServed, untyped
 from kcm_lite.api.autoscaling import CrossVersionObjectReference
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound

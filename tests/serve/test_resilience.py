@@ -12,8 +12,8 @@ from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.statefulset import sync as statefulset_sync
 from kcm_lite.serve import _live
+from kcm_lite.sim._kubelet import kubelet
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.nodes import kubelet
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
 from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload

@@ -10,12 +10,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.scheme import register, unregister
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.yaml import dump
 from kcm_lite.apiserver.patch import strategic_merge
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.apply import three_way

@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 
 import pytest
 
+from kcm_lite.api._codec.yaml import ManifestError, dump
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import ConfigMap, Namespace, Pod
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.api.yaml import ManifestError, dump
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.trace import ApiWrite, Decision, QueueOp

@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite import Cluster
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.core import Container
-from kcm_lite.api.serial import convert
-from kcm_lite.sim.nodes._commands import interpret
-from kcm_lite.sim.nodes._containers import command_result
+from kcm_lite.sim._kubelet.containers import command_result
+from kcm_lite.sim._kubelet.shell.commands import interpret
 from tests.support.manifests import CONTAINER, manifest
 
 

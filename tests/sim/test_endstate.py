@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.api.serial import decode
 from kcm_lite.sim.checks.endstate import EndState, differences, end_state, state_of
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import deployment, job, service

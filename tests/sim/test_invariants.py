@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.meta import Object
-from kcm_lite.api.serial import decode
 from kcm_lite.sim.checks.invariants import RULES, violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite, Trace

@@ -14,8 +14,8 @@ from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
+from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim.input.chance import Chance
-from kcm_lite.sim.nodes.kubelet import Kubelets
 from kcm_lite.sim.nodes.machines import Machines, node_object, with_ready
 from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.trace import ApiWrite, Trace

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcm_lite.api.yaml import dump
+from kcm_lite.api._codec.yaml import dump
 from tests.support.manifests import replica_set
 
 pytest.importorskip("cryptography")

@@ -9,10 +9,10 @@ from typing import Any, ClassVar
 
 import pytest
 
+from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.api.scheme import RESOURCES, register, unregister
-from kcm_lite.api.yaml import load_documents
 from kcm_lite.cli import main
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import register_controller, unregister_controller

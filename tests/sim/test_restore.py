@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.serial import encode, to_wire
+from kcm_lite.api._codec.yaml import dump, load_documents
 from kcm_lite.api.apps import (
     ControllerRevision,
     DaemonSet,
@@ -17,8 +19,6 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.api.serial import encode, to_wire
-from kcm_lite.api.yaml import dump, load_documents
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput

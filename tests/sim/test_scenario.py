@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap, Node, Pod
-from kcm_lite.api.yaml import load_documents
 from kcm_lite.cli._report import report
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import BadInput

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import decode
 from kcm_lite.sim.cluster import Cluster
 
 ZONES = {"a": {"zone": "1"}, "b": {"zone": "1"}, "x": {"zone": "2"}, "y": {"zone": "2"}}

@@ -6,19 +6,21 @@ from collections import Counter
 import pytest
 
 from kcm_lite.api.core import Pod
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.nodes import _occupancy, _ranking, _scheduler
-from kcm_lite.sim.nodes._filters import filter_by_node, first_failure
-from kcm_lite.sim.nodes._occupancy import Occupancy
-from kcm_lite.sim.nodes._podstatus import PodState
-from kcm_lite.sim.nodes._scoring import (
+from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._scheduler import occupancy as _occupancy
+from kcm_lite.sim._scheduler import ranking as _ranking
+from kcm_lite.sim._scheduler import scheduler as _scheduler
+from kcm_lite.sim._scheduler.filters import filter_by_node, first_failure
+from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim._scheduler.scoring import (
     Candidate,
     node_traits,
     preferences_of,
     resource_score,
     scores,
 )
-from kcm_lite.sim.nodes._siblings import Siblings
+from kcm_lite.sim._scheduler.siblings import Siblings
+from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.shape import NodeShape
 from tests.support.manifests import deployment, workload
 from tests.support.placement import (

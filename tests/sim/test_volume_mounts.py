@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api._storage import volumes_attached, volumes_in_use
+from kcm_lite.api._objects.storage import volumes_attached, volumes_in_use
 from kcm_lite.api.core import Event, Node
 from tests.support.manifests import manifest
 from tests.support.placement import ZONE

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite.api._storage import BIND_COMPLETED
+from kcm_lite.api._objects.storage import BIND_COMPLETED
 from kcm_lite.api.core import Pod
 from kcm_lite.cli._report import report
 from kcm_lite.sim._analysis.assumptions import multi_attach_warnings

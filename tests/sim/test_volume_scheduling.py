@@ -4,13 +4,13 @@ import random
 
 import pytest
 
-from kcm_lite.api._storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
+from kcm_lite.api._objects.storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
 from kcm_lite.api._volumematching import is_accessible
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.statefulset import _tracker
 from kcm_lite.sim._analysis.assumptions import assumptions_of
-from kcm_lite.sim.nodes._scheduler import Scheduler
+from kcm_lite.sim._scheduler.scheduler import Scheduler
 from tests.support.placement import HOSTNAME, REQUIRED, ZONE, priority_class, term
 from tests.support.sim import run
 from tests.support.storage import claim, storage_class, volume

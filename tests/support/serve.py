@@ -13,7 +13,7 @@ from typing import Any
 from aiohttp import ClientResponse
 from aiohttp.test_utils import TestClient, TestServer
 
-from kcm_lite.api._catalog import BUILT_IN, APIResource
+from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock

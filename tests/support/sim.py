@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 from typing import Any
 
-from kcm_lite.api.yaml import Document
+from kcm_lite.api._codec.yaml import Document
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 

@@ -9,6 +9,8 @@ from typing import Any, cast
 import msgspec
 from kcm_lite.api.carried import CARRIED
 
+from kcm_lite.api._codec.serial import DecodeError, decode, encode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
@@ -21,8 +23,6 @@ from kcm_lite.api.selectors import (
     label_selector_as_selector,
     parse_selector,
 )
-from kcm_lite.api.serial import DecodeError, decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.apiserver.registry import Registry
 from kcm_lite.sim.input.releases import admission_of

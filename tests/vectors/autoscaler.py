@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, cast
 
+from kcm_lite.api._codec.serial import convert, decode
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
@@ -19,7 +20,6 @@ from kcm_lite.api.autoscaling import (
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.selectors import parse_selector
-from kcm_lite.api.serial import convert, decode
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache

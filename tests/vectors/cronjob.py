@@ -6,11 +6,11 @@ import asyncio
 from datetime import datetime
 from typing import Any, cast
 
+from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, replace
-from kcm_lite.api.serial import decode, encode
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache

@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import Any, cast
 
+from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.apps import (
     Deployment,
     DeploymentSpec,
@@ -16,7 +17,6 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists, NotFound
 from kcm_lite.api.meta import Object, object_key, replace
-from kcm_lite.api.serial import convert, decode, encode
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, index_by_controller_uid
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, cast
 
+from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.batch import (
     Job,
     JobSpec,
@@ -19,7 +20,6 @@ from kcm_lite.api.batch import (
 )
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.meta import DeleteOptions
-from kcm_lite.api.serial import convert, decode, encode
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache

@@ -9,11 +9,11 @@ from typing import Any, cast
 
 import msgspec
 
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import encode
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, index_by_controller_uid
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache

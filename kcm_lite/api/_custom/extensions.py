@@ -10,6 +10,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._custom.tree import (
     EMBEDDED,
     LIST_TYPE,
@@ -21,8 +23,6 @@ from kcm_lite.api._custom.tree import (
 )
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import ObjectMeta, replace
-from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.serial import convert
 from kcm_lite.api.validation._names import validate_kind
 from kcm_lite.api.validation.field import duplicate, invalid, required
 from kcm_lite.api.validation.meta import validate_generic_meta

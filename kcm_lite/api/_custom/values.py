@@ -11,6 +11,7 @@ from decimal import Decimal
 from typing import Any
 
 from kcm_lite.api._custom.formats import has_format, known_format
+from kcm_lite.api._custom.patterns import matches
 from kcm_lite.api._custom.tree import (
     INT_OR_STRING,
     NO_PATH,
@@ -21,7 +22,6 @@ from kcm_lite.api._custom.tree import (
     join,
     properties,
 )
-from kcm_lite.api._patterns import matches
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.meta import replace

@@ -10,8 +10,8 @@ import re
 from typing import TypeVar, cast
 
 from kcm_lite.api._custom.rules import content, with_content
+from kcm_lite.api._custom.schemas import defaulted, pruned
 from kcm_lite.api.meta import Object, OpenObject
-from kcm_lite.api.schemas import defaulted, pruned
 from kcm_lite.api.scheme import Resource
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object

@@ -74,6 +74,6 @@ def _expression(
     if not source or source.isspace():
         return [required(path, missing)]
     # Imported here, so that a program without expressions starts faster.
-    from kcm_lite.api._cel.admission import validate_expression
+    from kcm_lite.api._custom.cel.admission import validate_expression
 
     return validate_expression(source, path, variables, result)

@@ -2,7 +2,7 @@
 
 Controllers rewrite these objects whenever a pod changes, and checking all addresses each time would
 double the cost of a rollout. An update therefore skips the addresses of an object that a built-in
-controller manages. `kcm_lite.apiserver._endpointcheck` checks them if another client wrote them.
+controller manages. An admission plugin checks them if another client wrote them.
 
 See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation``.
 """

@@ -5,8 +5,8 @@ See: kubernetes ``pkg/apis/core/validation/events.go``.
 
 from __future__ import annotations
 
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.core import Event
-from kcm_lite.api.serial import encode
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid, required
 from kcm_lite.api.validation.meta import all_invalid, immutable

@@ -5,7 +5,7 @@ See: kubernetes ``pkg/apis/*/validation``.
 
 from __future__ import annotations
 
-from kcm_lite.api._paths import value_at
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import immutable

@@ -5,9 +5,9 @@ See: kubernetes ``pkg/apis/{node,resource}/validation``.
 
 from __future__ import annotations
 
-from kcm_lite.api._fields import normalize, type_of
+from kcm_lite.api._codec.fieldtable import normalize, type_of
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.core import Toleration
-from kcm_lite.api.serial import convert
 from kcm_lite.api.validation._values import apiserver, network, storage
 from kcm_lite.api.validation._values.pods import overhead
 from kcm_lite.api.validation._values.rules import (

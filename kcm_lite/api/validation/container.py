@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.core import Container, ContainerPort, Parts, PodSpec
-from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.serial import convert
 from kcm_lite.api.validation._security import validate_container_security
 from kcm_lite.api.validation.content import (
     is_dns1123_label,

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from kcm_lite.api import golang
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
-from kcm_lite.api.serial import to_wire
 
 T = TypeVar("T")
 

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar
 
+from kcm_lite.api._objects.memo import CACHES, MOST_KNOWN
 from kcm_lite.api.golang import quote
-from kcm_lite.api.memo import _CACHES, MOST_KNOWN
 from kcm_lite.api.meta import (
     LabelSelector,
     LabelSelectorRequirement,
@@ -162,7 +162,7 @@ def _wrong_with_prefix(prefix: str, rule: NameRule) -> list[str]:
 
 
 _shared: dict[tuple[int, ...], tuple[Any, Causes]] = {}
-_CACHES.append(_shared)
+CACHES.append(_shared)
 
 
 def _validate_shared(meta: ObjectMeta) -> Causes:

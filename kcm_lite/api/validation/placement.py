@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement
-from kcm_lite.api.serial import convert
 from kcm_lite.api.validation.content import is_dns1123_label, is_qualified_name
 from kcm_lite.api.validation.field import (
     Causes,

@@ -11,7 +11,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._paths import value_at
+from kcm_lite.api._kinds.defaults import as_decoded
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import (
     _WORKLOADS,
     Container,
@@ -21,10 +23,8 @@ from kcm_lite.api.core import (
     PodTemplateSpec,
     Toleration,
 )
-from kcm_lite.api.defaults import _as_decoded
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.validation._addresses import validate_dns_config, validate_host_alias
 from kcm_lite.api.validation._security import validate_pod_security, validate_profile_annotations
@@ -307,7 +307,7 @@ def validate_pod_update(new: Pod, old: Pod) -> Causes:
     causes += _validate_added_tolerations(new.spec, old.spec)
     causes += _validate_deleted_gates(new.spec, old.spec)
     munged = _munge(new.spec, old.spec)
-    if munged != old.spec and _as_decoded(munged) != _as_decoded(old.spec):
+    if munged != old.spec and as_decoded(munged) != as_decoded(old.spec):
         diff = diff_pod_specs(old.spec, munged)
         detail = f"pod updates may not change fields other than {_UPDATABLE}\n{diff}"
         causes.append(forbidden("spec", detail))

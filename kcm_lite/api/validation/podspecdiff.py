@@ -16,9 +16,9 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.core import PodSpec, PodTemplateSpec
 from kcm_lite.api.golang import to_json
-from kcm_lite.api.serial import to_wire
 from kcm_lite.api.validation.field import Shown
 
 # An unset field prints as null unless "=" gives its zero value. ":" gives the type of the value or

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api.serial import encode
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import NO_ADDRESS as NO_ADDRESS
 from kcm_lite.api.validation._addresses import NO_NETWORK as NO_NETWORK

@@ -1,6 +1,6 @@
 """Validate kinds that kcm-lite stores but does not act on.
 
-The table in `kcm_lite.api._fields` already checks field types, required fields and enum values for
+The field table already checks field types, required fields and enum values for
 every kind. This module adds rules that the table cannot express, for the most common kinds.
 See: kubernetes ``pkg/apis/*/validation``.
 """
@@ -11,15 +11,15 @@ from base64 import b64decode
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api._csr import validate_request_spec
-from kcm_lite.api._fields import kinds, normalize, type_of
-from kcm_lite.api._json import loads
+from kcm_lite.api._certificates.csr import validate_request_spec
+from kcm_lite.api._codec.fieldtable import kinds, normalize, type_of
+from kcm_lite.api._codec.serial import DecodeError, convert
+from kcm_lite.api._codec.strictjson import loads
+from kcm_lite.api._custom.crdvalidation import validate_crd_spec
+from kcm_lite.api._scheduling.priority import PRIORITY_CLASS, validate_priority_class
 from kcm_lite.api.meta import ObjectMeta, replace
-from kcm_lite.api.scheduling._priority import PRIORITY_CLASS, validate_priority_class
-from kcm_lite.api.serial import DecodeError, convert
 from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation._admissionpolicy import validate_policy_spec
-from kcm_lite.api.validation._crd import validate_crd_spec
 from kcm_lite.api.validation._extensions import (
     validate_ingress_class_spec,
     validate_runtime_class,

@@ -9,7 +9,7 @@ import html
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, cast
 
-from kcm_lite.api._kinds import plain
+from kcm_lite.api._kinds.lookup import plain
 from kcm_lite.api.errors import Forbidden, NotFound
 from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import OpenObject

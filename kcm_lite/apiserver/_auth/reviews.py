@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api._fields import canonical, normalize, type_of
-from kcm_lite.api._wire import check_body
+from kcm_lite.api._codec.fieldtable import canonical, normalize, type_of
+from kcm_lite.api._codec.wire import check_body
+from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, Unauthorized
 from kcm_lite.api.golang import aggregate
 from kcm_lite.api.request import Request

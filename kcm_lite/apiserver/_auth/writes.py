@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._fields import normalize, type_of
+from kcm_lite.api._codec.fieldtable import normalize, type_of
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.api.serial import decode, encode
-from kcm_lite.api.strategy import STRATEGIES
 from kcm_lite.apiserver._auth.escalation import check_escalation
 from kcm_lite.apiserver._auth.rbac import GROUP, Attributes, Denied, authorize, require
 from kcm_lite.apiserver._auth.users import MASTERS, User

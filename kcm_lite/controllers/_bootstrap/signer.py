@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime
 
-from kcm_lite.api._pem import base64url, jws_segment
+from kcm_lite.api._certificates.pem import base64url, jws_segment
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import OpenObject, object_key, replace

@@ -6,9 +6,9 @@ import math
 from base64 import b64decode
 from datetime import datetime
 
-from kcm_lite.api._kinds import untyped
+from kcm_lite.api._codec.scalars import DecodeError, parse_time
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.scalars import DecodeError, parse_time
 
 NAMESPACE, TYPE = "kube-system", "bootstrap.kubernetes.io/token"
 SECRET = untyped("v1", "Secret")

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._csr import parse_request
-from kcm_lite.api._kinds import untyped
+from kcm_lite.api._certificates.csr import parse_request
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.client.cache import key_of
 from kcm_lite.client.clientset import Client

@@ -8,8 +8,8 @@ from importlib.util import find_spec
 from typing import Any
 
 from kcm_lite._extras import install_hint
-from kcm_lite.api._csr import conditions_of, status_of
-from kcm_lite.api._kinds import untyped
+from kcm_lite.api._certificates.csr import conditions_of, status_of
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.client.ratelimit import (

@@ -9,7 +9,7 @@ from datetime import timedelta
 from functools import cache
 from typing import TYPE_CHECKING
 
-from kcm_lite.api._csr import MIN_SECONDS, parse_request
+from kcm_lite.api._certificates.csr import MIN_SECONDS, parse_request
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.controllers._certificates import (
     DURATION,

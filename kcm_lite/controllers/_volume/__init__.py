@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._storage import has_ephemeral_volume
+from kcm_lite.api._objects.storage import has_ephemeral_volume
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.controllers._volume import names
 from kcm_lite.controllers.registry import register_controller

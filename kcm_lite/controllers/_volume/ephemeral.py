@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._storage import (
+from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._objects.storage import (
     POD_CLAIM_INDEX,
     claims_of,
     foreign_claim,
@@ -20,7 +21,6 @@ from kcm_lite.api._storage import (
 from kcm_lite.api.core import PersistentVolumeClaim, Pod, VolumeClaimTemplate
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import ObjectMeta, object_key
-from kcm_lite.api.serial import convert
 from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import new_controller_ref

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
+from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Node, Pod
-from kcm_lite.api.frozen import frozen
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer

@@ -8,9 +8,9 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
+from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.frozen import frozen
 from kcm_lite.api.meta import object_key, replace, split_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import NAMESPACE_INDEX

@@ -10,13 +10,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._catalog import BUILT_IN
-from kcm_lite.api._kinds import Kinds, NotServed
+from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._kinds.lookup import Kinds, NotServed
 from kcm_lite.api.core import Event
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, OwnerReference, Preconditions
 from kcm_lite.api.scheme import BY_KIND, Resource
-from kcm_lite.api.serial import to_wire
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue

@@ -8,7 +8,7 @@ See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.client.cache import Tombstone
 from kcm_lite.client.clientset import Client

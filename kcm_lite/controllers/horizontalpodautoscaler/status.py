@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 
-from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, Scale
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key

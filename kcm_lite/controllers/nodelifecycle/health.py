@@ -10,7 +10,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import NamedTuple
 
-from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Condition, replace

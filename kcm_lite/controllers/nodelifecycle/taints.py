@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.core import Node, Taint
 from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import replace
-from kcm_lite.api.serial import to_wire
 from kcm_lite.controllers.nodelifecycle.types import (
     NOT_READY_TAINT,
     TAINTS_BY_CONDITION,

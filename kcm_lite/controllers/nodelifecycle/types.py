@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node, NodeStatus, Pod, Taint
 from kcm_lite.api.meta import Condition

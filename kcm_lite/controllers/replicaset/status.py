@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from kcm_lite.api._conditions import find_condition
+from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.apps import REPLICA_FAILURE, ReplicaSetStatus
 from kcm_lite.api.core import PodTemplateSpec, ReplicationControllerStatus
 from kcm_lite.api.errors import StatusError

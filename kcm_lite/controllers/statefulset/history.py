@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._kinds.defaults import default_pod_template
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.api.defaults import default_pod_template
 from kcm_lite.api.meta import controller_of
-from kcm_lite.api.scalars import DecodeError
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, decide
 from kcm_lite.reconcile.refmanager import adoption_patch, recheck_deletion_timestamp

@@ -9,22 +9,22 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._storage import allows_multi_attach, attachable_name, pod_claims, spec_of
+from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api._objects.storage import allows_multi_attach, attachable_name, pod_claims, spec_of
+from kcm_lite.api._scheduling.interpodaffinity import pod_terms
+from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
+from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, replace
-from kcm_lite.api.scheduling._priority import SYSTEM_CLASSES
-from kcm_lite.api.scheduling.interpodaffinity import pod_terms
-from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes
-from kcm_lite.api.serial import to_wire
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
+from kcm_lite.sim._kubelet.config import references
+from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.kinds import resource_named
-from kcm_lite.sim.nodes._config import references
-from kcm_lite.sim.nodes._volumes.state import BOUND, DEFAULT
 from kcm_lite.trace import ApiWrite
 
 ASSUMED = {

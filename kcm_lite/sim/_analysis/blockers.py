@@ -10,27 +10,27 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from kcm_lite.api._conditions import find_condition, is_ready
+from kcm_lite.api._objects.conditions import find_condition, is_ready
+from kcm_lite.api._scheduling.interpodaffinity import pod_terms
+from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes, requirement
+from kcm_lite.api._scheduling.resources import pod_requests
+from kcm_lite.api._scheduling.taints import untolerated
+from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, Taint
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.api.scheduling.interpodaffinity import pod_terms
-from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes, requirement
-from kcm_lite.api.scheduling.resources import pod_requests
-from kcm_lite.api.scheduling.taints import untolerated
-from kcm_lite.api.scheduling.topologyspread import spreads
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
 from kcm_lite.sim._analysis.volumes import binding_problem, mount_problem, volume_hints
+from kcm_lite.sim._kubelet.probes import fatal_probe
+from kcm_lite.sim._scheduler.binder import other_scheduler
+from kcm_lite.sim._scheduler.filters import NO_CLAIMS, NO_STATE
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.nodes._binder import other_scheduler
-from kcm_lite.sim.nodes._filters import NO_CLAIMS, NO_STATE
-from kcm_lite.sim.nodes._probes import fatal_probe
 from kcm_lite.sim.scenario._nodeupgrade import node_upgrades
 from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
 from kcm_lite.trace import ApiWrite
@@ -174,7 +174,7 @@ def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -
     for pod in pods:
         groups.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
     return [
-        f"{len(names)} {adjective}{plural(len(names))} {state} ({_first_names(names)})"
+        f"{len(names)} {adjective}{plural(len(names))} {state} ({first_names(names)})"
         for state, names in groups.items()
     ]
 
@@ -199,7 +199,7 @@ def stuck_pods(
     return describe_pods(scene, stuck, "standalone ")
 
 
-def _first_names(names: Sequence[str]) -> str:
+def first_names(names: Sequence[str]) -> str:
     return ", ".join(names[:MAX_NAMES]) + (", ..." if len(names) > MAX_NAMES else "")
 
 
@@ -354,7 +354,7 @@ def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
             refused.setdefault(why, []).append(pod.metadata.name)
     out = []
     for why, names in refused.items():
-        which = _first_names(names)
+        which = first_names(names)
         out.append(f"{len(names)} {plural(len(names))} not evicted ({which}): {why}")
     return out + describe_pods(FinalState(cluster), others)
 
@@ -383,7 +383,7 @@ class UnschedulablePods(NamedTuple):
 
     def lines(self) -> list[str]:
         """Format the reason and hints as lines of text."""
-        names = _first_names(self.pods)
+        names = first_names(self.pods)
         count = f"{len(self.pods)} {plural(len(self.pods))}"
         return [f"cannot schedule {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
 
@@ -455,7 +455,7 @@ def _taint_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
         if taint is not None:
             found.setdefault(_format_taint(taint), []).append(node.metadata.name)
     for taint_text, names in found.items():
-        yield f"no toleration for the taint {taint_text} on {_first_names(names)}"
+        yield f"no toleration for the taint {taint_text} on {first_names(names)}"
 
 
 def _topology_hints(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:

@@ -11,16 +11,16 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.api.serial import encode
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input._files import HELM_HOOK
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.nodes._config import references
 from kcm_lite.sim.scenario._newpods import has_new_template, pod_template
 from kcm_lite.sim.scenario._release import AppliedRelease, Result, applied_releases
 

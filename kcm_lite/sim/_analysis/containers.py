@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Container
 from dataclasses import dataclass, field
 
-from kcm_lite.api._cells import pod_status
+from kcm_lite.api._printers.cells import pod_status
 from kcm_lite.api.core import ContainerStatus, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim.nodes._runtime import BACKOFF_RESET
+from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
 from kcm_lite.trace import ApiWrite, Trace
 
 CRASH_LOOP = "CrashLoopBackOff"

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 from math import inf
 from typing import Any
 
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._custom.crdvalidation import skipped_checks
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
-from kcm_lite.api.serial import encode
-from kcm_lite.api.validation._crd import skipped_checks
 from kcm_lite.sim._analysis.assumptions import (
     assumption_lines,
     assumptions_of,

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._fields import kinds, normalize
+from kcm_lite.api._codec.fieldtable import kinds, normalize
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.api.serial import encode
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import find_port
 from kcm_lite.sim.cluster import Cluster

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kcm_lite.api._storage import (
+from kcm_lite.api._objects.storage import (
     NO_PROVISIONER,
     VOLUME_ATTACHMENT,
     allows_multi_attach,
@@ -17,22 +17,22 @@ from kcm_lite.api._volumematching import mismatch
 from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject, controller_of
 from kcm_lite.controllers.podgc import OUT_OF_SERVICE
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.nodes._filters import (
+from kcm_lite.sim._scheduler.filters import (
     CLAIM_IN_USE,
     NO_VOLUMES,
     VOLUME_AFFINITY_MISMATCH,
     VOLUME_ZONE_MISMATCH,
 )
-from kcm_lite.sim.nodes._volumes.scheduling import (
+from kcm_lite.sim._storage.scheduling import (
     UNBOUND_IMMEDIATE,
     allows,
     claims_of,
     class_of,
     zones_of,
 )
-from kcm_lite.sim.nodes._volumes.state import is_bound
+from kcm_lite.sim._storage.state import is_bound
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
 from kcm_lite.trace import ApiWrite
 
 RECREATE = "use strategy: {type: Recreate} to terminate the old pod first"

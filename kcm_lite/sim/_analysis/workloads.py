@@ -28,9 +28,9 @@ from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
 from kcm_lite.sim._analysis.blockers import (
     FinalState,
-    _first_names,
     blockers_of,
     describe_pods,
+    first_names,
     plural,
     unavailable_pods,
 )
@@ -130,7 +130,7 @@ def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> 
         return outcome
     facts = [found.describe()] if found.count else []
     if names := found.looping:
-        facts.append(f"{len(names)} {plural(len(names))} in a crash loop ({_first_names(names)})")
+        facts.append(f"{len(names)} {plural(len(names))} in a crash loop ({first_names(names)})")
     data = outcome.data | {"restarts": found.count, "crashLoop": found.looping}
     reason = outcome.reason or (facts[-1] if names else "")
     healthy = outcome.state in ("finished", "complete")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from kcm_lite.api._codec.yaml import read_path
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
-from kcm_lite.api.yaml import read_path
 from kcm_lite.sim._loader import examples
 from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods

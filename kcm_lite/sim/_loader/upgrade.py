@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from kcm_lite.api._catalog import BUILT_IN
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
-from kcm_lite.api.yaml import Document
 from kcm_lite.sim.input.exported import Key, _key, _owners
 from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.scenario._release import Release, read_release

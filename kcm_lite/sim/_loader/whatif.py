@@ -13,15 +13,16 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.yaml import ManifestError, load_documents
 from kcm_lite.sim._analysis.workloads import (
     next_runs,
 )
+from kcm_lite.sim._kubelet.containers import command_result, helpers
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
@@ -29,7 +30,6 @@ from kcm_lite.sim.input.durations import LONGEST_SPAN, START
 from kcm_lite.sim.input.exported import Key, _key
 from kcm_lite.sim.input.kinds import Unknown, resource_named
 from kcm_lite.sim.input.manifests import Inert
-from kcm_lite.sim.nodes._containers import command_result, helpers
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
 from kcm_lite.sim.scenario._newpods import ROLLING, pod_template
 from kcm_lite.sim.scenario._release import Release

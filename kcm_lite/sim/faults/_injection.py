@@ -9,7 +9,7 @@ from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
 from kcm_lite.api.meta import Object, replace

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import fields
 from typing import Any
 
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults.types import Fault, _CustomKind, camel, check_fault
 from kcm_lite.sim.input.chance import Exponential, LogNormal, Range

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
+from kcm_lite.api._codec.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.foreign import folder_to_render, foreign
 

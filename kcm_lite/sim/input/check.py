@@ -13,8 +13,8 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api.yaml import Document
-from kcm_lite.api.yamlscalars import resolve_key
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._codec.yamlscalars import resolve_key
 
 Check = Callable[[Any, str, "list[Problem]"], Any]
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any, TypeVar
 
-from kcm_lite.api._storage import BIND_COMPLETED, with_annotations
+from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
-from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.input.manifests import LIVE_UID, Inert
 

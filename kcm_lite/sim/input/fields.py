@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._paths import follow
+from kcm_lite.api._objects.paths import follow
 from kcm_lite.sim.input.check import Problem, show
 
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")

@@ -7,15 +7,15 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, cast
 
-from kcm_lite.api._kinds import Kinds
-from kcm_lite.api.customresources import (
+from kcm_lite.api._codec.serial import decode
+from kcm_lite.api._custom.definition import (
     check_definition,
     default_definition,
     resource_of_definition,
 )
+from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
-from kcm_lite.api.serial import decode
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest

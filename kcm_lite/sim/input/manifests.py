@@ -6,9 +6,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple, TypeVar
 
-from kcm_lite.api._catalog import LATEST, no_match
-from kcm_lite.api._conversion import from_old_version, to_storage_version
-from kcm_lite.api._kinds import Kinds
+from kcm_lite.api._codec.serial import DecodeError, decode
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._kinds.catalog import LATEST, no_match
+from kcm_lite.api._kinds.conversion import from_old_version, to_storage_version
+from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._scheduling.priority import PRIORITY_CLASS
 from kcm_lite.api.batch import (
     CONTROLLER_UID,
     JOB_NAME,
@@ -20,11 +24,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
-from kcm_lite.api.scheduling._priority import PRIORITY_CLASS
 from kcm_lite.api.scheme import BY_KIND, resource_of
-from kcm_lite.api.serial import DecodeError, decode
-from kcm_lite.api.strategy import STRATEGIES
-from kcm_lite.api.yaml import Document
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.check import BadInput, Problem, show

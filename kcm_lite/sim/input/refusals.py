@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api.fields import Reading, check_fields
-from kcm_lite.api.scalars import DecodeError
+from kcm_lite.api._codec.fieldcheck import Reading, check_fields
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.yaml import RENDER
 from kcm_lite.api.validation.stored import validate_stored
-from kcm_lite.api.yaml import RENDER
 from kcm_lite.manager.featuregates import parse_release
 from kcm_lite.sim.input.check import Problem, nearest, show
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import random
 
-from kcm_lite.api._catalog import CURRENT_RELEASE
-from kcm_lite.api._fields import OLDEST_RELEASE
+from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
+from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
-from kcm_lite.apiserver.gated import disabled_fields
 from kcm_lite.apiserver.registry import Plugin
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock

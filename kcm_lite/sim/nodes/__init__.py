@@ -1,4 +1,1 @@
-"""Simulated nodes: ``_scheduler`` places pods, and ``kubelet`` runs their lifecycle.
-
-``profile`` configures how long pods take to start and how they exit.
-"""
+"""Simulated nodes: their resources, heartbeats and load, and how pods behave on them."""

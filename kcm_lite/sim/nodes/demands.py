@@ -7,11 +7,11 @@ from typing import NamedTuple
 
 import msgspec
 
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._scheduling.hostports import HostPort, host_ports
+from kcm_lite.api._scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
+from kcm_lite.api._scheduling.resources import requested_amounts, scored_amounts
 from kcm_lite.api.core import PodSpec, Toleration
-from kcm_lite.api.memo import by_identity
-from kcm_lite.api.scheduling.hostports import HostPort, host_ports
-from kcm_lite.api.scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
-from kcm_lite.api.scheduling.resources import _scored_amounts, requested_amounts
 
 
 class _VolumeDemands(NamedTuple):
@@ -78,7 +78,7 @@ def demands_of(spec: PodSpec) -> Demands:
         requested_amounts(spec),
         host_ports(spec),
         bool(spreads or affinity.get("podAffinity") or affinity.get("podAntiAffinity")),
-        _scored_amounts(spec),
+        scored_amounts(spec),
         spec.priority or 0,
         bool(spec.volumes) and any(map(_is_claim, spec.volumes)),
     )

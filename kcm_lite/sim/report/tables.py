@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api import _cells
-from kcm_lite.api._printers import columns_of
+from kcm_lite.api._printers import cells
+from kcm_lite.api._printers.columns import columns_of
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 
@@ -67,7 +67,7 @@ def table(
     columns = [c for c in columns_of(resource, printer_columns) if wide or not c.priority]
     registered = dict(resource.columns)  # these headings keep their case, as keys of each row
     headings = tuple(c.name if c.name in registered else c.name.upper() for c in columns)
-    rows = (_cells.Row(obj, now) for obj in objects)
+    rows = (cells.Row(obj, now) for obj in objects)
     return Table(headings, tuple(tuple([_text(c.cell(row)) for c in columns]) for row in rows))
 
 

@@ -13,8 +13,9 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._conditions import is_ready
-from kcm_lite.api._storage import (
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._objects.storage import (
     BIND_COMPLETED,
     BOUND_BY_CONTROLLER,
     CONTROLLER_MANAGED_ATTACH,
@@ -27,7 +28,6 @@ from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.names import ALPHABET
-from kcm_lite.api.serial import encode
 from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES

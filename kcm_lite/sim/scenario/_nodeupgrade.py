@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import StatusError
 from kcm_lite.sim.cluster import Cluster

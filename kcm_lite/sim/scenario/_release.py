@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from kcm_lite.api._catalog import BUILT_IN_GROUPS
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
 from kcm_lite.api.batch import Job
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.serial import encode
-from kcm_lite.api.yaml import Document
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.cluster import CLUSTER, Cluster

@@ -11,9 +11,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import DeleteOptions, Object, replace
+from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._target import evict, matching_pods
 from kcm_lite.sim.faults.types import KINDS
@@ -35,7 +36,6 @@ from kcm_lite.sim.input.check import (
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
-from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
 from kcm_lite.sim.scenario._newpods import describe_new_pods

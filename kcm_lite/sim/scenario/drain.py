@@ -13,10 +13,10 @@ from kcm_lite.api.errors import NotFound, StatusError, TooManyRequests
 from kcm_lite.api.meta import DeleteOptions, controller_of, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._target import evict
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.trace import Note, Trace
 
 AGAIN = 5.0

@@ -31,10 +31,10 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.api._codec.fieldcheck import type_at
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.core import Event, Pod
-from kcm_lite.api.fields import type_at
-from kcm_lite.api.scalars import DecodeError
-from kcm_lite.api.serial import encode
 from kcm_lite.sim.input.check import (
     Check,
     Problem,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.controllers.context import _ALL_BUILDS

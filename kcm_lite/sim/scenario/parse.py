@@ -35,10 +35,10 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
+from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
-from kcm_lite.api.yaml import Document
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
 from kcm_lite.manager.featuregates import TODAY, text_of

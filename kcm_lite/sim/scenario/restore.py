@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
+from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._kinds.defaults import default_pod_template
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     ControllerRevision,
@@ -19,9 +21,7 @@ from kcm_lite.api.apps import (
 )
 from kcm_lite.api.batch import Job, JobStatus, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec
-from kcm_lite.api.defaults import default_pod_template
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.statefulset.history import HASH_LABEL

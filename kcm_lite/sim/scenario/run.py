@@ -12,16 +12,16 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.apiserver.serviceaddresses import reserve
+from kcm_lite.apiserver._plugins.serviceaddresses import reserve
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.exported import _key
 from kcm_lite.sim.input.manifests import _after_their_crds
-from kcm_lite.sim.nodes._podstatus import PodState
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._cluster import cluster_arguments
 from kcm_lite.sim.scenario._release import restore_last_applied

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._catalog import LATEST
+from kcm_lite.api._codec.yaml import ManifestError
+from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.yaml import ManifestError
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string

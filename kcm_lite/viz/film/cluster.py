@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kcm_lite.api._conditions import has_condition, is_ready
+from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import controller_of

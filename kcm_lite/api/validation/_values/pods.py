@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from kcm_lite.api._fields import normalize
-from kcm_lite.api._paths import value_at
+from kcm_lite.api._codec.fieldtable import normalize
+from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._scheduling.resources import aggregate
 from kcm_lite.api.core import FieldRef, PodSpec, ResourceRef, ResourceRequirements
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.memo import by_identity
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.scheduling.resources import _aggregate
-from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.api.validation._values.rules import (
     ANY,
     DRIVER,
@@ -240,7 +240,7 @@ def _pod_resources(spec: PodSpec, raw: Raw, path: str) -> Errors:
                 yield not_supported(
                     f"{path}.{field}[{name}]", name, ("cpu", "hugepages-", "memory")
                 )
-    for name, total in _aggregate(spec, "requests").items():
+    for name, total in aggregate(spec, "requests").items():
         if (amount := own.requests.get(name)) and total > parse_quantity(amount):
             detail = f"must be greater than or equal to aggregate container requests of {total}"
             yield invalid(f"{path}.requests[{name}]", amount, detail)

@@ -16,9 +16,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import LabelSelector
-from kcm_lite.api.serial import convert
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,

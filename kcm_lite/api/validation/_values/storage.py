@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api.core import PersistentVolumeClaimSpec
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.serial import convert, to_wire
 from kcm_lite.api.validation._values.rules import (
     ANY,
     DRIVER,

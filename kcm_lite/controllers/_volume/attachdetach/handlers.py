@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from kcm_lite.api import _storage as storage
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects import storage
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.client.cache import Tombstone, last_state

@@ -6,7 +6,7 @@ from asyncio import TimerHandle
 from dataclasses import dataclass, field
 from hashlib import sha256
 
-from kcm_lite.api import _storage as storage
+from kcm_lite.api._objects import storage
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.client.informer import Cache

@@ -5,12 +5,12 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from kcm_lite.api import _storage as storage
-from kcm_lite.api._conditions import is_ready
+from kcm_lite.api._objects import storage
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._scheduling.taints import OUT_OF_SERVICE_TAINT
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OpenObject
-from kcm_lite.api.scheduling.taints import _OUT_OF_SERVICE
 from kcm_lite.controllers._volume.attachdetach.state import (
     AttachDetach,
     Progress,
@@ -257,7 +257,7 @@ def _is_in_tree(adc: AttachDetach, attachment: OpenObject) -> bool:
 
 def _reason_to_force(adc: AttachDetach, placement: _Placement, node: Node | None) -> str:
     """Return why a volume that may still be mounted is detached anyway, or an empty string."""
-    if node is not None and any(taint.key == _OUT_OF_SERVICE for taint in node.spec.taints):
+    if node is not None and any(taint.key == OUT_OF_SERVICE_TAINT for taint in node.spec.taints):
         return f"{placement.node} is out of service"
     unhealthy = node is None or not is_ready(node)
     if unhealthy and adc.force_detach and _timed_out(adc, placement, _MAX_WAIT_FOR_UNMOUNT):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kcm_lite.api import _storage as storage
+from kcm_lite.api._objects import storage
 from kcm_lite.api._volumematching import bound_to, find_volume, is_reserved_for, mismatch
 from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kcm_lite.api.meta import OpenObject, object_key, replace

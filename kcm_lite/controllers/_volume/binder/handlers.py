@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
-from kcm_lite.api import _storage as storage
+from kcm_lite.api._objects import storage
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject, object_key
 from kcm_lite.client.cache import last_state

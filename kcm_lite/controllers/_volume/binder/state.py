@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TypeVar
 
-from kcm_lite.api._storage import (
+from kcm_lite.api._codec.serial import format_time
+from kcm_lite.api._objects.storage import (
     BIND_COMPLETED,
     MIGRATED_PLUGINS,
     MIGRATED_TO,
@@ -16,7 +17,6 @@ from kcm_lite.api._storage import (
 )
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, OpenObject, replace
-from kcm_lite.api.serial import format_time
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers._volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControlLoop

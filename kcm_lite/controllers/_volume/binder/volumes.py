@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kcm_lite.api import _storage as storage
+from kcm_lite.api._objects import storage
 from kcm_lite.api._volumematching import same_volume_mode
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.errors import NotFound

@@ -8,7 +8,7 @@ from copy import deepcopy
 from random import Random
 from typing import Any
 
-from kcm_lite.api.serial import encode
+from kcm_lite.api._codec.serial import encode
 from kcm_lite.clock import RunLimit
 from kcm_lite.mini import client, controller, manager, options, ownership
 from kcm_lite.mini.leaderelection import LEASE

@@ -1,0 +1,1 @@
+"""CertificateSigningRequests, and the encodings of keys and certificates."""

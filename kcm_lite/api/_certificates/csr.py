@@ -1,0 +1,243 @@
+"""The API server's rules for CertificateSigningRequests (CSRs).
+
+See: upstream ``pkg/apis/certificates/validation`` and ``pkg/registry/certificates``.
+"""
+
+from __future__ import annotations
+
+import warnings
+from base64 import b64decode
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+
+from kcm_lite.api._certificates.pem import der_blocks
+from kcm_lite.api._codec.serial import format_time
+from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
+from kcm_lite.api.validation.field import (
+    Causes,
+    duplicate,
+    forbidden,
+    invalid,
+    not_supported,
+    required,
+)
+
+if TYPE_CHECKING:
+    from cryptography import x509
+
+Raw = Mapping[str, Any]
+
+MIN_SECONDS = 600
+KEY_USAGES = {
+    "signing": "digital_signature",
+    "digital signature": "digital_signature",
+    "content commitment": "content_commitment",
+    "key encipherment": "key_encipherment",
+    "key agreement": "key_agreement",
+    "data encipherment": "data_encipherment",
+    "cert sign": "key_cert_sign",
+    "crl sign": "crl_sign",
+    "encipher only": "encipher_only",
+    "decipher only": "decipher_only",
+}
+"""The usages that set a bit in a certificate's key usage extension."""
+
+EXTENDED_USAGES = {
+    "any": "2.5.29.37.0",
+    "server auth": "1.3.6.1.5.5.7.3.1",
+    "client auth": "1.3.6.1.5.5.7.3.2",
+    "code signing": "1.3.6.1.5.5.7.3.3",
+    "email protection": "1.3.6.1.5.5.7.3.4",
+    "s/mime": "1.3.6.1.5.5.7.3.4",
+    "ipsec end system": "1.3.6.1.5.5.7.3.5",
+    "ipsec tunnel": "1.3.6.1.5.5.7.3.6",
+    "ipsec user": "1.3.6.1.5.5.7.3.7",
+    "timestamping": "1.3.6.1.5.5.7.3.8",
+    "ocsp signing": "1.3.6.1.5.5.7.3.9",
+    "microsoft sgc": "1.3.6.1.4.1.311.10.3.3",
+    "netscape sgc": "2.16.840.1.113730.4.1",
+}
+"""The usages that are extended key usages, with their object identifiers, in upstream's order."""
+
+DECISIONS = ("Approved", "Denied")
+FINAL = (*DECISIONS, "Failed")
+CONDITIONS, CERTIFICATE = "status.conditions", "status.certificate"
+
+
+def status_of(csr: OpenObject) -> Raw:
+    """Return a CSR's status, which may be empty."""
+    return csr.status or {}
+
+
+def conditions_of(csr: OpenObject) -> Sequence[Raw]:
+    """Return a CSR's conditions."""
+    return status_of(csr).get("conditions") or ()
+
+
+def parse_request(text: str) -> x509.CertificateSigningRequest:
+    """Parse ``spec.request``, which is a PEM-encoded PKCS #10 request in base64.
+
+    Raises:
+        ValueError: The request is malformed.
+        ImportError: The request is PEM-encoded, but ``cryptography`` is not installed.
+    """
+    blocks = der_blocks(b64decode(text), b"CERTIFICATE REQUEST")
+    if not blocks:
+        raise ValueError("PEM block type must be CERTIFICATE REQUEST")
+    from cryptography import exceptions, x509
+
+    try:
+        request = x509.load_der_x509_csr(blocks[0])
+        # The library parses these parts on first use, and not all of its errors are ValueErrors.
+        _ = (
+            subject_of(request),
+            request.extensions,
+            request.public_key(),
+            request.is_signature_valid,
+        )
+    except (
+        exceptions.UnsupportedAlgorithm,
+        x509.DuplicateExtension,
+        x509.InvalidVersion,
+        x509.UnsupportedGeneralNameType,
+        TypeError,
+    ) as error:
+        raise ValueError(f"x509: {error}") from None
+    return request
+
+
+def subject_of(request: x509.CertificateSigningRequest) -> x509.Name:
+    """Return a request's subject, without the warning that a long node name would cause."""
+    with warnings.catch_warnings(action="ignore"):
+        return request.subject
+
+
+# ---- the spec
+
+
+def validate_request_spec(spec: Raw, path: str) -> Causes:
+    """Check a CSR's spec. Without ``cryptography``, the request's content is not checked."""
+    causes: Causes = []
+    text = spec.get("request") or ""
+    try:
+        if not parse_request(text).is_signature_valid:
+            raise ValueError("x509: the signature of the request is invalid")
+    except ValueError as error:
+        causes.append(invalid(f"{path}.request", text, str(error)))
+    except ImportError:
+        pass
+    usages, known = spec.get("usages") or (), sorted([*KEY_USAGES, *EXTENDED_USAGES])
+    if not usages:
+        causes.append(required(f"{path}.usages"))
+    for i, usage in enumerate(usages):
+        if usage not in known:
+            causes.append(not_supported(f"{path}.usages[{i}]", usage, known))
+        if usage in usages[:i]:
+            causes.append(duplicate(f"{path}.usages[{i}]", usage))
+    causes += _validate_signer_name(spec.get("signerName") or "", f"{path}.signerName")
+    seconds = spec.get("expirationSeconds")
+    if seconds is not None and seconds < MIN_SECONDS:
+        detail = "may not specify a duration less than 600 seconds (10 minutes)"
+        causes.append(invalid(f"{path}.expirationSeconds", seconds, detail))
+    return causes
+
+
+def _validate_signer_name(name: str, path: str) -> Causes:
+    if name == "kubernetes.io/legacy-unknown":
+        return [invalid(path, name, "the legacy signerName is not allowed via this API version")]
+    if name.count("/") != 1:
+        detail = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
+        return [invalid(path, name, detail)]
+    domain, rest = name.split("/")
+    causes: Causes = []
+    for part, rule in ((domain, is_dns1123_label), (rest, is_dns1123_subdomain)):
+        if (label := next(filter(rule, part.split(".")), None)) is not None:
+            details = (f"validating label {quote(label)}: {error}" for error in rule(label))
+            causes += [invalid(path, part, detail) for detail in details]
+    if "." not in domain:
+        detail = "should be a domain with at least two segments separated by dots"
+        causes.append(invalid(path, domain, detail))
+    return causes
+
+
+# ---- updates
+
+
+def is_request(kind: type[Object]) -> bool:
+    """Return whether a class is that of CSRs."""
+    return kind.KIND == "CertificateSigningRequest" and kind.API_VERSION == "certificates.k8s.io/v1"
+
+
+def update_request(
+    new: Object, old: Object, subresource: str, now: datetime
+) -> tuple[Object, Causes]:
+    """Return the result of an update of ``approval`` or ``status``, and any errors.
+
+    Only ``approval`` can approve or deny a request, and only ``status`` can set its certificate.
+    """
+    assert isinstance(new, OpenObject) and isinstance(old, OpenObject)
+    before = {condition.get("type"): condition for condition in conditions_of(old)}
+    approval = subresource == "approval"
+    conditions = [
+        before[kind]
+        if (kind := condition.get("type")) in DECISIONS and kind in before and not approval
+        else _with_timestamps(condition, before.get(kind, {}), format_time(now))
+        for condition in conditions_of(new)
+    ]
+    issued = status_of(old).get("certificate")
+    certificate = issued if approval else status_of(new).get("certificate")
+    causes = _validate_conditions(conditions)
+    if certificate and certificate != issued and (problem := _check_certificate(certificate)):
+        causes.append(invalid(CERTIFICATE, "<certificate data>", problem))
+    kinds = {condition.get("type") for condition in conditions}
+    for kind in FINAL:
+        if kind in before and kind not in kinds:
+            detail = f"updates may not remove a condition of type {quote(kind)}"
+            causes.append(forbidden(CONDITIONS, detail))
+    for kind in DECISIONS:
+        if kind in kinds and kind not in before and not approval:
+            detail = f"updates may not add a condition of type {quote(kind)}"
+            causes.append(forbidden(CONDITIONS, detail))
+    if issued and certificate != issued:
+        causes.append(forbidden(CERTIFICATE, "updates may not modify existing certificate content"))
+    status = {"conditions": conditions, "certificate": certificate}
+    return replace(new, extra=old.extra, status={k: v for k, v in status.items() if v}), causes
+
+
+def _with_timestamps(condition: Raw, old: Raw, now: str) -> Raw:
+    unchanged = old.get("status") == condition.get("status")
+    transition = condition.get("lastTransitionTime") or (
+        unchanged and old.get("lastTransitionTime")
+    )
+    updated = condition.get("lastUpdateTime")
+    return {**condition, "lastUpdateTime": updated or now, "lastTransitionTime": transition or now}
+
+
+def _validate_conditions(conditions: Sequence[Raw]) -> Causes:
+    causes: Causes = []
+    seen: set[str] = set()
+    for i, condition in enumerate(conditions):
+        at, kind, status = f"{CONDITIONS}[{i}]", condition.get("type", ""), condition.get("status")
+        allowed = ("True",) if kind in FINAL else ("False", "True", "Unknown")
+        if not kind:
+            causes.append(required(f"{at}.type"))
+        if not status:
+            causes.append(required(f"{at}.status"))
+        elif status not in allowed:
+            causes.append(not_supported(f"{at}.status", status, allowed))
+        if kind in DECISIONS and {kind, *seen}.issuperset(DECISIONS):
+            detail = "Approved and Denied conditions are mutually exclusive"
+            causes.append(invalid(CONDITIONS, kind, detail))
+        if kind in seen:
+            causes.append(duplicate(f"{at}.type", kind))
+        seen.add(kind)
+    return causes
+
+
+def _check_certificate(text: str) -> str:
+    """Return what is wrong with ``status.certificate``, or an empty string."""
+    found = der_blocks(b64decode(text), b"CERTIFICATE")
+    return "" if found else "must contain at least one CERTIFICATE PEM block"

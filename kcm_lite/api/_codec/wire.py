@@ -1,0 +1,173 @@
+"""Encode and decode objects like a real API server, with Go's empty fields and error messages."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from kcm_lite.api._codec.fieldcheck import Reading, check_fields, type_checker
+from kcm_lite.api._codec.fieldtable import canonical, fields_of, kinds, type_of
+from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api._custom.schemas import unknown as unknown_fields
+from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api.core import Pod
+from kcm_lite.api.errors import BadRequest
+from kcm_lite.api.golang import quote, to_json
+from kcm_lite.api.meta import Object
+from kcm_lite.api.scheme import BY_TYPE, resource_of
+
+JSON_TYPES = {
+    str: "string",
+    bool: "bool",
+    int: "number",
+    float: "number",
+    list: "array",
+    tuple: "array",
+}
+
+
+def wire_form(obj: Object) -> dict[str, Any]:
+    """Return an object in wire format."""
+    found, name = encode(obj), type_of(obj.API_VERSION, obj.KIND)
+    if not name:
+        return found
+    if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # also reported in podIPs
+        found["status"].setdefault("podIPs", [{"ip": address}])
+    found = canonical(found, name)
+    if obj.KIND == "StatefulSet":  # the only place where a nested object names its kind
+        for claim in found["spec"].get("volumeClaimTemplates", ()):
+            claim |= {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}
+    return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **found}
+
+
+def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:
+    """Check that a custom resource names its kind, and the API version that is in the URL.
+
+    Raises:
+        BadRequest: It does not. The body of a built-in kind may omit both.
+    """
+    if kind not in BY_TYPE or not resource_of(kind).schema or not isinstance(raw, Mapping):
+        return
+    if not raw.get("kind"):
+        text = to_json(raw)
+        start = f"{text[:30]} ..." if text[30:] else text
+        raise BadRequest(
+            f"the object provided is unrecognized (must be of type {kind.KIND}):"
+            f" Object 'Kind' is missing in '{text}' ({start})"
+        )
+    if (found := raw.get("apiVersion") or "") != api_version:
+        raise BadRequest(
+            f"the API version in the data ({found}) does not match"
+            f" the expected API version ({api_version})"
+        )
+
+
+def read_object(
+    raw: Any,
+    kind: type[Object],
+    validation: str,
+    api_version: str = "",
+    duplicates: Sequence[str] = (),
+) -> tuple[Object, list[str]]:
+    """Decode a request body into an object.
+
+    Args:
+        raw: The parsed body.
+        kind: The expected object type.
+        validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
+        api_version: The version whose schema declares the fields of a custom resource.
+        duplicates: Messages about repeated keys in the body, which count as unknown fields do.
+
+    Returns:
+        The object and any warnings for the client.
+
+    Raises:
+        BadRequest: The object has the wrong kind or API version, or a field cannot be decoded.
+    """
+    if not isinstance(raw, Mapping):
+        raise BadRequest(f"the object provided is unrecognized (must be of type {kind.KIND})")
+    version, name = raw.get("apiVersion") or kind.API_VERSION, raw.get("kind") or kind.KIND
+    short = str(version).rpartition("/")[2]
+    cannot = f'{name} in version "{short}" cannot be handled as a {kind.KIND}: '
+    if name != kind.KIND:
+        ours = f"({short}.{name}) to ({_internal(kind)}.{kind.KIND})"
+        raise BadRequest(f"{cannot}converting {ours}: unknown conversion")
+    if version != kind.API_VERSION:
+        place = "k8s.io/kubernetes/pkg/api/legacyscheme/scheme.go:30"
+        where = f"is registered for version {quote(str(version))} in scheme {quote(place)}"
+        raise BadRequest(f"{cannot}no kind {quote(name)} {where}")
+    full = {**raw, "apiVersion": version, "kind": name}
+    schema = in_version(resource_of(kind), api_version).schema if kind in BY_TYPE else {}
+    wrong, unknown = field_errors(full, schema)
+    if wrong:
+        raise BadRequest(cannot + unmarshal_error(wrong[0], kind))
+    unknown += duplicates
+    if unknown and validation == "Strict":
+        raise BadRequest(f"{cannot}strict decoding error: {', '.join(unknown)}")
+    try:
+        return decode(full, kind), unknown if validation == "Warn" else []
+    except DecodeError as error:
+        raise BadRequest(cannot + unmarshal_error(error, kind)) from None
+
+
+def _internal(kind: type[Object]) -> str:
+    group = kind.API_VERSION.rpartition("/")[0]
+    return group.partition(".")[0] or "core"
+
+
+def field_errors(
+    raw: Mapping[str, Any], schema: Mapping[str, Any]
+) -> tuple[list[DecodeError], list[str]]:
+    """Return the type errors and the messages about unknown fields.
+
+    Args:
+        raw: A full or partial object in wire format, including ``apiVersion`` and ``kind``.
+        schema: The schema, if the object is a custom resource.
+    """
+    if schema:
+        return [], [f"unknown field {quote(path)}" for path in unknown_fields(raw, schema)]
+    if (raw["apiVersion"], raw["kind"]) not in kinds():
+        return [], []
+    wrong, unknown = [], []
+    for error in check_fields(raw, Reading(strict=True)):
+        if error.problem.startswith("unknown field"):
+            unknown.append(f"unknown field {quote(error.path)}")
+        else:
+            wrong.append(error)
+    return wrong, unknown
+
+
+def check_body(raw: Any, type_name: str) -> None:
+    """Check the field types of a request body that is not decoded into an object."""
+    for error in type_checker(type_name, Reading(strict=False))(raw):
+        raise BadRequest(f"{type_name.rpartition('.')[2]}: {error.message}")
+
+
+def unmarshal_error(error: DecodeError, kind: type[Object]) -> str:
+    """Format a decoding error in the same way as ``encoding/json``."""
+    value = error.value
+    if error.expected == "MicroTime":
+        layout = quote("2006-01-02T15:04:05.000000Z07:00")
+        return f"parsing time {quote(value)} as {layout}: {error.path} needs six decimal places"
+    found = "object" if isinstance(value, Mapping) else JSON_TYPES.get(type(value), "value")
+    path = re.sub(r"\[[^]]*\]", "", error.path)
+    expected = error.expected
+    if expected in ("map", "[]", "list"):
+        expected = go_type(type_of(kind.API_VERSION, kind.KIND), path.split(".")) or expected
+    where = f"{error.owner or kind.KIND}.{path}"
+    return f"json: cannot unmarshal {found} into Go struct field {where} of type {expected}"
+
+
+def go_type(whole: str, path: list[str]) -> str:
+    """Return the Go type name of a field, or an empty string if the field is unknown."""
+    item = fields_of(whole.lstrip("[]{}")).get(path[0])
+    if item is None:
+        return ""
+    if path[1:]:
+        return go_type(item.kind, path[1:])
+    home, _, name = item.kind.lstrip("[]{}").rpartition(".")
+    inner = f"{home.rpartition('.')[2]}.{name}" if home else name
+    prefix = item.kind[: len(item.kind) - len(item.kind.lstrip("[]{}"))]
+    return prefix.replace("{}", "map[string]") + inner

@@ -1,0 +1,343 @@
+"""Load YAML and JSON manifests, and serialize objects as YAML.
+
+Parsing follows ``kubectl apply`` (see `yamlreader`), except that duplicate keys are
+rejected. Errors include the file name, document number and line number.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any, ClassVar, NamedTuple, TextIO
+
+from kcm_lite.api._codec.documents import Document, Node, Part, parts
+from kcm_lite.api._codec.serial import encode, to_wire
+from kcm_lite.api._codec.strictjson import sanitize
+from kcm_lite.api._codec.yamlreader import TAG, Unreadable, read_value
+from kcm_lite.api._codec.yamlreader import TOO_DEEP as TOO_DEEP
+from kcm_lite.api._codec.yamlscalars import means_itself
+from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object
+
+__all__ = ["Document", "ManifestError", "NoMap", "dump", "load_documents", "read_path", "read_text"]
+
+SUFFIXES = (".yaml", ".yml", ".json")
+
+LARGEST = 32 << 20
+"""The maximum size of a YAML document, in characters."""
+
+LARGEST_OBJECT = 3 << 20
+"""The maximum size of a JSON request body that an API server accepts, in bytes."""
+
+
+class ManifestError(ValueError):
+    """A manifest cannot be loaded. The message starts with the error's location."""
+
+
+class NoMap(ManifestError):
+    """A document is valid YAML or JSON but is not a map, so it cannot be a Kubernetes object."""
+
+
+# --- reading ------------------------------------------------------------------------------------
+
+
+def read_path(path: str, stdin: TextIO | None = None) -> list[Document]:
+    """Load manifests from a file, a directory (recursively), or standard input (``-``).
+
+    Raises:
+        ManifestError: The path is missing or unreadable, or does not contain valid manifests.
+    """
+    if path == "-" or not Path(path).is_dir():
+        return load_documents(read_text(path, stdin), path)
+    files = files_below(Path(path))
+    if not files:
+        raise ManifestError(f"{path}: no file named *{', *'.join(SUFFIXES)} in this directory")
+    return [d for file in files for d in load_documents(read_text(str(file)), str(file))]
+
+
+def files_below(directory: Path) -> list[Path]:
+    """List a directory's manifest files in name order, followed by those in subdirectories."""
+    inside = sorted(directory.iterdir())
+    files = [f for f in inside if f.suffix in SUFFIXES and f.is_file()]
+    folders = [f for f in inside if f.is_dir() and not f.name.startswith(".")]
+    return files + [file for folder in folders for file in files_below(folder)]
+
+
+def read_text(path: str, stdin: TextIO | None = None) -> str:
+    """Read a text file, or standard input if the path is ``-``.
+
+    Raises:
+        ManifestError: The file is unreadable or is not text.
+    """
+    try:
+        if path != "-":
+            return text_of(Path(path).read_bytes())
+        stream: Any = stdin or sys.stdin
+        if stream is None:  # the caller closed it
+            return ""
+        data = getattr(stream, "buffer", stream).read()
+        return data if isinstance(data, str) else text_of(data)
+    except NotText as error:
+        raise ManifestError(f"{path}: {error}") from None
+    except OSError as error:
+        raise ManifestError(f"{path}: {error.strerror}") from None
+
+
+class _NoMap(Unreadable):
+    """A document is not a map."""
+
+
+class _Value(NamedTuple):
+    """A parsed document, its first line within its part, and each map's line keyed by ``id``."""
+
+    raw: Any
+    line: int
+    lines: Mapping[int, int]
+
+
+def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
+    """Parse all documents, skipping empty ones and expanding List objects into their items.
+
+    Raises:
+        ManifestError: A document is invalid YAML, has a duplicate key, or is not a map.
+    """
+    if not isinstance(text, str):
+        text = text.read()
+    documents: list[Document] = []
+    index = 0
+    for part in parts(text):
+        index += part.separator is not None or not part.empty
+        try:
+            for number, value in enumerate(_values(part)):
+                index += number > 0
+                raw = _as_map(value.raw, value.line)
+                document = Document(source, index, part.line_in_file(value.line), raw, Node(part))
+                documents += _flatten(document, Node(part), value)
+        except Unreadable as error:
+            wrong = NoMap if isinstance(error, _NoMap) else ManifestError
+            error = explained(str(part), error)
+            where = f"{source}: document {index}, line {part.line_in_file(error.line)}"
+            raise wrong(f"{where}: {error}") from None
+    return documents
+
+
+def _values(part: Part) -> list[_Value]:
+    """Parse a part of a file, which contains one YAML document or one or more JSON documents."""
+    if part.separator and not part.separator.startswith("#"):
+        raise Unreadable(f'only a comment can follow "---", found {quote(part.separator)}', 1)
+    if part.empty:
+        return []
+    if part.begins("{") and (found := _load_json(part)):
+        return found
+    if part.begins("%"):
+        raise Unreadable(
+            "kubectl does not support directives such as %YAML; remove the line", part.first
+        )
+    if len(part) > LARGEST:
+        problem = f"the document is {len(part) >> 20} MB, but the limit is {LARGEST >> 20} MB"
+        raise Unreadable(f'{problem}; separate its objects with "---" lines', part.first)
+    lines: dict[int, int] = {}
+    raw = read_value(str(part), lines)
+    return [] if raw is None else [_Value(raw, part.first, lines)]
+
+
+def _load_json(part: Part) -> list[_Value]:
+    """Parse one or more JSON documents. Return an empty list if the text is not JSON."""
+    decoder = json.JSONDecoder(object_pairs_hook=_unique, parse_constant=_refuse)
+    text, at, values = str(part), 0, []
+    while match := re.compile(r"[\s\ufeff]*(\S)").match(text, at):
+        start = match.start(1)
+        try:
+            raw, at = decoder.raw_decode(text, start)
+        except (ValueError, RecursionError):
+            return []  # fall back to the YAML parser, which reports line numbers
+        line = text.count("\n", 0, start) + 1
+        try:
+            values.append(_Value(sanitize(raw), line, {}))
+        except ValueError as error:
+            raise Unreadable(str(error), line) from None
+    return values
+
+
+def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    out = dict(pairs)
+    if len(out) != len(pairs):
+        raise ValueError("duplicate key")
+    return out
+
+
+def _refuse(word: str) -> float:
+    raise ValueError(f"{word} is not JSON")
+
+
+def _as_map(raw: Any, line: int) -> Mapping[str, Any]:
+    if isinstance(raw, Mapping):
+        return raw
+    raise _NoMap(f"expected a map, got {type(raw).__name__}", line)
+
+
+def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document]:
+    """Yield the members of a list kind (``List``, ``PodList``), or the document itself."""
+    raw = document.raw
+    kind, items = raw.get("kind"), raw.get("items", [] if raw.get("kind") == "List" else ())
+    items = [] if items is None else items  # an empty list is sometimes serialized as null
+    if not (isinstance(kind, str) and kind.endswith("List") and isinstance(items, list)):
+        _check_size(raw, node.part, value.line)
+        yield document
+        return
+    inherited = {}
+    if kind != "List":  # items in a typed list can omit apiVersion and kind
+        inherited = {"apiVersion": raw.get("apiVersion"), "kind": kind.removesuffix("List")}
+    for i, item in enumerate(items):
+        line = value.lines.get(id(item), value.line)
+        if not isinstance(item, Mapping):
+            line += document.line_of(f"items[{i}]") - document.line
+        full = {**inherited, **_as_map(item, line)}
+        inner = Node(node.part, (*node.path, "items", i))
+        place = document.source, document.index, node.part.line_in_file(line)
+        yield from _flatten(Document(*place, full, inner), inner, value._replace(line=line))
+
+
+def _check_size(raw: Mapping[str, Any], part: Part, line: int) -> None:
+    if len(part) <= LARGEST_OBJECT or "kind" not in raw:
+        return
+    size = len(json.dumps(raw, separators=(",", ":")))
+    if size > LARGEST_OBJECT:
+        limit = f"the API server's limit is {LARGEST_OBJECT:,}"
+        raise Unreadable(f"the object is {size:,} bytes; {limit}", line)
+
+
+# --- writing ------------------------------------------------------------------------------------
+
+
+_RARE_BREAK = re.compile("[\x85\u2028\u2029]")  # line breaks in YAML 1.1
+
+
+@cache
+def _dumper_class() -> Any:
+    import yaml
+
+    base: Any = yaml.SafeDumper
+
+    class Dumper(base):  # type: ignore[misc]
+        """Quotes any string that Kubernetes would otherwise parse as another type."""
+
+        yaml_implicit_resolvers: ClassVar[dict[Any, Any]] = {}
+
+        def ignore_aliases(self, data: Any) -> bool:
+            return True
+
+    def represent_text(dumper: Any, text: str) -> Any:
+        style = "|" if "\n" in text else None if means_itself(text) else "'"
+        if _RARE_BREAK.search(text):
+            style = '"'
+        return dumper.represent_scalar(TAG + "str", text, style=style)
+
+    Dumper.add_representer(str, represent_text)
+    for tag, pattern, first in (
+        ("bool", "true|false", "tf"),
+        ("null", "null", "n"),
+        ("int", "-?[0-9]+", "-0123456789"),
+        ("float", r"-?[0-9]+\.[0-9]+(?:e[-+][0-9]+)?", "-0123456789"),
+    ):
+        Dumper.add_implicit_resolver(TAG + tag, re.compile(f"(?:{pattern})$"), list(first))
+    return Dumper
+
+
+def dump(*objects: Object | Mapping[str, Any]) -> str:
+    """Serialize API objects or raw manifests as YAML, with one document per object."""
+    import yaml
+
+    raws = [encode(o) if isinstance(o, Object) else to_wire(o) for o in objects]
+    text: str = yaml.dump_all(
+        raws,
+        Dumper=_dumper_class(),
+        default_flow_style=False,
+        allow_unicode=True,
+        sort_keys=False,
+        width=10_000,
+    )
+    return text
+
+
+# --- text encodings ------------------------------------------------------------------------------
+
+
+MARKS = (
+    (codecs.BOM_UTF8, "utf-8"),
+    (codecs.BOM_UTF16_LE, "utf-16-le"),
+    (codecs.BOM_UTF16_BE, "utf-16-be"),
+)
+
+
+class NotText(ValueError):
+    """The data is binary or uses an unsupported encoding.
+
+    The message gives the position of the problem and suggests a fix.
+    """
+
+
+def text_of(data: bytes) -> str:
+    """Detect the encoding of a file's contents and decode them.
+
+    Windows PowerShell writes UTF-16 when output is redirected. Manifests start with ASCII, so data
+    without a byte order mark is treated as UTF-16 if one of its first two bytes is zero.
+
+    Raises:
+        NotText: The data is not valid UTF-8 or UTF-16.
+    """
+    mark, encoding = next((m for m in MARKS if data.startswith(m[0])), (b"", _unmarked(data[:4])))
+    try:
+        text = data[len(mark) :].decode(encoding)
+        return text if "\n" in text else text.replace("\r", "\n")  # classic Mac OS line endings
+    except UnicodeDecodeError as error:
+        at = len(mark) + error.start
+        if encoding != "utf-8":
+            raise NotText(f"not UTF-16 text (byte {at}): save the file as UTF-8") from None
+        line = data.count(b"\n", 0, at) + 1
+        found = f"line {line} has the byte 0x{data[at]:02X}"
+        raise NotText(f"not UTF-8 text: {found} (byte {at}); save the file as UTF-8") from None
+
+
+def _unmarked(start: bytes) -> str:
+    if len(start) >= 2 and start[1] == 0 != start[0]:
+        return "utf-16-le"
+    return "utf-16-be" if len(start) >= 2 and start[0] == 0 != start[1] else "utf-8"
+
+
+# --- errors caused by unrendered templates -------------------------------------------------------
+
+
+RENDER = 'render it first, as in "helm template CHART | kcm-lite simulate -"'
+"""The advice to show for an unrendered template."""
+
+TRIES = 10
+"""The maximum number of template expressions before an error to test as its cause."""
+
+_TEMPLATE = re.compile(r"\{\{[^\n]*?\}\}|\{%[^\n]*?%\}|\{\{[^\n]*")
+
+
+def explained(text: str, error: Unreadable) -> Unreadable:
+    """If a template expression caused a parse error, return an error that points to it.
+
+    Ordinary strings can also contain ``{{``, so an expression is reported only if removing it lets
+    the parser get further.
+    """
+    end = re.compile(f"(?:[^\n]*\n){{{error.line - 1}}}[^\n]*").match(text)
+    found = [*_TEMPLATE.finditer(text, 0, end.end() if end else len(text))]
+    for template in reversed(found[-TRIES:]):
+        before, after = text[: template.start()], text[template.end() :]
+        alone = not before.rpartition("\n")[2].strip() and not after.partition("\n")[0].strip()
+        try:
+            read_value(f"{before}{'' if alone else 'x'}{after}", {})
+        except Unreadable as later:
+            if later.line <= error.line and str(later) == str(error):
+                continue
+        line = text.count("\n", 0, template.start()) + 1
+        return Unreadable(f"{template[0]} is a template: {RENDER}", line)
+    return error

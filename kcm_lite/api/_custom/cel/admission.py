@@ -1,0 +1,54 @@
+"""Check that the expressions of webhooks and admission policies compile. They are never run.
+
+Every variable is dynamic here, so most type errors are not found.
+See: k8s.io/apiserver ``pkg/admission/plugin/cel``.
+"""
+
+from __future__ import annotations
+
+import re
+
+from kcm_lite.api._custom.cel import unavailable_warning
+from kcm_lite.api._custom.cel.compiler import CompileError, parse
+from kcm_lite.api._custom.cel.values import Unsupported
+from kcm_lite.api._kinds.notices import skip
+from kcm_lite.api.golang import quote
+from kcm_lite.api.validation.field import Causes, invalid
+
+_VARIABLES = ("object", "oldObject", "request", "namespaceObject")
+_NOT_BUILT = frozenset(
+    (
+        *("path", "group", "serviceAccount", "resource", "subresource", "namespace", "name"),
+        *("fieldSelector", "labelSelector", "check", "allowed", "reason", "errored", "error"),
+        *("jsonpatch", "escapeKey", "JSONPatch", "Object"),
+    )
+)
+"""The functions and types for authorization checks and mutations."""
+_SCALARS = ("bool", "int", "uint", "double", "string", "bytes")
+
+
+def validate_expression(
+    source: str, path: str, variables: tuple[str, ...], result: str = ""
+) -> Causes:
+    """Check an expression.
+
+    Args:
+        source: The expression.
+        path: Its field.
+        variables: The variables that it can use, besides those that describe the request.
+        result: The type of its result, or an empty string for any type.
+    """
+    if warning := unavailable_warning("the CEL expressions in a webhook or an admission policy"):
+        skip(warning)
+        return []
+    try:
+        _, found = parse(source, _VARIABLES + variables, _NOT_BUILT)
+    except CompileError as error:
+        return [invalid(path, source, f"compilation failed: {error}")]
+    except Unsupported as error:
+        skip(f"kcm-lite did not check the CEL expression {quote(source)}: {error}")
+        return []
+    is_dynamic = re.fullmatch(r"\s*(object|oldObject|params)(\.\w+)*\s*", source)
+    if result and found != result and (found in _SCALARS or is_dynamic):
+        return [invalid(path, source, f"must evaluate to {result} but got {found}")]
+    return []

@@ -1,0 +1,1 @@
+"""The kinds that a cluster serves, with their versions, defaults and strategies."""

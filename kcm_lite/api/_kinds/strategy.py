@@ -1,0 +1,371 @@
+"""Per-kind strategies that default, prepare and validate objects before they are stored.
+
+A kind's strategy is built from its registered rules. For a create, the API server calls
+``default``, ``prepare_for_create`` and ``validate``, in that order. For an update, it calls
+``default``, ``prepare_for_update`` and ``validate_update``. For a status update, it calls
+``prepare_for_status_update`` and ``validate_status_update``.
+See: kubernetes ``pkg/registry`` and k8s.io/apiserver ``pkg/registry/rest``.
+"""
+
+from __future__ import annotations
+
+import pkgutil
+from collections.abc import Callable, Iterator, MutableMapping
+from functools import cache
+from typing import Any, TypeVar
+
+from kcm_lite.api._kinds import defaults
+from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.frozen import frozen
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.apps import (
+    TEMPLATE_GENERATION,
+    DaemonSet,
+    DaemonSetStatus,
+    Deployment,
+    template_generation,
+)
+from kcm_lite.api.batch import (
+    CONTROLLER_UID,
+    JOB_NAME,
+    LEGACY_CONTROLLER_UID,
+    LEGACY_JOB_NAME,
+    Job,
+    JobStatus,
+)
+from kcm_lite.api.core import (
+    Namespace,
+    NamespaceStatus,
+    PersistentVolumeClaim,
+    PersistentVolumeClaimStatus,
+    Pod,
+    PodIP,
+    PodStatus,
+)
+from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
+from kcm_lite.api.scheme import (
+    BY_TYPE,
+    ON_LEAVING,
+    RESOURCES,
+    Resource,
+    Rules,
+    Strategy,
+)
+from kcm_lite.api.validation.field import Causes
+from kcm_lite.api.validation.meta import (
+    KUBERNETES,
+    new,
+    updated,
+    validate_generic_meta,
+    validate_generic_meta_update,
+)
+
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def strategy_of(resource: Resource) -> Strategy[Any]:
+    """Build a strategy from a resource's registered rules."""
+    rules = resource.rules
+    if isinstance(rules, str):
+        rules = pkgutil.resolve_name(rules)
+    assert isinstance(rules, Rules)
+    entry = BUILT_IN.get((resource.api_version, resource.kind))
+    return complete_strategy(
+        rules, resource, rules.generation and (entry is None or entry.generation)
+    )
+
+
+def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -> Strategy[Any]:
+    """Fill in the standard behaviour for the hooks that the rules omit."""
+    check = rules.check or (lambda obj: [])
+    validate_update = rules.validate_update or updated(check)
+    validate_status_update = rules.validate_status_update or validate_update
+    return Strategy(
+        default=rules.default or _same,
+        prepare_for_create=rules.prepare_for_create or _drop_status(resource, generation),
+        prepare_for_update=rules.prepare_for_update or _keep_status(resource, generation),
+        prepare_for_status_update=rules.prepare_for_status_update or _keep_spec(resource),
+        validate=rules.validate or new(check, namespaced=resource.namespaced),
+        validate_update=_with_generic_update(validate_update, resource.namespaced),
+        validate_status_update=_with_generic_update(validate_status_update, resource.namespaced),
+        grace_period=rules.grace_period,
+        orphan_dependents=rules.orphan_dependents,
+        unconditional_update=rules.unconditional_update,
+        create_on_update=rules.create_on_update,
+    )
+
+
+def _same(obj: O) -> O:
+    return obj
+
+
+def _drop_status(resource: Resource, generation: bool) -> Callable[[O], O]:
+    empty: Any = resource.type()
+    changes = {"status": empty.status} if resource.has_status else {}
+
+    def prepare(obj: O) -> O:
+        meta = obj.metadata
+        if generation and meta.generation != 1:
+            meta = replace(meta, generation=1)
+        return replace(obj, metadata=meta, **changes)
+
+    return prepare
+
+
+def _spec_fields(resource: Resource) -> tuple[str, ...]:
+    """Return the top-level fields other than metadata and status, usually just the spec."""
+    names = resource.type.__struct_fields__
+    separate = ("metadata", "status") if resource.has_status else ("metadata",)
+    return tuple(name for name in names if name not in separate)
+
+
+def _keep_status(resource: Resource, generation: bool) -> Callable[[O, O], O]:
+    has_status, rest = resource.has_status, _spec_fields(resource)
+
+    def prepare(new: O, old: O) -> O:
+        if has_status:
+            new = _with(new, "status", old)
+        return raise_generation(new, old, rest) if generation else new
+
+    return prepare
+
+
+def _keep_spec(resource: Resource) -> Callable[[O, O], O]:
+    rest = _spec_fields(resource)
+
+    def prepare(new: O, old: O) -> O:
+        for part in rest:
+            new = _with(new, part, old)
+        return new
+
+    return prepare
+
+
+def _with(new: O, part: str, old: O) -> O:
+    """Return the new object with the field ``part`` copied from the old one."""
+    kept = getattr(old, part)
+    return new if getattr(new, part) is kept else replace(new, **{part: kept})
+
+
+def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
+    """Increment the new object's generation if any field in ``parts`` has changed."""
+    for part in parts:
+        now, was = getattr(new, part), getattr(old, part)
+        if now is not was and (now != was or retyped(now, was)):
+            generation = old.metadata.generation + 1
+            return replace(new, metadata=replace(new.metadata, generation=generation))
+    return new
+
+
+def _with_generic_update(
+    validate: Callable[[O, O], Causes], namespaced: bool
+) -> Callable[[O, O], Causes]:
+    def check(new: O, old: O) -> Causes:
+        if new.metadata is old.metadata:
+            return validate(new, old)
+        causes = validate_generic_meta(new.metadata, namespaced)
+        causes += validate_generic_meta_update(new.metadata, old.metadata)
+        return causes + validate(new, old)
+
+    return check
+
+
+class _StrategyCache(dict[type[Object], Strategy[Any]]):
+    def __missing__(self, kind: type[Object]) -> Strategy[Any]:
+        found = self[kind] = strategy_of(BY_TYPE[kind])
+        return found
+
+
+class Strategies(MutableMapping[type[Object], Strategy[Any]]):
+    """A mapping from each kind to its strategy, which is built on first use."""
+
+    def __init__(self) -> None:
+        self._cache = _StrategyCache()
+        ON_LEAVING.append(self._cache.clear)
+
+    def __getitem__(self, kind: type[Object]) -> Strategy[Any]:
+        return self._cache[kind]
+
+    def __setitem__(self, kind: type[Object], rules: Strategy[Any]) -> None:
+        self._cache[kind] = rules
+
+    def __delitem__(self, kind: type[Object]) -> None:
+        del self._cache[kind]  # revert to the kind's registered rules
+
+    def __iter__(self) -> Iterator[type[Object]]:
+        return (resource.type for resource in RESOURCES)
+
+    def __len__(self) -> int:
+        return len(RESOURCES)
+
+
+STRATEGIES = Strategies()
+
+
+# --- pods ---------------------------------------------------------------------------------------
+
+
+@cache
+def _pending(qos_class: str) -> PodStatus:
+    return frozen(PodStatus(phase="Pending", qos_class=qos_class))
+
+
+def prepare_pod_for_create(pod: Pod) -> Pod:
+    """Initialize a pod's status: Pending, its QoS class, and SchedulingGated if it has gates."""
+    meta = pod.metadata if pod.metadata.generation == 1 else replace(pod.metadata, generation=1)
+    status = _pending(defaults.qos_class(pod.spec))
+    if pod.spec.scheduling_gates:
+        gated = Condition(
+            type="PodScheduled",
+            status="False",
+            reason="SchedulingGated",
+            message="Scheduling is blocked due to non-empty scheduling gates",
+            last_transition_time=meta.creation_timestamp,
+        )
+        status = replace(status, conditions=(gated,))
+    return replace(pod, metadata=meta, status=status)
+
+
+def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
+    """Preserve the spec, owner references, QoS class and observed generations."""
+    if new.spec is not old.spec:
+        new = replace(new, spec=old.spec)
+    if new.metadata is not old.metadata:
+        meta = replace(
+            new.metadata,
+            owner_references=old.metadata.owner_references,
+            deletion_timestamp=old.metadata.deletion_timestamp,
+        )
+        new = replace(new, metadata=meta)
+    status, before = new.status, old.status
+    if status is before:
+        return new
+    changes: dict[str, Any] = {}
+    if not status.qos_class:
+        changes["qos_class"] = before.qos_class
+    if not status.observed_generation and before.observed_generation:
+        changes["observed_generation"] = before.observed_generation
+    first = status.pod_ips[0].ip if status.pod_ips else ""
+    if status.pod_ip != first:  # keep podIP and podIPs consistent; podIP takes precedence
+        changes |= {"pod_ips": (PodIP(ip=status.pod_ip),)} if status.pod_ip else {"pod_ip": first}
+    if seen := _observed(before.conditions):
+        changes["conditions"] = _still_observed(status.conditions, seen)
+    return replace(new, status=replace(status, **changes)) if changes else new
+
+
+@by_identity  # pods that start in the same second share their conditions
+def _observed(conditions: tuple[Condition, ...]) -> dict[str, int]:
+    return {c.type: c.observed_generation for c in conditions if c.observed_generation}
+
+
+def _still_observed(now: tuple[Condition, ...], seen: dict[str, int]) -> tuple[Condition, ...]:
+    return tuple(
+        condition
+        if condition.observed_generation or condition.type not in seen
+        else replace(condition, observed_generation=seen[condition.type])
+        for condition in now
+    )
+
+
+def pod_grace_period(pod: Pod, asked: int | None) -> int:
+    """Return a pod's deletion grace period, which is 0 if it is unscheduled or finished."""
+    if not pod.spec.node_name or pod.status.phase in ("Failed", "Succeeded"):
+        return 0
+    seconds = (pod.spec.termination_grace_period_seconds or 0) if asked is None else asked
+    return seconds if seconds >= 0 else 1
+
+
+# --- other kinds --------------------------------------------------------------------------------
+
+
+def prepare_namespace_for_create(namespace: Namespace) -> Namespace:
+    """Mark a namespace Active, and add the finalizer that blocks deletion until it is empty."""
+    namespace = defaults.default_namespace(namespace)  # a generated name is known by now
+    spec = namespace.spec
+    if KUBERNETES not in spec.finalizers:
+        spec = replace(spec, finalizers=(*spec.finalizers, KUBERNETES))
+    return replace(namespace, spec=spec, status=NamespaceStatus(phase="Active"))
+
+
+def prepare_namespace_for_update(new: Namespace, old: Namespace) -> Namespace:
+    """Preserve the status and ``spec.finalizers``, which only ``finalize`` requests can change."""
+    return _with(_with(new, "spec", old), "status", old)
+
+
+def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deployment:
+    """Preserve the status, and increment the generation if the spec or annotations change.
+
+    Annotations count because they are copied to ReplicaSets.
+    """
+    raised = raise_generation(_with(new, "status", old), old)
+    now, was = raised.metadata, old.metadata
+    if now.annotations == was.annotations or raised.spec != old.spec:
+        return raised
+    return replace(raised, metadata=replace(now, generation=was.generation + 1))
+
+
+def prepare_deployment_for_status_update(new: Deployment, old: Deployment) -> Deployment:
+    """Preserve the spec and labels.
+
+    Annotations can change, because the controller sets its revision annotation in a status update.
+    """
+    new = _with(new, "spec", old)
+    if new.metadata.labels == old.metadata.labels:
+        return new
+    return replace(new, metadata=replace(new.metadata, labels=old.metadata.labels))
+
+
+def prepare_job_for_create(job: Job) -> Job:
+    """Clear the status, and generate a unique selector with matching pod labels."""
+    meta = replace(job.metadata, generation=1)
+    if job.spec.manual_selector:
+        return replace(job, metadata=meta, status=JobStatus())
+    given = job.spec.template.metadata.labels
+    generated = {
+        LEGACY_JOB_NAME: meta.name,
+        JOB_NAME: meta.name,
+        LEGACY_CONTROLLER_UID: meta.uid,
+        CONTROLLER_UID: meta.uid,
+    }
+    labels = {**generated, **given}
+    if given and meta.labels is given:  # defaulted from the template, so keep them in sync
+        meta = replace(meta, labels=labels)
+    template = job.spec.template
+    template = replace(template, metadata=replace(template.metadata, labels=labels))
+    selector = job.spec.selector or LabelSelector()
+    wanted = {CONTROLLER_UID: meta.uid, **selector.match_labels}
+    selector = replace(selector, match_labels=wanted)
+    spec = replace(job.spec, template=template, selector=selector)
+    return replace(job, metadata=meta, spec=spec, status=JobStatus())
+
+
+def prepare_claim_for_create(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
+    """Reset a new PVC's status to Pending."""
+    return replace(claim, status=PersistentVolumeClaimStatus(phase="Pending"))
+
+
+def _with_generations(ds: DaemonSet, template: int, generation: int) -> DaemonSet:
+    annotations = {**ds.metadata.annotations, TEMPLATE_GENERATION: str(template)}
+    meta = replace(ds.metadata, annotations=annotations, generation=generation)
+    return replace(ds, metadata=meta)
+
+
+def prepare_daemon_set_for_create(ds: DaemonSet) -> DaemonSet:
+    """Clear the status and initialize both generations.
+
+    A malformed annotation is kept so that validation rejects it.
+    """
+    ds, number = replace(ds, status=DaemonSetStatus()), template_generation(ds)
+    if number is None:
+        return replace(ds, metadata=replace(ds.metadata, generation=1))
+    return _with_generations(ds, max(1, number), 1)
+
+
+def prepare_daemon_set_for_update(new: DaemonSet, old: DaemonSet) -> DaemonSet:
+    """Preserve the status, and increment the template and object generations as needed."""
+    new = replace(new, status=old.status)
+    template, generation = template_generation(old) or 0, old.metadata.generation
+    if new.spec.template != old.spec.template:
+        template += 1
+    return _with_generations(new, template, generation + (new.spec != old.spec))

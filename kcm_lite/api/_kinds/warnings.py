@@ -1,0 +1,289 @@
+"""Warnings that the API server returns for accepted objects, mostly about pod templates.
+
+See: kubernetes ``pkg/api/pod/warnings.go`` and the strategies below ``pkg/registry``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from kcm_lite.api._codec.wire import wire_form
+from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheme import resource_of
+from kcm_lite.api.validation._security import APPARMOR, SECCOMP
+from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
+from kcm_lite.api.validation.placement import REQUIRED
+from kcm_lite.api.validation.service import _TOPOLOGY_HINTS
+from kcm_lite.api.validation.stored import INGRESS_CLASS
+
+JSON = Mapping[str, Any]
+
+TEMPLATE_PATHS: Mapping[str, str] = {
+    "CronJob": "spec.jobTemplate.spec.template",
+    "DaemonSet": "spec.template",
+    "Deployment": "spec.template",
+    "Job": "spec.template",
+    "Pod": "",
+    "PodTemplate": "template",
+    "ReplicaSet": "spec.template",
+    "ReplicationController": "spec.template",
+    "StatefulSet": "spec.template",
+}
+"""The path to the pod template in each kind."""
+
+NAMES_PODS = frozenset({"CronJob", "Deployment", "Job", "ReplicaSet", "ReplicationController"})
+
+DEPRECATED_LABELS: Mapping[str, str] = {
+    "beta.kubernetes.io/arch": 'deprecated since v1.14; use "kubernetes.io/arch" instead',
+    "beta.kubernetes.io/os": 'deprecated since v1.14; use "kubernetes.io/os" instead',
+    "failure-domain.beta.kubernetes.io/region": (
+        'deprecated since v1.17; use "topology.kubernetes.io/region" instead'
+    ),
+    "failure-domain.beta.kubernetes.io/zone": (
+        'deprecated since v1.17; use "topology.kubernetes.io/zone" instead'
+    ),
+    "beta.kubernetes.io/instance-type": (
+        'deprecated since v1.17; use "node.kubernetes.io/instance-type" instead'
+    ),
+    "node-role.kubernetes.io/master": 'use "node-role.kubernetes.io/control-plane" instead',
+}
+"""Deprecated node labels, with the warning for each."""
+
+DEPRECATED_VOLUMES: Mapping[str, str] = {
+    "photonPersistentDisk": "deprecated in v1.11, non-functional in v1.16+",
+    "gitRepo": "deprecated in v1.11, and disabled by default in v1.33+",
+    "scaleIO": "deprecated in v1.16, non-functional in v1.22+",
+    "flocker": "deprecated in v1.22, non-functional in v1.25+",
+    "storageos": "deprecated in v1.22, non-functional in v1.25+",
+    "quobyte": "deprecated in v1.22, non-functional in v1.25+",
+    "glusterfs": "deprecated in v1.25, non-functional in v1.26+",
+    "cephfs": "deprecated in v1.28, non-functional in v1.31+",
+    "rbd": "deprecated in v1.28, non-functional in v1.31+",
+}
+"""Types of volumes that no longer work."""
+
+NULL_SELECTOR = "a null labelSelector results in matching no pod"
+
+
+def warnings_for(obj: Object, old: Object | None) -> list[str]:
+    """Return the warnings for a create or update request.
+
+    Args:
+        obj: The object after the write.
+        old: The object before the write, or None for a new object.
+    """
+    if resource_of(obj).schema:
+        return list(_about_finalizers(obj, old))
+    if obj.KIND in _IGNORED_OR_DEPRECATED and (obj.API_VERSION, obj.KIND) in BUILT_IN:
+        return list(_IGNORED_OR_DEPRECATED[obj.KIND](wire_form(obj), old is None))
+    place, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
+    if place is None or (old is not None and (not place or before == obj.metadata.generation)):
+        return []
+    found: Any = wire_form(obj)
+    for name in filter(None, place.split(".")):
+        found = found.get(name) or {}
+    names = _about_name(obj) if old is None else ()
+    notes, at = (found.get("metadata") or {}).get("annotations") or {}, f"{place}.".lstrip(".")
+    return [
+        *names,
+        *_about_annotations(notes, f"{at}metadata.annotations"),
+        *_about_pod(found.get("spec") or {}, f"{at}spec"),
+    ]
+
+
+def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
+    """Warn about new finalizers on a custom resource whose names are not domain-qualified."""
+    known = {*STANDARD_FINALIZERS, *(old.metadata.finalizers if old is not None else ())}
+    for name in sorted({*obj.metadata.finalizers} - known):
+        if "/" not in name:
+            path = " including a path (/)" if "." in name else ""
+            yield (
+                f"metadata.finalizers: {quote(name)}: prefer a domain-qualified finalizer"
+                f" name{path} to avoid accidental conflicts with other finalizer writers"
+            )
+
+
+def _about_name(obj: Object) -> Iterator[str]:
+    where = "Pod names and hostnames" if obj.KIND in NAMES_PODS else "the Pod's hostname"
+    if (obj.KIND in NAMES_PODS or obj.KIND == "Pod") and (
+        why := is_dns1123_label(obj.metadata.name)
+    ):
+        yield (
+            f"metadata.name: this is used in {where}, which can result in surprising behavior;"
+            f" a DNS label is recommended: [{' '.join(why)}]"
+        )
+
+
+def _about_annotations(annotations: JSON, at: str) -> Iterator[str]:
+    for key in annotations:
+        if key.partition("/")[0] in SECCOMP:
+            yield f'{at}[{key}]: non-functional in v1.27+; use the "seccompProfile" field instead'
+        elif key.partition("/")[0] == APPARMOR:
+            yield f'{at}[{key}]: deprecated since v1.30; use the "appArmorProfile" field instead'
+        elif key == "scheduler.alpha.kubernetes.io/critical-pod":
+            yield f"{at}[{key}]: non-functional in v1.16+; use the "
+
+
+'"priorityClassName" field instead'
+
+
+def _about_pod(spec: JSON, at: str) -> Iterator[str]:
+    terms_at = f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"
+    for i, term in enumerate(value_at(spec, terms_at) or ()):
+        for j, expression in enumerate(term.get("matchExpressions") or ()):
+            if (key := expression.get("key")) in DEPRECATED_LABELS:
+                here = f"{at}.{terms_at}[{i}].matchExpressions[{j}].key"
+                yield f"{here}: {key} is {DEPRECATED_LABELS[key]}"
+    for key in spec.get("nodeSelector") or ():
+        if key in DEPRECATED_LABELS:
+            yield f"{at}.nodeSelector[{key}]: {DEPRECATED_LABELS[key]}"
+    for i, spread in enumerate(spec.get("topologySpreadConstraints") or ()):
+        here, key = f"{at}.topologySpreadConstraints[{i}]", spread.get("topologyKey")
+        if key in DEPRECATED_LABELS:
+            yield f"{here}.topologyKey: {key} is {DEPRECATED_LABELS[key]}"
+        if spread.get("labelSelector") is None:
+            yield f"{here}.labelSelector: {NULL_SELECTOR}"
+    for i, volume in enumerate(spec.get("volumes") or ()):
+        yield from (
+            f"{at}.volumes[{i}].{t}: {DEPRECATED_VOLUMES[t]}"
+            for t in DEPRECATED_VOLUMES
+            if t in volume
+        )
+    yield from _about_secrets(spec.get("imagePullSecrets") or (), f"{at}.imagePullSecrets")
+    containers = [
+        (f"{at}.{part}[{i}]", container)
+        for part in ("initContainers", "containers")
+        for i, container in enumerate(spec.get(part) or ())
+    ]
+    for here, container in containers:
+        yield from _about_memory(container.get("resources") or {}, f"{here}.resources")
+        yield from _about_variables(container.get("env") or (), f"{here}.env")
+    ports = [
+        (f"{here}.ports[{i}]", port)
+        for here, container in containers
+        for i, port in enumerate(container.get("ports") or ())
+    ]
+    yield from _about_ports(ports)
+    for kind in ("podAffinity", "podAntiAffinity"):
+        terms = (spec.get("affinity") or {}).get(kind) or {}
+        yield from _about_affinity(terms, f"{at}.affinity.{kind}")
+
+
+def _about_secrets(secrets: Any, at: str) -> Iterator[str]:
+    names = [secret.get("name") or "" for secret in secrets]
+    for i, name in enumerate(names):
+        if name in names[:i]:
+            yield f"{at}[{i}].name: duplicate name {quote(name)}"
+    yield from (
+        f'{at}[{i}].name: invalid empty name ""' for i, name in enumerate(names) if not name
+    )
+
+
+def _about_memory(
+    resources: JSON, at: str, names: tuple[str, ...] = ("memory", "ephemeral-storage")
+) -> Iterator[str]:
+    for name in names:
+        for part in ("limits", "requests"):
+            amount = (resources.get(part) or {}).get(name)
+            if amount is not None and parse_quantity(amount).nanos % 10**9:
+                yield (
+                    f"{at}.{part}[{name}]: fractional byte value {quote(str(amount))} is invalid,"
+                    " must be an integer"
+                )
+
+
+def _about_variables(env: Any, at: str) -> Iterator[str]:
+    seen = set[str]()
+    for i, variable in enumerate(env):
+        name, value = variable.get("name", ""), variable.get("value") or ""
+        ref = f"$({name})"
+        hides = variable.get("valueFrom") is not None or value == ref or ref not in value
+        if name in seen and hides:
+            why = (
+                f"hides previous definition of {quote(name)}, which may be dropped when using apply"
+            )
+            yield f"{at}[{i}]: {why}"
+        seen.add(name)
+
+
+def _about_ports(ports: list[tuple[str, JSON]]) -> Iterator[str]:
+    for i, (at, port) in enumerate(ports):
+        same = (port.get("containerPort"), port.get("protocol"))
+        host = port.get("hostIP", ""), port.get("hostPort", 0)
+        for other_at, other in ports[:i]:
+            if (other.get("containerPort"), other.get("protocol")) != same:
+                continue
+            other_host = other.get("hostIP", ""), other.get("hostPort", 0)
+            if host == other_host:
+                yield f"{at}: duplicate port definition with {other_at}"
+            elif not host[1] or not other_host[1]:
+                yield f"{at}: overlapping port definition with {other_at}"
+            elif host[1] == other_host[1] and bool(host[0]) != bool(other_host[0]):
+                yield f"{at}: dangerously ambiguous port definition with {other_at}"
+    names = dict[str, str]()
+    for at, port in ports:
+        if (name := port.get("name")) and names.setdefault(name, at) != at:
+            first = names[name]
+            yield (
+                f"{at}: duplicate port name {quote(name)} with {first}, services and probes that"
+                f" select ports by name will use {first}"
+            )
+
+
+def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
+    name = "requiredDuringSchedulingIgnoredDuringExecution"
+    for i, term in enumerate(terms.get(name) or ()):
+        if term.get("labelSelector") is None:
+            yield f"{at}.{name}[{i}].labelSelector: {NULL_SELECTOR}"
+    name = "preferredDuringSchedulingIgnoredDuringExecution"
+    for i, one in enumerate(terms.get(name) or ()):
+        if (one.get("podAffinityTerm") or {}).get("labelSelector") is None:
+            yield f"{at}.{name}[{i}].podAffinityTerm.labelSelector: {NULL_SELECTOR}"
+
+
+def _about_service(service: JSON, is_new: bool) -> Iterator[str]:
+    spec = service["spec"]
+    if _TOPOLOGY_HINTS in service["metadata"].get("annotations", ()):
+        mode = "service.kubernetes.io/topology-mode"
+        yield f"annotation {_TOPOLOGY_HINTS} is deprecated, please use {mode} instead"
+    if spec.get("clusterIP") == "None":
+        for field in ("loadBalancerIP", "externalIPs"):
+            if field in spec:
+                yield f"spec.{field} is ignored for headless services"
+        if spec.get("sessionAffinity") != "None":
+            yield "spec.SessionAffinity is ignored for headless services"
+    if spec.get("type") == "ExternalName" and "externalIPs" in spec:
+        yield 'spec.externalIPs is ignored when spec.type is "ExternalName"'
+    elif "externalIPs" in spec and spec.get("clusterIP") != "None":
+        yield "spec.externalIPs is deprecated and may no longer be implemented in some clusters"
+    if spec.get("type") != "ExternalName" and "externalName" in spec:
+        yield 'spec.externalName is ignored when spec.type is not "ExternalName"'
+
+
+def _about_ingress(ingress: JSON, is_new: bool) -> Iterator[str]:
+    annotated = INGRESS_CLASS in ingress["metadata"].get("annotations", ())
+    if is_new and annotated and "ingressClassName" not in ingress["spec"]:
+        advice = "please use 'spec.ingressClassName' instead"
+        yield f"annotation {quote(INGRESS_CLASS)} is deprecated, {advice}"
+
+
+def _about_claim(claim: JSON, is_new: bool) -> Iterator[str]:
+    if (key := "volume.beta.kubernetes.io/storage-class") in claim["metadata"].get(
+        "annotations", ()
+    ):
+        advice = 'use "storageClassName" attribute instead'
+        yield f"metadata.annotations[{key}]: deprecated since v1.8; {advice}"
+    yield from _about_memory(claim["spec"]["resources"], "spec.resources", ("storage",))
+
+
+_IGNORED_OR_DEPRECATED = {
+    "Ingress": _about_ingress,
+    "PersistentVolumeClaim": _about_claim,
+    "Service": _about_service,
+}

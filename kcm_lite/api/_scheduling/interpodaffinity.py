@@ -1,0 +1,164 @@
+"""Inter-pod affinity and anti-affinity.
+
+Two pods are co-located if their nodes have the same value for the ``topologyKey`` label.
+See: the scheduler's plugin ``InterPodAffinity``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+import msgspec
+
+from kcm_lite.api._codec.serial import DecodeError, convert
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.core import Pod, PodSpec
+from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement, replace
+from kcm_lite.api.selectors import (
+    NOTHING,
+    Labels,
+    Selector,
+    SelectorError,
+    label_selector_as_selector,
+)
+
+
+class PodTerm(msgspec.Struct, frozen=True, cache_hash=True):
+    """A pod affinity term: a set of pods and the topology that defines co-location.
+
+    Attributes:
+        topology_key: The node label that defines topology domains.
+        selector: Selects pods by label.
+        namespaces: The names of the namespaces to search.
+        namespace_selector: Selects additional namespaces by label.
+    """
+
+    topology_key: str
+    selector: Selector
+    namespaces: tuple[str, ...]
+    namespace_selector: Selector
+
+    def matches(self, pod: Pod, namespace_labels: Labels) -> bool:
+        """Return whether this term selects a pod, given the labels of the pod's namespace."""
+        meta = pod.metadata
+        there = meta.namespace in self.namespaces or self.namespace_selector.matches(
+            namespace_labels
+        )
+        return there and self.selector.matches(meta.labels)
+
+
+class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):
+    """A pod's required affinity (``near``) and anti-affinity (``apart``) terms. All must hold."""
+
+    near: tuple[PodTerm, ...]
+    apart: tuple[PodTerm, ...]
+
+
+NO_TERMS = PodTerms((), ())
+
+_WeightedTerms = tuple[tuple[PodTerm, int], ...]
+"""Preferred terms and their weights. Anti-affinity terms have negative weights."""
+
+_SIGNS = {"podAffinity": 1, "podAntiAffinity": -1}
+
+
+def pod_terms(pod: Pod) -> PodTerms:
+    """Return a pod's required affinity and anti-affinity terms."""
+    if not pod.spec.affinity:
+        return NO_TERMS
+    return _terms(pod.spec, pod.metadata.namespace, _own_labels(pod))
+
+
+def preferred_terms(pod: Pod) -> _WeightedTerms:
+    """Return a pod's preferred affinity and anti-affinity terms."""
+    if not pod.spec.affinity:
+        return ()
+    return _weighted(pod.spec, pod.metadata.namespace, _own_labels(pod))
+
+
+def _own_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
+    labels = pod.metadata.labels
+    return tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
+
+
+@by_identity
+def _weighted(spec: PodSpec, namespace: str, labels: tuple[tuple[str, str], ...]) -> _WeightedTerms:
+    return tuple((_term(raw, namespace, dict(labels)), weight) for raw, weight in _preferred(spec))
+
+
+def _preferred(spec: PodSpec) -> Iterator[tuple[Mapping[str, Any], int]]:
+    for kind, sign in _SIGNS.items():
+        affinity = (spec.affinity or {}).get(kind) or {}
+        for raw in affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or ():
+            yield raw.get("podAffinityTerm") or {}, sign * (raw.get("weight") or 0)
+
+
+@by_identity
+def _terms(spec: PodSpec, namespace: str, labels: tuple[tuple[str, str], ...]) -> PodTerms:
+    own = dict(labels)
+    near = tuple(_term(raw, namespace, own) for raw in _required(spec, "podAffinity"))
+    apart = tuple(_term(raw, namespace, own) for raw in _required(spec, "podAntiAffinity"))
+    return PodTerms(near, apart) if near or apart else NO_TERMS
+
+
+def _required(spec: PodSpec, kind: str) -> Iterable[Mapping[str, Any]]:
+    affinity = (spec.affinity or {}).get(kind) or {}
+    return affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or ()
+
+
+@by_identity
+def _label_keys(spec: PodSpec) -> tuple[str, ...]:
+    """Return the keys in the terms' ``matchLabelKeys`` and ``mismatchLabelKeys``."""
+    terms = [*_required(spec, "podAffinity"), *_required(spec, "podAntiAffinity")]
+    terms += [raw for raw, _ in _preferred(spec)]
+    keys = (
+        k for t in terms for f in ("matchLabelKeys", "mismatchLabelKeys") for k in t.get(f) or ()
+    )
+    return tuple(dict.fromkeys(keys))
+
+
+def _term(raw: Mapping[str, Any], namespace: str, own: Labels) -> PodTerm:
+    namespaces, selector = tuple(raw.get("namespaces") or ()), raw.get("namespaceSelector")
+    if not namespaces and selector is None:
+        namespaces = (namespace,)
+    return PodTerm(
+        raw.get("topologyKey", ""),
+        selector_with_own_labels(
+            raw.get("labelSelector"),
+            own,
+            same=raw.get("matchLabelKeys") or (),
+            other=raw.get("mismatchLabelKeys") or (),
+        ),
+        namespaces,
+        selector_with_own_labels(selector, own),
+    )
+
+
+def selector_with_own_labels(
+    raw: Any, own: Labels, *, same: Iterable[str] = (), other: Iterable[str] = ()
+) -> Selector:
+    """Compile a selector, adding requirements based on the incoming pod's own labels.
+
+    Args:
+        raw: The label selector from the manifest. None matches nothing.
+        own: The incoming pod's labels.
+        same: Label keys whose values must match the pod's. Keys that the pod lacks are ignored.
+        other: Label keys whose values must differ from the pod's.
+    """
+    if raw is None:
+        return NOTHING
+    added = tuple(
+        LabelSelectorRequirement(key=key, operator=operator, values=(own[key],))
+        for keys, operator in ((same, "In"), (other, "NotIn"))
+        for key in keys
+        if key in own
+    )
+    try:
+        selector = convert(raw, LabelSelector)
+        if added:
+            expressions = (*selector.match_expressions, *added)
+            selector = replace(selector, match_expressions=expressions)
+        return label_selector_as_selector(selector)
+    except (DecodeError, SelectorError):  # an invalid selector matches nothing
+        return NOTHING

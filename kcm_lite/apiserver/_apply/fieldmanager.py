@@ -1,0 +1,503 @@
+"""Server-side apply, and the record of field ownership in ``metadata.managedFields``.
+
+Each manager owns a set of paths. A path is a tuple of steps: ``f:spec`` for a field,
+``k:{"name":"app"}`` for a list item, and ``v:"x"`` for a set member. The keys that identify list
+items come from the field table, or from the schema of a custom resource.
+
+See: k8s.io/apimachinery ``pkg/util/managedfields`` and ``sigs.k8s.io/structured-merge-diff``.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from kcm_lite.api._codec.fieldtable import fields_of, is_atomic, type_of
+from kcm_lite.api._codec.serial import decode, encode, format_time
+from kcm_lite.api._codec.wire import read_object
+from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
+from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.errors import Cause, Conflict
+from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.request import Request
+from kcm_lite.api.scheme import resource_of
+
+JSON = Mapping[str, Any]
+Path = tuple[str, ...]
+Type = str | Mapping[str, Any]
+"""The name of a built-in type, or the schema of a custom resource."""
+
+ABSENT: Any = object()
+ATOMIC = ("atomic",)
+_ROOT = "x-kcm-lite-root"  # marks the schema of a whole custom resource
+KEY_DEFAULTS = {"protocol": "TCP"}
+NOT_OWNED = frozenset(
+    {("f:apiVersion",), ("f:kind",)}
+    | {
+        ("f:metadata", f"f:{name}")
+        for name in (
+            "name",
+            "namespace",
+            "uid",
+            "resourceVersion",
+            "generation",
+            "managedFields",
+            "creationTimestamp",
+            "deletionTimestamp",
+            "deletionGracePeriodSeconds",
+            "selfLink",
+        )
+    }
+)
+"""Fields that no manager can own."""
+
+
+class Manager(NamedTuple):
+    """A field manager, identified by name, operation, API version and subresource."""
+
+    name: str
+    operation: str
+    api_version: str
+    subresource: str = ""
+
+    def __str__(self) -> str:
+        part = f" with subresource {quote(self.subresource)}" if self.subresource else ""
+        using = f" using {self.api_version}" if self.operation == "Update" else ""
+        return f"{quote(self.name)}{part}{using}"
+
+
+Owners = dict[Manager, frozenset[Path]]
+
+
+class FieldManager:
+    """Attributes the changes of one request to the request's ``field_manager``."""
+
+    def __init__(self, request: Request, now: datetime) -> None:
+        self.request, self.now = request, format_time(now)
+        self.root, stored = root_of(request.type, request.api_version), resource_of(request.type)
+        self.resource = in_version(stored, request.api_version)
+        operation = "Apply" if request.patch_type == "apply" else "Update"
+        version = stored.api_version if self.resource is stored else request.api_version
+        self.manager = Manager(request.field_manager, operation, version, request.subresource)
+
+    def update(self, old: Object | None, new: Object) -> Object:
+        """Return ``new`` with the manager as the owner of every field that changed."""
+        # A client that does not know about managedFields must not erase them.
+        entries = new.metadata.managed_fields or (old.metadata.managed_fields if old else ())
+        if old is not None and self.request.subresource:
+            entries = old.metadata.managed_fields
+        was = owners_of(entry for entry in entries if entry)
+        before = ABSENT if old is None else self._writable(old)
+        owners = owners_after_update(was, self.manager, before, self._writable(new), self.root)
+        entries = entries_of(self._with_unwritable(owners, was), entries, self.now)
+        return replace(new, metadata=replace(new.metadata, managed_fields=entries))
+
+    def apply(self, live: Object | None) -> Object:
+        """Merge the request's manifest into the live object, or build a new object from it.
+
+        Raises:
+            BadRequest: The manifest cannot be decoded.
+            Conflict: It changes fields of other managers, and the request does not set ``force``.
+        """
+        request = self.request
+        manifest, _ = read_object(request.body, request.type, "Ignore")
+        config = specified_fields(self._writable(manifest), request.body)
+        before = None if live is None else self._writable(live)
+        entries = () if live is None else live.metadata.managed_fields
+        me = self.manager  # an applier keeps its fields when it switches to another API version
+        was = {
+            me if who._replace(api_version=me.api_version) == me else who: paths
+            for who, paths in owners_of(entries).items()
+        }
+        merged, owners = apply(before, config, was, me, self.root, force=bool(request.force))
+        if live is not None and before is not None:
+            merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
+        new = decode(merged, request.type)
+        owners = self._with_unwritable(owners, was)
+        if owners != owners_of(entries):
+            entries = entries_of(owners, entries, self.now)
+        name = new.metadata.name or request.name
+        return replace(new, metadata=replace(new.metadata, name=name, managed_fields=entries))
+
+    def _writable(self, obj: Object) -> JSON:
+        """Return the part of an object that the request's endpoint can change."""
+        wire = encode(obj)
+        if self.request.subresource not in ("", "scale"):
+            return {k: wire[k] for k in ("apiVersion", "kind", "metadata", "status") if k in wire}
+        if self.resource.has_status:
+            wire.pop("status", None)
+        return wire
+
+    def _with_unwritable(self, owners: Owners, before: Owners) -> Owners:
+        """Restore the owners of the fields that the request's endpoint cannot change."""
+        out = dict(owners)
+        for who, paths in before.items():
+            if self.request.subresource not in ("", "scale"):
+                kept = {path for path in paths if path[:1] not in (("f:metadata",), ("f:status",))}
+            elif self.resource.has_status:
+                kept = {path for path in paths if path[:1] == ("f:status",)}
+            else:
+                break
+            out[who] = out.get(who, frozenset()) | kept
+        return out
+
+
+def record_scaling(request: Request, old: Object, new: Object, now: datetime) -> Object:
+    """Return ``new`` with the client of the scale subresource as an owner of the replica count.
+
+    Raises:
+        Conflict: The request applies a count that differs from another manager's.
+    """
+    # The built-in HPA controller names no manager, but a later apply must conflict with it.
+    default = "kubectl" if request.agent == "user" else "kube-controller-manager"
+    writer = FieldManager(replace(request, field_manager=request.field_manager or default), now)
+    if request.patch_type != "apply":
+        return writer.update(old, new)
+    scaling = writer.resource.scaling
+    config: Any = {}
+    if (replicas := value_at(request.body, "spec.replicas")) is not None:
+        config = replicas
+        for name in reversed((scaling.wanted if scaling else "spec.replicas").split(".")):
+            config = {name: config}
+    entries, force = old.metadata.managed_fields, bool(request.force)
+    _, owners = apply(
+        encode(old), config, owners_of(entries), writer.manager, writer.root, force=force
+    )
+    entries = entries_of(owners, entries, writer.now)
+    return replace(new, metadata=replace(new.metadata, managed_fields=entries))
+
+
+def specified_fields(wire: Any, manifest: Any) -> Any:
+    """Return only those fields of a serialized object that its manifest specifies."""
+    if isinstance(wire, Mapping) and isinstance(manifest, Mapping):
+        return {
+            key: specified_fields(one, manifest[key])
+            for key, one in wire.items()
+            if key in manifest
+        }
+    if isinstance(wire, list) and isinstance(manifest, list) and len(wire) == len(manifest):
+        return [specified_fields(*pair) for pair in zip(wire, manifest, strict=True)]
+    return wire
+
+
+# ---- ownership
+
+
+def owners_after_update(
+    owners: Owners, who: Manager, old: Any, new: JSON, root: FieldType
+) -> Owners:
+    """Return the owners after a non-apply write. The writer owns the fields that it changed."""
+    mine = ownable(changed_paths(old, new, root))
+    there = frozenset(paths_in(new, root))
+    out = {other: (paths - mine) & there for other, paths in owners.items()}
+    out[who] = out.get(who, frozenset()) | mine
+    return out
+
+
+def apply(
+    live: JSON | None, config: JSON, owners: Owners, who: Manager, root: FieldType, *, force: bool
+) -> tuple[JSON, Owners]:
+    """Apply a manifest, and return the merged object and its new field owners.
+
+    Args:
+        live: The current object, or None if it does not exist.
+        config: The manifest.
+        owners: The fields that each manager owns.
+        who: The field manager that applies the manifest.
+        root: The object's type information.
+        force: Whether to take ownership of conflicting fields.
+
+    Raises:
+        Conflict: The manifest would change fields that other managers own.
+    """
+    wanted = ownable(applied_paths(config, root))
+    before = owners.get(who, frozenset())
+    if live is None:
+        return config, {who: wanted}
+    merged = merge(live, config, root)
+    differing = frozenset(changed_paths(live, merged, root)) & wanted
+    others = {other: paths for other, paths in owners.items() if other != who}
+    conflicts = [
+        (other, path) for other, paths in others.items() for path in sorted(paths & differing)
+    ]
+    if conflicts and not force:
+        raise _conflict(conflicts)
+    kept = frozenset[Path]().union(*others.values())
+    gone = before - wanted - kept
+    gone = frozenset(p for p in gone if not any(o[: len(p)] == p for o in wanted | kept))
+    merged = _with_nulls(without(merged, gone, root), config)
+    there = frozenset(paths_in(merged, root))
+    out = {other: (paths - differing) & there for other, paths in others.items()}
+    return merged, out | {who: wanted}
+
+
+def merge(live: Any, config: Any, part: FieldType) -> Any:
+    """Merge a value from a manifest into the live value."""
+    if config is None and children(live, part):
+        return live  # null counts as an empty map or list
+    inner = children(config, part)
+    if inner is None or (type(live) is not type(config) and not isinstance(live, Mapping)):
+        return config
+    if isinstance(config, Mapping):
+        out = dict(live)
+        for step, (one, of) in inner.items():
+            name = step[2:]
+            out[name] = merge(live[name], one, of) if live.get(name) is not None else one
+        return out
+    there = {step: one for step, (one, _) in (children(live, part) or {}).items()}
+    new = {s: merge(there[s], one, of) if s in there else one for s, (one, of) in inner.items()}
+    items = {**there, **new}
+    return [items[step] for step in _merged_order(there, new)]
+
+
+def _with_nulls(merged: Any, config: Any) -> Any:
+    """Restore a manifest's nulls where the apply has removed the live value."""
+    if not (isinstance(merged, Mapping) and isinstance(config, Mapping)):
+        return merged
+    nulls = {key: None for key, one in config.items() if one is None}
+    return nulls | {key: _with_nulls(one, config.get(key)) for key, one in merged.items()}
+
+
+def _merged_order(live: JSON, config: JSON) -> Iterator[str]:
+    """Order list items as in the manifest. Other live items stay before the next shared one."""
+    pending, shared = deque(live), deque(step for step in config if step in live)
+    for step in config:
+        while pending and not (shared and pending[0] == shared[0]):
+            if (other := pending.popleft()) not in config:
+                yield other
+        yield step
+        if step in live:
+            shared.popleft()
+    yield from (step for step in pending if step not in config)
+
+
+def without(value: Any, gone: frozenset[Path], part: FieldType) -> Any:
+    """Return a value with the paths in ``gone`` removed."""
+    inner = children(value, part)
+    if not gone or inner is None:
+        return value
+    out: dict[str, Any] = {}
+    for step, (one, of) in inner.items():
+        below = frozenset(path[1:] for path in gone if path[0] == step)
+        if () in below:
+            continue
+        left = without(one, below, of)
+        if below and not left and one:  # it contained only removed fields
+            continue
+        out[step] = left
+    if isinstance(value, Mapping):
+        return {step[2:]: one for step, one in out.items()}
+    return list(out.values())
+
+
+def _conflict(conflicts: list[tuple[Manager, Path]]) -> Conflict:
+    causes = tuple(
+        Cause(
+            reason="FieldManagerConflict", message=f"conflict with {who}", field=format_path(path)
+        )
+        for who, path in conflicts
+    )
+    if len(conflicts) == 1:
+        who, path = conflicts[0]
+        text = f"Apply failed with 1 conflict: conflict with {who}: {format_path(path)}"
+        return Conflict(text, causes=causes)
+    lines = []
+    for who in sorted({who for who, _ in conflicts}):
+        lines.append(f"conflicts with {who}:")
+        lines += [f"- {format_path(path)}" for other, path in conflicts if other == who]
+    text = f"Apply failed with {len(conflicts)} conflicts: " + "\n".join(lines)
+    return Conflict(text, causes=causes)
+
+
+# ---- types and paths
+
+
+class FieldType(NamedTuple):
+    """The type of a field or list item. For a list, ``keys`` identify its items."""
+
+    type: Type
+    keys: tuple[str, ...] = ()
+    always: bool = False
+
+
+def root_of(kind: type[Object], api_version: str = "") -> FieldType:
+    """Return the type information for a kind's fields."""
+    name = type_of(kind.API_VERSION, kind.KIND)
+    schema = {} if name else in_version(resource_of(kind), api_version).schema
+    return FieldType(name or (schema and {**schema, _ROOT: True}), always=True)
+
+
+def field_type(whole: Type, name: str) -> FieldType:
+    """Return the type information for a field."""
+    if isinstance(whole, str):
+        if whole[:2] == "{}":
+            return FieldType(whole[2:])
+        item = fields_of(whole).get(name) if "." in whole else None
+        if item is None:
+            return FieldType("any")
+        atomic = item.is_struct and is_atomic(item.kind)
+        return FieldType(item.kind, ATOMIC if atomic else item.keys, item.always)
+    schema = (whole.get("properties") or {}).get(name) or whole.get("additionalProperties")
+    if name == "metadata" and (_ROOT in whole or whole.get(EMBEDDED)):
+        return FieldType("meta.v1.ObjectMeta", always=_ROOT in whole)
+    if not isinstance(schema, Mapping):
+        return FieldType({})
+    kind = schema.get("x-kubernetes-list-type") or schema.get("x-kubernetes-map-type")
+    if kind == "map":
+        return FieldType(schema, tuple(schema.get("x-kubernetes-list-map-keys") or ()))
+    return FieldType(schema, (kind,) if kind in ("atomic", "set") else ())
+
+
+def item_type(part: FieldType) -> FieldType:
+    """Return the type information for the items of a list."""
+    if isinstance(part.type, str):
+        return FieldType(part.type[2:])
+    items = part.type.get("items") or {}
+    return FieldType(items, ATOMIC if items.get(MAP_TYPE) == "atomic" else ())
+
+
+def children(value: Any, part: FieldType) -> dict[str, tuple[Any, FieldType]] | None:
+    """Return a value's children, keyed by path step, or None if the value is atomic."""
+    if part.keys == ATOMIC:
+        return None
+    if isinstance(value, Mapping):
+        return {f"f:{key}": (one, field_type(part.type, key)) for key, one in value.items()}
+    if not isinstance(value, list | tuple) or not part.keys:
+        return None
+    inner = item_type(part)
+    if part.keys == ("set",):
+        return {f"v:{_dumped(one)}": (one, FieldType(inner.type, ATOMIC)) for one in value}
+    if not all(isinstance(one, Mapping) for one in value):
+        return None  # validation comes later, and rejects the list
+    return {f"k:{_dumped(item_key(one, part.keys, inner.type))}": (one, inner) for one in value}
+
+
+def item_key(item: Any, keys: tuple[str, ...], whole: Type = "") -> dict[str, Any]:
+    """Return the key fields that identify a list item."""
+    fields = {} if isinstance(whole, str) else properties(whole)
+    defaults = {key: fields[key].get("default") for key in keys if key in fields} or KEY_DEFAULTS
+    return {key: item.get(key, defaults.get(key)) for key in sorted(keys)}
+
+
+def _dumped(value: Any) -> str:
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+def applied_paths(value: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
+    """Yield the paths of the fields that a manifest specifies."""
+    inner = children(value, part)
+    if at and (not inner or at[-1][0] in "kv"):
+        yield at
+    for step, (one, of) in (inner or {}).items():
+        yield from applied_paths(one, of, (*at, step))
+
+
+def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
+    """Yield the paths of the fields in ``new`` that are missing or different in ``old``."""
+    inner = children(new, part)
+    if inner is None:
+        if old is ABSENT or old != new or (not isinstance(part.type, str) and retyped(new, old)):
+            yield at
+        return
+    before = children(old, part) if old is not ABSENT else {}
+    if at and (before is None or (old is ABSENT and not part.always)):
+        yield at
+    for step, (one, of) in inner.items():
+        yield from changed_paths((before or {}).get(step, (ABSENT,))[0], one, of, (*at, step))
+
+
+def paths_in(value: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
+    """Yield every path in an object."""
+    yield at
+    for step, (one, of) in (children(value, part) or {}).items():
+        yield from paths_in(one, of, (*at, step))
+
+
+def ownable(paths: Iterable[Path]) -> frozenset[Path]:
+    """Return the paths that a field manager can own."""
+    return frozenset(path for path in paths if path and path[:2] not in NOT_OWNED)
+
+
+# ---- serialization
+
+
+def owners_of(entries: Iterable[JSON]) -> Owners:
+    """Read ``metadata.managedFields``."""
+    out: Owners = {}
+    for entry in entries:
+        who = Manager(
+            entry.get("manager", ""),
+            entry.get("operation", ""),
+            entry.get("apiVersion", ""),
+            entry.get("subresource", ""),
+        )
+        out[who] = frozenset(from_fields(entry.get("fieldsV1") or {}))
+    return out
+
+
+def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, ...]:
+    """Build ``metadata.managedFields``. Unchanged entries keep their timestamps."""
+    was = {tuple(owners_of([entry]).items()): entry.get("time", now) for entry in before}
+    out = []
+    for who, paths in owners.items():
+        if paths:
+            entry = {
+                "manager": who.name,
+                "operation": who.operation,
+                "apiVersion": who.api_version,
+                "time": was.get(((who, paths),), now),
+                "fieldsType": "FieldsV1",
+                "fieldsV1": to_fields(paths),
+            }
+            out.append(entry | ({"subresource": who.subresource} if who.subresource else {}))
+    return tuple(sorted(out, key=lambda e: (e["operation"], e["time"], e["manager"])))
+
+
+def to_fields(paths: frozenset[Path]) -> dict[str, Any]:
+    """Encode a set of paths in the ``fieldsV1`` format."""
+    root: dict[str, Any] = {}
+    for path in sorted(paths):
+        node = root
+        for step in path:
+            node = node.setdefault(step, {})
+        node["."] = {}
+    return _without_dots(root)
+
+
+def _without_dots(node: dict[str, Any]) -> dict[str, Any]:
+    """Remove the ``.`` marker from leaf nodes."""
+    if set(node) == {"."}:
+        return {}
+    return {key: _without_dots(one) if key != "." else {} for key, one in node.items()}
+
+
+def from_fields(fields: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:
+    """Yield the field paths that are encoded in a ``fieldsV1`` value."""
+    for step, inner in fields.items():
+        if step == ".":
+            yield at
+        elif not inner or not isinstance(inner, Mapping):
+            yield (*at, step)
+        else:
+            yield from from_fields(inner, (*at, step))
+
+
+def format_path(path: Path) -> str:
+    """Return a path as messages show it: ``.spec.containers[name="app"].image``."""
+    out = ""
+    for step in path:
+        kind, _, text = step.partition(":")
+        if kind == "f":
+            out += f".{text}"
+        elif kind == "v":
+            out += f"[={text}]"
+        else:
+            keys = json.loads(text)
+            out += f"[{','.join(f'{key}={_dumped(value)}' for key, value in keys.items())}]"
+    return out

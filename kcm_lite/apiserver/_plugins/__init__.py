@@ -1,0 +1,1 @@
+"""The admission plugins, and the order in which they run."""

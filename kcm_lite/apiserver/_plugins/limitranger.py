@@ -1,0 +1,138 @@
+"""LimitRange admission: apply default requests and limits to new pods, and enforce the bounds.
+
+See: upstream ``plugin/pkg/admission/limitranger``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from typing import Any
+
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._scheduling.resources import (
+    Quantities,
+    container_limits,
+    container_requests,
+    read,
+)
+from kcm_lite.api.core import Container, LimitRange, Pod, PodSpec
+from kcm_lite.api.meta import replace
+from kcm_lite.api.quantity import Quantity, parse_quantity
+
+ANNOTATION = "kubernetes.io/limit-ranger"
+"""The pod annotation that records which defaults were applied."""
+
+Amounts = Mapping[str, str | int | float]
+
+
+def with_defaults(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
+    """Return the pod with LimitRange defaults for any unset requests and limits."""
+    for found in ranges:
+        requests: dict[str, Any] = {}
+        limits: dict[str, Any] = {}
+        for item in found.spec.limits:
+            if item.type == "Container":
+                requests |= item.default_request
+                limits |= item.default
+        spec, note = _filled(pod.spec, tuple(requests.items()), tuple(limits.items()))
+        if note:
+            annotations = {**pod.metadata.annotations, ANNOTATION: note}
+            meta = replace(pod.metadata, annotations=annotations)
+            pod = replace(pod, metadata=meta, spec=spec)
+    return pod
+
+
+@by_identity
+def _filled(
+    spec: PodSpec, requests: tuple[tuple[str, Any], ...], limits: tuple[tuple[str, Any], ...]
+) -> tuple[PodSpec, str]:
+    """Return the defaulted spec and its annotation value, cached so that pods share them."""
+    notes: list[str] = []
+    asked, capped = dict(requests), dict(limits)
+    containers = tuple(_fill(c, asked, capped, "container", notes) for c in spec.containers)
+    init = tuple(_fill(c, asked, capped, "init container", notes) for c in spec.init_containers)
+    if not notes:
+        return spec, ""
+    filled = replace(spec, containers=containers, init_containers=init)
+    return filled, f"LimitRanger plugin set: {'; '.join(notes)}"
+
+
+def _fill(
+    container: Container, requests: Amounts, limits: Amounts, what: str, notes: list[str]
+) -> Container:
+    own = container.resources
+    asked = {name: amount for name, amount in requests.items() if name not in own.requests}
+    capped = {name: amount for name, amount in limits.items() if name not in own.limits}
+    for kind, added in (("request", asked), ("limit", capped)):
+        if added:
+            notes.append(f"{', '.join(sorted(added))} {kind} for {what} {container.name}")
+    if not asked and not capped:
+        return container
+    filled = replace(own, requests={**own.requests, **asked}, limits={**own.limits, **capped})
+    return replace(container, resources=filled)
+
+
+def violations(pod: Pod, ranges: Sequence[LimitRange]) -> str:
+    """Return the error for the first LimitRange that a pod violates, or an empty string."""
+    for found in ranges:
+        if wrong := list(dict.fromkeys(_violations(pod, found))):
+            return wrong[0] if len(wrong) == 1 else f"[{', '.join(wrong)}]"
+    return ""
+
+
+def _violations(pod: Pod, found: LimitRange) -> Iterator[str]:
+    for item in found.spec.limits:
+        parties: list[tuple[Quantities, Quantities]] = []
+        if item.type == "Container":
+            every = (*pod.spec.containers, *pod.spec.init_containers)
+            parties = [(read(c.resources.requests), read(c.resources.limits)) for c in every]
+        elif item.type == "Pod":
+            parties = [(container_requests(pod.spec), container_limits(pod.spec))]
+        for requests, limits in parties:
+            for name, least in sorted(item.min.items()):
+                yield from _below(item.type, name, parse_quantity(least), requests, limits)
+            for name, most in sorted(item.max.items()):
+                yield from _above(item.type, name, parse_quantity(most), requests, limits)
+            for name, ratio in sorted(item.max_limit_request_ratio.items()):
+                yield from _apart(item.type, name, parse_quantity(ratio), requests, limits)
+
+
+def _below(
+    of: str, name: str, least: Quantity, requests: Quantities, limits: Quantities
+) -> Iterator[str]:
+    head = f"minimum {name} usage per {of} is {least}"
+    request, limit = requests.get(name), limits.get(name)
+    if request is None:
+        yield f"{head}.  No request is specified"
+    elif request < least:
+        yield f"{head}, but request is {request}"
+    elif limit is not None and limit < least:
+        yield f"{head}, but limit is {limit}"
+
+
+def _above(
+    of: str, name: str, most: Quantity, requests: Quantities, limits: Quantities
+) -> Iterator[str]:
+    head = f"maximum {name} usage per {of} is {most}"
+    request, limit = requests.get(name), limits.get(name)
+    if limit is None:
+        yield f"{head}.  No limit is specified"
+    elif limit > most:
+        yield f"{head}, but limit is {limit}"
+    elif request is not None and request > most:
+        yield f"{head}, but request is {request}"
+
+
+def _apart(
+    of: str, name: str, ratio: Quantity, requests: Quantities, limits: Quantities
+) -> Iterator[str]:
+    head = f"{name} max limit to request ratio per {of} is {ratio}"
+    request, limit = requests.get(name), limits.get(name)
+    if not request:
+        yield f"{head}, but no request is specified or request is 0"
+    elif not limit:
+        yield f"{head}, but no limit is specified or limit is 0"
+    elif limit.nanos * 10**9 > ratio.nanos * request.nanos:
+        provided = Decimal(limit.nanos) / request.nanos  # a quantity can overflow a float
+        yield f"{head}, but provided ratio is {provided:.6f}"

@@ -1,0 +1,121 @@
+"""What the API server does only for external clients: warnings, logs and safeguards.
+
+The built-in controllers need none of this, so they call ``APIServer.handle`` directly.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, NamedTuple
+
+from kcm_lite.api._kinds.warnings import warnings_for
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Event, Node, Pod
+from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
+from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.request import ObjectList, Request, WatchEvent
+from kcm_lite.api.validation._events import validate_strictly
+from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
+from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.apiserver.store import Sink, new_bookmark
+
+ORPHANED_PODS = (
+    "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background"
+    " to remove them or set propagationPolicy=Orphan to suppress this warning"
+)
+
+
+class Response(NamedTuple):
+    """The result of a request, whether it created an object, and warnings for the client."""
+
+    result: Any
+    created: bool = False
+    warnings: Sequence[str] = ()
+
+
+def respond(server: APIServer, request: Request) -> Response:
+    """Handle a request. The result of a deletecollection is a list, and that of a log a string."""
+    if request.subresource == "log":
+        return Response(_pod_log(server, request))
+    if request.verb in ("create", "update", "patch"):
+        return _write(server, request)
+    result = server.handle(request)
+    if request.verb == "deletecollection":
+        return Response(ObjectList(result, str(server.store.revision)))
+    policy = request.options.propagation_policy if request.options else None
+    orphans_pods = request.verb == "delete" and request.type is Job and policy is None
+    return Response(result, warnings=[ORPHANED_PODS] if orphans_pods else [])
+
+
+def _write(server: APIServer, request: Request) -> Response:
+    table = server.store.tables[request.type]
+    old = table.objects.get(key_of(request.namespace, request.name))
+    if request.api_version == "events.k8s.io/v1":
+        _check_event(server, request, old)
+    try:
+        result = server.handle(request)
+    except Invalid as error:
+        if old is None or request.verb != "patch":
+            raise
+        raise patch_error(old, request.patch_type, request.body, error) from None
+    warnings = validate_fields(request, old) if request.field_validation == "Warn" else []
+    if not request.subresource:
+        warnings += warnings_for(result, old)
+    return Response(result, old is None or request.verb == "create", warnings)
+
+
+def _check_event(server: APIServer, request: Request, old: Object | None) -> None:
+    """Apply the rules of events.k8s.io here, so that controllers do not pay for them."""
+    event = request.body
+    if request.verb == "patch":
+        event = server.handle(replace(request, dry_run=True))
+    before = old if isinstance(old, Event) and request.verb != "create" else None
+    if causes := validate_strictly(event, before):
+        raise invalid(Event, event.metadata.name, causes)
+
+
+def _pod_log(server: APIServer, request: Request) -> str:
+    name = request.name
+    node = server.get(Pod, request.namespace, name).spec.node_name
+    if not node:
+        raise BadRequest(f"pod {name} does not have a host assigned")
+    if node not in server.store.tables[Node].objects:
+        raise NotFound(f'pods "{node}" not found')  # sic
+    return f"{name} is simulated: it runs no program, so there is no output.\n"
+
+
+def current_bookmark(server: APIServer, kind: type[Object]) -> WatchEvent:
+    """Return a BOOKMARK event for the current ``resourceVersion``."""
+    return new_bookmark(server.store, server.store.tables[kind], {})
+
+
+# ---- safeguards
+
+
+def limit_pods(server: APIServer, limit: int) -> None:
+    """Reject new pods while the server holds ``limit`` pods."""
+
+    def check(reg: Registry, request: Request, pod: Object, old: Object | None) -> None:
+        if len(reg.store.tables[Pod].objects) >= limit:
+            why = f"kcm-lite serve holds at most {limit:,} pods; scale down or delete a workload"
+            raise Forbidden(f'pods "{pod.metadata.name}" is forbidden: {why}')
+
+    plugin = Plugin("PodLimit", frozenset({"create"}), frozenset({Pod}), check=check)
+    server.registry.plugins = (plugin, *server.registry.plugins)  # before a quota is charged
+    server.registry.chains.clear()
+
+
+def isolate_watchers(server: APIServer, report: Callable[[Exception, str], object]) -> None:
+    """Report exceptions in the current watchers, so that the others still get the event."""
+
+    def notify(sink: Sink, event: WatchEvent) -> None:
+        try:
+            sink(event)
+        except Exception as error:
+            report(error, f"a handler of {event.object.KIND} events")
+
+    for table in server.store.tables.values():
+        for watcher in table.watchers:
+            watcher.sink = partial(notify, watcher.sink)

@@ -1,0 +1,1 @@
+"""The simulated kubelets, which start, probe, restart and stop containers."""

@@ -1,0 +1,144 @@
+"""Determine whether and when each container of a pod exits, and how long it takes to stop."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.core import Container, PodSpec
+from kcm_lite.api.meta import replace
+from kcm_lite.sim._kubelet.shell.commands import Result, interpret
+from kcm_lite.sim._kubelet.shell.expansion import expand_references, variables_of
+from kcm_lite.sim.nodes.profile import Behaviour, Exit
+
+SIDECAR_NAME = re.compile(
+    r"(?:^|[^a-z])(?:proxy|sidecar|envoy|agent|exporter|collector|tunnel|daprd|fluentd?|filebeat|"
+    r"promtail|vector|shipper)(?:[^a-z]|$)"
+)
+"""Matches the names of typical sidecars, which run until they are terminated."""
+
+
+KILLED = 137  # the exit code after SIGKILL
+
+
+class ScheduledExit(NamedTuple):
+    """A group of containers that exit together. Groups sort by exit time."""
+
+    due: float
+    names: tuple[str, ...]
+    exit: Exit
+
+
+def scheduled_exits(spec: PodSpec, behaviour: Behaviour, start: float) -> list[ScheduledExit]:
+    """Return the scheduled exits of a pod's containers, given their start time."""
+    together: dict[Exit, list[str]] = {}
+    for container in spec.containers:
+        if (end := exit_of(container, behaviour)) is not None:
+            together.setdefault(end, []).append(container.name)
+    return sorted(
+        ScheduledExit(start + end.after, tuple(names), end) for end, names in together.items()
+    )
+
+
+@by_identity
+def command_result(container: Container, job_index: str = "") -> Result | None:
+    """Return how a container's command ends, or None if that depends on the image."""
+    if not (argv := _command_line(container)):
+        return None
+    variables = variables_of(container, job_index)
+    return interpret([expand_references(word, variables) for word in argv], variables)
+
+
+def _command_line(container: Container) -> list[str]:
+    return [*(container.extra.get("command") or ()), *(container.extra.get("args") or ())]
+
+
+def with_job_index(behaviour: Behaviour, spec: PodSpec, index: str) -> Behaviour:
+    """Add a pod's completion index to its settings, if one of its commands could read it."""
+    reads = _has_variables(spec.containers) or _has_variables(spec.init_containers)
+    return replace(behaviour, _job_index=index) if reads else behaviour
+
+
+@by_identity
+def _has_variables(containers: tuple[Container, ...]) -> bool:
+    return any("$" in word for container in containers for word in _command_line(container))
+
+
+def is_scripted(container: Container, behaviour: Behaviour) -> bool:
+    """Return whether the profile sets the exit of a regular container."""
+    return behaviour.exit is not None or container.name in behaviour.exits
+
+
+def exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+    """Return how a regular container exits, or None if it keeps running."""
+    if is_scripted(container, behaviour):
+        return behaviour.exits.get(container.name, behaviour.exit)
+    return _exit_of_command(container, behaviour, behaviour.default_exit)
+
+
+def init_exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+    """Return how an init container exits. By default, it succeeds unless it is a sidecar."""
+    if container.name in behaviour.exits:
+        return behaviour.exits[container.name]
+    default = None if is_sidecar(container) else Exit(after=0.0)
+    return _exit_of_command(container, behaviour, default)
+
+
+def _exit_of_command(
+    container: Container, behaviour: Behaviour, default: Exit | None
+) -> Exit | None:
+    if (result := command_result(container, behaviour._job_index)) is None:
+        return default
+    return None if result.seconds == math.inf else Exit(after=result.seconds, code=result.code)
+
+
+def cannot_pull(container: Container, behaviour: Behaviour) -> bool:
+    """Return whether the profile makes a container's image unpullable."""
+    names = behaviour.never_pull
+    return names if isinstance(names, bool) else container.name in names
+
+
+def stop_of(
+    containers: Iterable[Container], behaviour: Behaviour, grace: float, version: int
+) -> Exit:
+    """Return how long running containers take to stop, and their exit code.
+
+    The time is at least that of the longest preStop hook and at most the grace period. In version 1
+    of the scenario format, ``terminationGrace`` can exceed the grace period.
+    """
+    hook = min(max(map(_pre_stop_seconds, containers), default=0.0), grace)
+    if version > 1 and behaviour.termination_grace > grace:
+        return Exit(after=grace, code=KILLED)
+    return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
+
+
+def _pre_stop_seconds(container: Container) -> float:
+    hook = (container.extra.get("lifecycle") or {}).get("preStop")
+    if not hook:
+        return 0.0
+    result = interpret((hook.get("exec") or {}).get("command") or ())
+    return result.seconds if result else float((hook.get("sleep") or {}).get("seconds") or 0)
+
+
+def is_sidecar(container: Container) -> bool:
+    """Return whether an init container is a native sidecar, which runs alongside the others."""
+    return container.restart_policy == "Always"
+
+
+def helpers(spec: PodSpec) -> tuple[str, ...]:
+    """Return the containers that look like sidecars, based on their names or images.
+
+    If every container looks like a sidecar, the result is empty.
+    """
+    found = tuple(c.name for c in spec.containers if _looks_like_sidecar(c))
+    return found if len(found) < len(spec.containers) else ()
+
+
+def _looks_like_sidecar(container: Container) -> bool:
+    if command_result(container) is not None:
+        return False
+    image = container.image.rpartition("/")[2].partition(":")[0]
+    return any(SIDECAR_NAME.search(text.lower()) for text in (container.name, image))

@@ -1,0 +1,694 @@
+"""Simulate the kubelets of all nodes, which move pods through their lifecycle.
+
+The transitions are *bind*, *start*, *ready*, *exit*, *deadline* and *term*. Each is queued until
+the time that the kubelet profile specifies. If the profile sets ``gap``, then *ready*, *exit* and
+*term* are aligned to half seconds and run one at a time, so that pods always change in the same
+order. A terminating pod skips every transition except *term*.
+
+These transitions move a pod as a whole. If its containers have to wait or restart, a `PodRuntime`
+takes over, and *sync* replaces *ready* and *exit*.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import itertools
+import math
+from asyncio import TimerHandle
+from collections.abc import Iterable
+from contextlib import suppress
+from datetime import datetime
+from functools import lru_cache
+
+from kcm_lite.api._scheduling.hostports import collide
+from kcm_lite.api.core import Container, Pod, PodIP, PodStatus
+from kcm_lite.api.errors import Conflict, NotFound
+from kcm_lite.api.meta import (
+    Condition,
+    DeleteOptions,
+    Preconditions,
+    replace,
+)
+from kcm_lite.api.request import Request, WatchEvent
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.clock import Clock
+from kcm_lite.eventloop import SECOND
+from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
+from kcm_lite.sim._kubelet.config import ConfigSources
+from kcm_lite.sim._kubelet.containers import (
+    KILLED,
+    ScheduledExit,
+    stop_of,
+    with_job_index,
+)
+from kcm_lite.sim._kubelet.podevents import PodEvents
+from kcm_lite.sim._kubelet.podstatus import (
+    HOST_IPS,
+    PodState,
+    ended_state,
+    finished_status,
+    running_status,
+    runtime_status,
+    started_status,
+)
+from kcm_lite.sim._kubelet.probes import probe_of
+from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
+from kcm_lite.sim._kubelet.startplan import StartPlan, pod_ready_time
+from kcm_lite.sim._scheduler.binder import Binder
+from kcm_lite.sim._storage.driver import Driver
+from kcm_lite.sim._storage.mounts import Mounts
+from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
+from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
+from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviour_of
+
+Due = tuple[int, int, int, int, str, PodState]
+"""A scheduled pod transition. Among simultaneous transitions, the oldest pod's runs first.
+
+The fields are the pod's creation index, the transition's sequence number, its second and rank for
+``gap`` ordering, its kind (such as *bind* or *start*) and the pod.
+"""
+
+
+class Agenda:
+    """Pod transitions, grouped by due time.
+
+    Thousands of transitions can be due at the same time, and they are usually added in order.
+    Sorting each group when it is due is therefore cheaper than keeping them all in a heap.
+    """
+
+    __slots__ = ("_at", "_open", "_times")
+
+    def __init__(self) -> None:
+        self._times: list[float] = []  # a heap
+        self._at: dict[float, list[Due]] = {}
+        self._open: list[Due] = []  # the group being processed, in reverse order
+
+    @property
+    def first(self) -> float:
+        """The time of the next transition, or infinity if there is none."""
+        return self._times[0] if self._times else math.inf
+
+    def put(self, time: float, due: Due) -> None:
+        """Schedule a transition."""
+        planned = self._at.get(time)
+        if planned is None:
+            self._at[time] = [due]
+            heapq.heappush(self._times, time)
+        elif planned is not self._open:
+            planned.append(due)
+        else:
+            place = len(planned)
+            while place and planned[place - 1] < due:
+                place -= 1
+            planned.insert(place, due)
+
+    def take(self) -> Due:
+        """Remove and return the next transition."""
+        time = self._times[0]
+        planned = self._at[time]
+        if planned is not self._open:
+            planned.sort(reverse=True)
+            self._open = planned
+        due = planned.pop()
+        if not planned:
+            del self._at[heapq.heappop(self._times)]
+        return due
+
+
+TOO_LONG = "Pod was active on the node longer than the specified deadline"
+_ENDS_POD = (
+    "exit ended a pod whose restartPolicy is Always, but a real kubelet restarts the container; "
+    "add version: 2 to the scenario to simulate that"
+)
+_IGNORES_GRACE = (
+    "terminationGrace exceeded a pod's grace period, but a real kubelet kills the pod when that "
+    "period ends; add version: 2 to the scenario to simulate that"
+)
+_PORT_TAKEN = (
+    "Pod was rejected: Predicate NodePorts failed: "
+    "node(s) didn't have free ports for the requested pod ports"
+)
+GRIDDED = frozenset({"ready", "exit", "term"})
+
+
+class Kubelets:
+    """Runs the scheduler and all kubelets from one queue of pod transitions.
+
+    Args:
+        server: The API server.
+        clock: The cluster's clock. Alignment for ``gap`` is relative to time 0.
+        machines: The nodes.
+        profile: Defines how pods behave.
+        chance: The source of random values for the profile's ranges and percentages.
+        watch: The watch latency, in seconds.
+        call: Seconds until a write is committed.
+        heartbeat: The interval between node heartbeats, in seconds.
+
+    Attributes:
+        config: The ConfigMaps and Secrets that pods refer to.
+        events: Records the pods' events.
+        hints: A note for each behavior of format version 1 that was unrealistic in this run.
+    """
+
+    def __init__(
+        self,
+        server: APIServer,
+        clock: Clock,
+        machines: Machines,
+        profile: Profile,
+        *,
+        chance: Chance,
+        watch: float = 0.0,
+        call: float = 0.0,
+        heartbeat: float = INTERVAL,
+    ) -> None:
+        self.server, self.clock, self.machines, self.profile = server, clock, machines, profile
+        self.binder = Binder(server, clock, machines, self._plan_binding, watch=watch)
+        self.scheduler = self.binder.scheduler
+        register_new_nodes(server, clock)
+        self.hearts = Heartbeats(server, clock, heartbeat)
+        self.pods: dict[str, PodState] = {}  # by uid, in the order of their creation
+        self.count = 0
+        self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses
+        self._chance, self._watch, self._call = chance, watch, call
+        self._agenda = Agenda()
+        self._queue: list[
+            tuple[int, int, int, float, str, PodState]
+        ] = []  # due, but delayed by gap
+        self._sequence = itertools.count()
+        self._timer: TimerHandle | None = None
+        self._armed = math.inf
+        self._last = -math.inf  # when the last gridded transition was due
+        self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
+        self._reporting: PodState | None = None  # the pod whose status is being written
+        self.config = ConfigSources(server, self._on_config)
+        self.events = PodEvents(server, clock, machines)
+        self.hints: dict[str, None] = {}
+        self._storage = storage = self.binder.storage
+        self._mounts = Mounts(server, clock, machines, storage, self._on_volumes)
+        self._driver = Driver(server, clock, machines, storage, watch + call)
+        self._environment = Environment(
+            clock, self.config, self.events._record, profile.version, self._mount
+        )
+        self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
+        self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
+        self._syncs: dict[str, tuple[float, bool]] = {}  # by uid, the last `next_step` planned
+
+    def on_pod(self, event: WatchEvent) -> None:
+        """Handle a pod watch event and schedule the resulting transitions."""
+        pod = event.object
+        assert isinstance(pod, Pod)
+        if (seen := self._reporting) is not None and seen.pod.metadata.uid is pod.metadata.uid:
+            seen.pod, self._reporting = pod, None
+            return
+        meta, spec = pod.metadata, pod.spec
+        uid = meta.uid
+        seen = self.pods.get(uid)
+        if event.type == "DELETED":
+            if seen is not None:
+                del self.pods[uid]
+                seen.gone = True
+                if seen.runtime is not None:
+                    self._forget_runtime(seen)
+                self.binder.forget(seen)
+            return
+        now = self.clock.time() + self._watch
+        if seen is None:
+            self.count += 1
+            behaviour = behaviour_of(self.profile, pod, self.count, self._chance)
+            if COMPLETION_INDEX in meta.annotations:
+                behaviour = with_job_index(behaviour, spec, meta.annotations[COMPLETION_INDEX])
+            seen = self.pods[uid] = PodState(pod, self.count, behaviour, demands=demands_of(spec))
+            if not spec.node_name:
+                self.binder.begin(seen, now)
+        before, seen.pod = seen.pod, pod
+        self.binder.follow(seen, before, now)
+        if not seen.bound and spec.node_name:
+            seen.bound = True
+            if pod.status.phase == "Pending":
+                if before is pod and seen.demands.ports and _has_port_conflict(seen):
+                    self._plan(now, "reject", seen)
+                elif not seen.behaviour.never_start:
+                    self._plan(now + seen.behaviour.start_after, "start", seen)
+            if (deadline := pod.spec.active_deadline_seconds) is not None:
+                self._plan(now + deadline, "deadline", seen)
+        elif spec is not before.spec and seen.bound and not seen.done and spec != before.spec:
+            self._on_spec_change(seen, before, now)
+        if seen.started is not None and not seen.done and is_pod_ready(pod) != seen.ready:
+            self._plan(now + 1, "correct", seen)
+        if meta.deletion_timestamp is None:
+            return
+        shortened = meta.deletion_timestamp != before.metadata.deletion_timestamp
+        if not seen.deleting or (shortened and not seen.done):
+            again, seen.deleting = seen.deleting, True
+            if pod.spec.node_name:
+                seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(seen).after
+                if not again or seconds <= (meta.deletion_grace_period_seconds or 0):
+                    self._plan(now + seconds, "term", seen)
+
+    def _on_spec_change(self, seen: PodState, before: Pod, now: float) -> None:
+        """Apply a new deadline or image, and report the new generation."""
+        spec, old = seen.pod.spec, before.spec
+        deadline = spec.active_deadline_seconds
+        if deadline is not None and deadline != old.active_deadline_seconds:
+            start = seen.pod.status.start_time or self.clock.timestamp()
+            elapsed = (self.clock.timestamp() - start).total_seconds()
+            self._plan(now + max(deadline - elapsed, 0.0), "deadline", seen)
+        if seen.started is None and seen.runtime is None:
+            return
+        if (spec.containers, spec.init_containers) != (old.containers, old.init_containers):
+            self._runtime_of(seen, before).update(seen.pod)
+        self._plan(now, "sync", seen)
+
+    def _stop_of(self, seen: PodState) -> Exit:
+        """Return how the containers of a deleted pod stop."""
+        spec, behaviour = seen.pod.spec, seen.behaviour
+        running: Iterable[Container] = ()
+        if seen.runtime is not None:
+            running = [run.spec for run in seen.runtime.runs if run.state.running]
+            if not running:
+                return Exit(after=0.0, code=behaviour.termination_exit_code)
+        elif seen.started is not None:
+            running = (*spec.init_containers, *spec.containers)
+        grace = seen.pod.metadata.deletion_grace_period_seconds or 0
+        stop = stop_of(running, behaviour, grace, self.profile.version)
+        if stop.after > grace > 0:
+            self.hints[_IGNORES_GRACE] = None
+        return stop
+
+    def _plan_binding(self, due: float, seen: PodState) -> None:
+        self._plan(due, "bind", seen)
+
+    def _plan(self, due: float, kind: str, seen: PodState) -> None:
+        """Schedule a transition."""
+        due, second, rank = _to_nanoseconds(due), 0, 0
+        if self.profile.gap and kind in GRIDDED:
+            second, rank = math.floor(due + 0.15), self._rank(seen)
+            due = max(due, second + 0.5)
+        number = next(self._sequence)
+        self._agenda.put(due, (seen.index, number, second, rank, kind, seen))
+        self._arm(due)
+
+    def _rank(self, seen: PodState) -> int:
+        """Completion index in an Indexed job, node number in a DaemonSet, else the pod's index."""
+        meta = seen.pod.metadata
+        index = meta.annotations.get(COMPLETION_INDEX)
+        if index is not None:
+            with suppress(ValueError):  # any pod can have this annotation
+                return int(index)
+        if any(ref.kind == "DaemonSet" for ref in meta.owner_references):
+            machine = self.machines.by_name.get(seen.pod.spec.node_name)
+            return machine.ordinal if machine else 0
+        return seen.index
+
+    def _arm(self, due: float) -> None:
+        """Keep a single timer set for the earliest transition."""
+        if due < self._armed:
+            if self._timer is not None:
+                self._timer.cancel()
+            self._armed = due
+            self._timer = self.clock.call_at(due + self._call, self._work)
+
+    def _work(self) -> None:
+        try:
+            self._run_due()
+        finally:  # a served cluster outlives an exception, and the other pods still need the timer
+            self._armed = math.inf
+            self._arm(self._agenda.first)
+            if self._queue:
+                self._arm(round(self._last + self.profile.gap, 9))
+
+    def _run_due(self) -> None:
+        """Run all due transitions, keeping the aligned ones at least ``gap`` apart."""
+        agenda, queue, gap = self._agenda, self._queue, self.profile.gap
+        now = self.clock.time() - self._call + 1e-9
+        while (due := agenda.first) <= now:
+            _, number, second, rank, kind, seen = agenda.take()
+            if gap and kind in GRIDDED:
+                heapq.heappush(queue, (second, rank, number, due, kind, seen))
+            else:
+                self._do(kind, seen, due)
+        while queue and self._last + gap - 1e-6 <= now:
+            _, _, _, due, kind, seen = heapq.heappop(queue)
+            slot = due if due >= self._last + gap - 1e-6 else round(self._last + gap, 9)
+            if is_able(seen, kind):
+                self._last = slot
+                self._do(kind, seen, slot)
+
+    def _do(self, kind: str, seen: PodState, due: float) -> None:
+        """Run a transition if the pod still exists, or defer it if the kubelet is stopped."""
+        if not is_able(seen, kind):
+            return
+        if node := seen.pod.spec.node_name:
+            machine = self.machines.by_name.get(node)
+            if machine is None:
+                return
+            if machine.frozen:
+                self._missed.setdefault(node, []).append((kind, seen))
+                return
+        try:
+            TRANSITIONS[kind](self, seen, due)
+        except (NotFound, Conflict):
+            return  # another client changed the pod, and a watch event will follow
+
+    def fall_silent(self, node: str, last: float | None = None) -> None:
+        """Stop a node's kubelet. `Heartbeats.stop` describes the ``last`` argument."""
+        self.machines.set_frozen(node, True)
+        self.hearts.stop(node, last)
+
+    def resume(self, node: str, *, ready: bool = True) -> None:
+        """Resume a stopped kubelet.
+
+        The kubelet reports the status of its node and pods, and runs any deferred pod transitions.
+        """
+        now = self.clock.time()
+        self.machines.set_frozen(node, False)
+        self.hearts.resume(node)
+        report_node(self.server, node, ready, self.clock.timestamp())
+        self._mounts.report(node)
+        missed = self._missed.pop(node, [])
+        for seen in list(self.pods.values()):
+            if seen.pod.spec.node_name == node and seen.started is not None and not seen.done:
+                with suppress(NotFound, Conflict):
+                    self._report(seen, self._status(seen))
+        for kind, seen in missed:
+            if not seen.gone:
+                self._plan(now, kind, seen)
+
+    # ---- transitions
+
+    def _bind(self, seen: PodState, due: float) -> None:
+        self.binder.bind(seen, due)
+
+    def _reject(self, seen: PodState, due: float) -> None:
+        """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
+        seen.done = True
+        status = replace(seen.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
+        self.events._record(seen.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
+        self._report(seen, replace(status, start_time=self.clock.timestamp()))
+
+    def _start(self, seen: PodState, due: float) -> None:
+        behaviour, now, spec = seen.behaviour, self.clock.timestamp(), seen.pod.spec
+        if seen.done:
+            return
+        plan = self._start_plan
+        if plan is None or not plan.is_for(spec, behaviour):
+            plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
+        if (
+            plan.needs_runtime
+            or (
+                plan.references
+                and self.config.problem(seen.pod.metadata.namespace, plan.references)
+            )
+            or (seen.demands.claims and self._mounts.obstacle(seen.pod))
+        ):
+            seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
+            self._sync(seen, due)
+            return
+        seen.started = seen.running_since = seen.ready_since = now
+        seen.ready = plan.ready_after == 0
+        self._report(seen, started_status(seen, now, self._host_ips(seen)))
+        if 0 < plan.ready_after < math.inf:
+            self._plan(due + plan.ready_after, "ready", seen)
+        if plan.exits:
+            seen.endings = [end._replace(due=due + end.due) for end in plan.exits]
+            for ending in seen.endings:
+                self._plan(ending.due, "exit", seen)
+
+    def _host_ips(self, seen: PodState) -> tuple[PodIP, ...]:
+        return self.host_ips.get(seen.pod.spec.node_name, HOST_IPS)
+
+    def _status(self, seen: PodState) -> PodStatus:
+        """Return the current status of a pod that has started and not finished."""
+        if seen.runtime is None:
+            return running_status(seen)
+        return runtime_status(seen, self.clock.timestamp(), self._host_ips(seen))
+
+    def _ready(self, seen: PodState, due: float) -> None:
+        if not seen.done and seen.started is not None and seen.runtime is None:
+            self._set_ready(seen, True)
+
+    def _correct(self, seen: PodState, due: float) -> None:
+        """Restore a pod's status after another client changed it, as a real kubelet does."""
+        if not seen.done and is_pod_ready(seen.pod) != seen.ready:
+            self._report(seen, self._status(seen))
+
+    def _set_ready(self, seen: PodState, ready: bool) -> None:
+        if seen.runtime is not None:
+            for run in seen.runtime.main:
+                run.ready = ready and run.state.running is not None
+            self._report_runtime(seen)
+            return
+        if seen.ready != ready:
+            seen.ready, seen.ready_since = ready, self.clock.timestamp()
+        self._report(seen, running_status(seen))
+
+    def _exit(self, seen: PodState, due: float) -> None:
+        """Exit the containers that are due. The pod finishes when its last container exits."""
+        if seen.done or seen.runtime is not None:
+            return
+        behaviour, spec = seen.behaviour, seen.pod.spec
+        ending, *seen.endings = seen.endings
+        code, alone = ending.exit.code, len(ending.names) < len(spec.containers)
+        if spec.restart_policy == "Always":
+            self.hints[_ENDS_POD] = None
+        if code and spec.restart_policy == "OnFailure":
+            restarts = seen.restarted.get(ending.names[0], 0) if alone else seen.restarts
+            if restarts < behaviour.restarts or behaviour.restarts < 0:
+                self._restart(seen, ending, due, alone=alone)
+                return
+            code = 0
+        now = self.clock.timestamp()
+        codes = [s.terminated.exit_code for s in seen.ended.values() if s.terminated]
+        if len(codes) + len(ending.names) == len(spec.containers):
+            if alone:
+                self._end(seen, ending.names, code, now)
+            worst = next(filter(None, (*codes, code)), 0)
+            self.finish(seen, worst, conditions=ending.exit.pod_conditions)
+            return
+        if seen.ready and not seen.ended:
+            seen.ready_since = now
+        self._end(seen, ending.names, code, now)
+        self._report(seen, running_status(seen))
+
+    def _end(self, seen: PodState, names: Iterable[str], code: int, now: datetime) -> None:
+        state = ended_state(seen, code, now)
+        seen.ended = {**seen.ended, **dict.fromkeys(names, state)}
+
+    def _restart(self, seen: PodState, ending: ScheduledExit, due: float, *, alone: bool) -> None:
+        """Restart failed containers. ``alone`` means that they are only some of the pod's."""
+        again = ending._replace(due=due + ending.exit.after)
+        seen.endings = sorted([*seen.endings, again])
+        if alone:
+            more = {name: seen.restarted.get(name, 0) + 1 for name in ending.names}
+            seen.restarted = {**seen.restarted, **more}
+            self._report(seen, running_status(seen))
+        else:
+            seen.restarts += 1
+            seen.started = self.clock.timestamp()
+            self._set_ready(seen, False)
+            if (wait := pod_ready_time(seen.pod.spec, seen.behaviour)) < math.inf:
+                self._plan(due + wait, "ready", seen)
+        self._plan(again.due, "exit", seen)
+
+    # ---- pods whose containers run individually
+
+    def _sync(self, seen: PodState, due: float) -> None:
+        """Run the container steps that are due, report the result and plan the next sync."""
+        runtime, uid = seen.runtime, seen.pod.metadata.uid
+        if seen.done:
+            return
+        if runtime is None:
+            self._report(seen, running_status(seen))
+            return
+        runtime.pod = seen.pod
+        runtime.advance(due)
+        if (code := runtime.exit_code) is not None:
+            if seen.pod.spec.restart_policy == "Always" and self.profile.version == 1:
+                self.hints[_ENDS_POD] = None
+            runtime.stop(0)  # only sidecars can still be running
+            self.finish(seen, code, conditions=runtime.conditions)
+            return
+        if runtime.blocked:
+            self._blocked[uid] = seen
+        step = when, steady = runtime.next_step()
+        if step != self._syncs.get(uid) and when < math.inf:
+            if steady:
+                self._sync_in_background(seen, when)
+            else:
+                self._plan(when, "sync", seen)
+        self._syncs[uid] = step
+        self._report_runtime(seen)
+
+    def _sync_in_background(self, seen: PodState, when: float) -> None:
+        """Plan a sync that does not keep the simulation from settling."""
+        timer = self.clock.sleep(max(when - self.clock.time(), 0.0), background=True)
+        asyncio.ensure_future(timer).add_done_callback(lambda _: self._plan(when, "sync", seen))
+
+    def _report_runtime(self, seen: PodState) -> None:
+        status = self._status(seen)
+        if seen.started is None and status.phase == "Running":
+            seen.started = seen.running_since = self.clock.timestamp()
+        seen.ready = is_pod_ready(replace(seen.pod, status=status))
+        if status != seen.pod.status:
+            self._report(seen, status)
+
+    def _runtime_of(self, seen: PodState, pod: Pod) -> PodRuntime:
+        """Return a started pod's runtime. If it has none, create one that continues ``pod``."""
+        if seen.runtime is None:
+            assert seen.started is not None
+            seen.runtime = runtime = PodRuntime(pod, seen.behaviour, self._environment)
+            for run in runtime.main:
+                run.restarts = seen.restarts + seen.restarted.get(run.spec.name, 0)
+            runtime.resume(seen.started, ready=seen.ready, ended=dict(seen.ended))
+        return seen.runtime
+
+    def _forget_runtime(self, seen: PodState) -> None:
+        self._blocked.pop(seen.pod.metadata.uid, None)
+        self._syncs.pop(seen.pod.metadata.uid, None)
+        self._mounts.forget(seen.pod.metadata.uid)
+
+    def _mount(self, pod: Pod) -> bool:
+        """Return whether a pod's PVCs can be mounted, and otherwise wait until they can."""
+        if (obstacle := self._mounts.obstacle(pod)) is None:
+            return True
+        self._mounts.wait(pod, obstacle)
+        if obstacle.message:
+            self.events._record(pod, "FailedMount", obstacle.message, None, "Warning")
+        return False
+
+    def _on_volumes(self, uid: str) -> None:
+        self._plan(self.clock.time() + SYNC_DELAY, "sync", self.pods[uid])
+
+    def _on_config(self, namespace: str) -> None:
+        """Retry the blocked pods of a namespace in which a ConfigMap or Secret has changed."""
+        for uid, seen in list(self._blocked.items()):
+            if seen.pod.metadata.namespace == namespace and seen.runtime is not None:
+                del self._blocked[uid]
+                seen.runtime.retry_config()
+                self._plan(self.clock.time() + SYNC_DELAY, "sync", seen)
+
+    def _fail_probe(self, seen: PodState, kind: str, seconds: float) -> bool:
+        """Make a running pod's liveness or readiness probes fail. Return False if it has none."""
+        containers = (*seen.pod.spec.init_containers, *seen.pod.spec.containers)
+        if seen.started is None or seen.done or not any(probe_of(c, kind) for c in containers):
+            return False
+        self._runtime_of(seen, seen.pod).fail_probe(kind, seconds)
+        self._plan(self.clock.time(), "sync", seen)
+        return True
+
+    def _runtimes(self) -> list[PodRuntime]:
+        """Return the runtimes of the pods that are meant to keep running."""
+        pods = (self.pods[uid] for uid in self._syncs)
+        kept = (s for s in pods if s.pod.spec.restart_policy == "Always" and not s.deleting)
+        return [seen.runtime for seen in kept if seen.runtime is not None]
+
+    # ---- termination
+
+    def _deadline(self, seen: PodState, due: float) -> None:
+        """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
+        if not seen.done:
+            code = seen.behaviour.termination_exit_code or KILLED
+            self.finish(seen, code, reason="DeadlineExceeded", message=TOO_LONG)
+
+    def _term(self, seen: PodState, due: float) -> None:
+        """Terminate a deleted pod's containers. The next request removes the pod."""
+        if is_pod_terminal(seen.pod) or seen.done:
+            self._remove(seen, due)
+        else:
+            self.finish(seen, self._stop_of(seen).code)
+            self._plan(due + 2 * self._call, "remove", seen)
+
+    def _remove(self, seen: PodState, due: float) -> None:
+        meta = seen.pod.metadata
+        options = DeleteOptions(grace_period_seconds=0, preconditions=Preconditions(uid=meta.uid))
+        self.server.delete(Pod, meta.namespace, meta.name, options, agent="kubelet")
+
+    def finish(
+        self,
+        seen: PodState,
+        code: int,
+        *,
+        conditions: Iterable[Condition] = (),
+        reason: str = "",
+        message: str = "",
+    ) -> None:
+        """Terminate a pod's containers.
+
+        The pod's phase becomes Succeeded if the exit code is 0, and Failed otherwise.
+        """
+        now = self.clock.timestamp()
+        if seen.ready or seen.ready_since is None:
+            seen.ready, seen.ready_since = False, now
+        seen.done = True
+        if seen.runtime is None:
+            status = finished_status(seen, code, now, conditions)
+        else:
+            self._forget_runtime(seen)
+            seen.runtime.stop(code)
+            status = runtime_status(seen, now, self._host_ips(seen), code)
+            added = (replace(c, last_transition_time=now) for c in conditions)
+            status = replace(status, conditions=(*status.conditions, *added))
+        self._report(seen, replace(status, reason=reason, message=message) if reason else status)
+
+    def set_phase(self, seen: PodState, phase: str, *, reason: str = "") -> None:
+        """Override a pod's phase. A terminal phase also terminates its containers."""
+        if phase in TERMINAL:
+            self.finish(seen, 0 if phase == "Succeeded" else 1, reason=reason)
+        else:
+            self._report(seen, replace(seen.pod.status, phase=phase, reason=reason))
+
+    def set_ready(self, seen: PodState, ready: bool) -> None:
+        """Override the readiness of a running pod."""
+        if seen.started is not None and not seen.done:
+            self._set_ready(seen, ready)
+
+    def _report(self, seen: PodState, status: PodStatus) -> None:
+        meta = seen.pod.metadata
+        request = Request(
+            verb="update",
+            type=Pod,
+            namespace=meta.namespace,
+            name=meta.name,
+            subresource="status",
+            body=replace(seen.pod, status=status),
+            agent="kubelet",
+        )
+        if status.phase == "Running" and seen.place and not (seen.ended or seen.deleting):
+            self._reporting = seen  # this update triggers nothing, so `on_pod` can return early
+        try:
+            self.server.handle(request)
+        finally:
+            self._reporting = None
+
+
+@lru_cache(maxsize=64)  # hundreds of pods share a due time
+def _to_nanoseconds(seconds: float) -> float:
+    return round(seconds * SECOND) / SECOND
+
+
+def _has_port_conflict(seen: PodState) -> bool:
+    pods = seen.place.pods.values() if seen.place else ()
+    return any(collide(seen.demands.ports, p.demands.ports) for p in pods if p is not seen)
+
+
+def is_able(seen: PodState, kind: str) -> bool:
+    """Return whether a transition still applies to a pod that may have been deleted."""
+    return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
+
+
+TRANSITIONS = {
+    "bind": Kubelets._bind,
+    "reject": Kubelets._reject,
+    "start": Kubelets._start,
+    "sync": Kubelets._sync,
+    "ready": Kubelets._ready,
+    "correct": Kubelets._correct,
+    "exit": Kubelets._exit,
+    "deadline": Kubelets._deadline,
+    "term": Kubelets._term,
+    "remove": Kubelets._remove,
+}

@@ -1,0 +1,255 @@
+"""Events from the scheduler and the kubelets, as ``kubectl describe pod`` shows them.
+
+Every cluster records the events about failures. Routine events, such as Scheduled and Started, are
+derived from pod changes, and only in a served cluster, so they do not slow down other simulations.
+Upstream: ``pkg/scheduler/schedule_one.go``,
+``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable
+from datetime import datetime
+from typing import NamedTuple
+
+import msgspec
+
+from kcm_lite.api.core import Container, Event, EventSource, Pod, PodStatus
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import replace
+from kcm_lite.api.request import WatchEvent
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.client.events import (
+    Correlator,
+    EventNames,
+    Occurrence,
+    combine,
+    count,
+    is_spam,
+    make_event,
+)
+from kcm_lite.clock import Clock
+from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.nodes.machines import Machines
+
+SCHEDULER, KUBELET = "default-scheduler", "kubelet"
+
+BATCH_SIZE = 20
+"""The number of events written per batch."""
+
+PAUSE = 0.1
+"""Seconds between batches. Events are batched because thousands of pods may start together."""
+
+MAX_EVENTS = 10_000
+"""The limit on both queued and stored events. New events are dropped while the queue is full."""
+
+DEADLINE = "DeadlineExceeded"
+
+
+class PodState(msgspec.Struct, eq=False):
+    """A pod as it was last seen.
+
+    Attributes:
+        stopped: Its kubelet has begun to stop the containers.
+        restarted: When each container was last restarted, by name.
+    """
+
+    pod: Pod
+    stopped: bool = False
+    restarted: dict[str, float] = {}
+
+
+class PendingEvent(NamedTuple):
+    """An event that has not been written to the API server yet."""
+
+    pod: Pod
+    reason: str
+    message: str
+    container: Container | None
+    type: str
+    source: str
+    stamp: datetime
+
+
+class PodEvents:
+    """Records scheduler and kubelet events for all pods.
+
+    Args:
+        server: The API server.
+        clock: The cluster's clock.
+        machines: The simulated nodes. An unresponsive kubelet does not stop containers.
+
+    Attributes:
+        schedules: Whether the simulated scheduler is the default scheduler.
+    """
+
+    def __init__(self, server: APIServer, clock: Clock, machines: Machines) -> None:
+        self.server, self.clock, self.machines = server, clock, machines
+        self._pods: dict[str, PodState] = {}  # by uid
+        self._correlator = Correlator(clock, EventNames(clock, KUBELET))
+        self._waiting: deque[PendingEvent] = deque()
+        self.schedules = True
+        self._writing = False
+        self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
+
+    def begin(self) -> None:
+        """Start watching pods. Earlier changes do not produce events."""
+        self.server.subscribe(Pod, self.on_pod)
+
+    def on_pod(self, event: WatchEvent) -> None:
+        """Handle a Pod watch event."""
+        pod = event.object
+        assert isinstance(pod, Pod)
+        uid, gone = pod.metadata.uid, event.type == "DELETED"
+        known = self._pods.pop(uid, None) if gone else self._pods.get(uid)
+        if known is None:
+            if not gone:
+                self._pods[uid] = PodState(pod)
+            return
+        before, known.pod = known.pod, pod
+        if not pod.spec.node_name:
+            return
+        if not before.spec.node_name:
+            self._scheduled(pod)
+        if pod.status is not before.status:
+            self._follow(known, before.status)
+        if (gone or pod.metadata.deletion_timestamp is not None) and not known.stopped:
+            self._stop(known, before.status)
+
+    def _scheduled(self, pod: Pod) -> None:
+        """Record a Scheduled event. Non-default schedulers record their own."""
+        if self.schedules and pod.spec.scheduler_name == SCHEDULER:
+            meta, node = pod.metadata, pod.spec.node_name
+            text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
+            self._enqueue(pod, "Scheduled", text, source=SCHEDULER)
+
+    def _follow(self, known: PodState, before: PodStatus) -> None:
+        """Report containers that have started or been restarted, and a missed deadline."""
+        pod, status = known.pod, known.pod.status
+        earlier = {c.name: c for c in (*before.init_container_statuses, *before.container_statuses)}
+        specs = {c.name: c for c in (*pod.spec.init_containers, *pod.spec.containers)}
+        for now in (*status.init_container_statuses, *status.container_statuses):
+            old, container = earlier.get(now.name), specs.get(now.name)
+            if container is None or now.state.waiting is not None:
+                continue
+            if old is None or (old.state.waiting is not None and not old.last_state.terminated):
+                if status.phase != "Failed" or pod.metadata.deletion_timestamp is None:
+                    self._start(pod, (container,))
+            elif now.restart_count > old.restart_count:
+                # With a last state, the kubelet has applied a real backoff and reported it.
+                if now.last_state.terminated:
+                    self._start(pod, (container,))
+                else:
+                    self._restart(known, (container,))
+        if status.reason == DEADLINE and before.reason != DEADLINE:
+            self._enqueue(pod, DEADLINE, status.message)
+            self._stop(known, before)
+
+    def _start(self, pod: Pod, containers: Iterable[Container]) -> None:
+        for container in containers:
+            there = "already present on machine and can be accessed by the pod"
+            self._enqueue(pod, "Pulled", f'Container image "{container.image}" {there}', container)
+            self._enqueue(pod, "Created", "Container created", container)
+            self._enqueue(pod, "Started", "Container started", container)
+
+    def _restart(self, known: PodState, containers: Iterable[Container]) -> None:
+        """Report container restarts. The first failure does not cause a backoff."""
+        pod, meta, now = known.pod, known.pod.metadata, self.clock.time()
+        for container in containers:
+            name = container.name
+            if now - known.restarted.get(name, -BACKOFF_RESET) < BACKOFF_RESET:
+                where = f"{meta.name}_{meta.namespace}({meta.uid})"
+                text = f"Back-off restarting failed container {name} in pod {where}"
+                self._enqueue(pod, "BackOff", text, container, type="Warning")
+            known.restarted = {**known.restarted, name: now}
+            self._start(pod, (container,))
+
+    def _stop(self, known: PodState, before: PodStatus) -> None:
+        """Report that running containers are being stopped, unless the kubelet is unresponsive."""
+        pod = known.pod
+        machine = self.machines.by_name.get(pod.spec.node_name)
+        if machine is None or machine.frozen:
+            return
+        known.stopped = True
+        statuses = (*before.init_container_statuses, *before.container_statuses)
+        running = {c.name for c in statuses if c.state.running is not None}
+        for container in (*pod.spec.init_containers, *pod.spec.containers):
+            if container.name in running:
+                self._enqueue(pod, "Killing", f"Stopping container {container.name}", container)
+
+    def _record(
+        self, pod: Pod, reason: str, message: str, container: Container | None, type: str
+    ) -> None:
+        """Record an event from a pod's kubelet."""
+        self._enqueue(pod, reason, message, container, type=type)
+
+    def _enqueue(
+        self,
+        pod: Pod,
+        reason: str,
+        message: str,
+        container: Container | None = None,
+        *,
+        type: str = "Normal",
+        source: str = KUBELET,
+    ) -> None:
+        """Queue an event for writing."""
+        if len(self._waiting) < MAX_EVENTS:
+            now = self.clock.timestamp()
+            self._waiting.append(PendingEvent(pod, reason, message, container, type, source, now))
+            if not self._writing:
+                self._writing = True
+                self.clock.call_at(self.clock.time(), self._write_some)
+
+    def _write_some(self) -> None:
+        """Write a batch of events, if any are queued, and schedule the next batch."""
+        self._writing = bool(self._waiting)
+        if self._writing:
+            for _ in range(min(BATCH_SIZE, len(self._waiting))):
+                self._write(self._waiting.popleft())
+            self.clock.call_later(PAUSE, self._write_some)
+
+    def _write(self, what: PendingEvent) -> None:
+        """Create an event or increment its count, following upstream's correlation rules."""
+        pod, meta, source = what.pod, what.pod.metadata, what.source
+        host = pod.spec.node_name if source == KUBELET else ""
+        path = path_of(pod, what.container)
+        about = (source, host, pod.KIND, meta.namespace, meta.name, meta.uid, what.type)
+        name = self._correlator.names.next(meta.name)
+        told = Occurrence(about, pod, what.type, what.reason, what.message, name, what.stamp)
+        told, key = combine(self._correlator, told)
+        seen = count(self._correlator, told, key if told.combined else (key, path))
+        if is_spam(self._correlator, told):
+            return
+        event = make_event(source, told, seen)
+        event = replace(
+            event,
+            involved_object=replace(event.involved_object, field_path=path),
+            source=EventSource(component=source, host=host),
+            reporting_instance=host,
+        )
+        place = event.metadata.namespace, event.metadata.name
+        try:
+            self.server.update(event, agent=source)  # creates the event if necessary
+        except StatusError:
+            return  # the namespace is being deleted, for example
+        self._stored.pop(place, None)
+        self._stored[place] = None
+        if len(self._stored) > MAX_EVENTS:
+            self._forget(*next(iter(self._stored)))
+
+    def _forget(self, namespace: str, name: str) -> None:
+        del self._stored[namespace, name]
+        try:
+            self.server.delete(Event, namespace, name, agent="kube-apiserver")
+        except StatusError:
+            return  # already deleted
+
+
+def path_of(pod: Pod, container: Container | None) -> str:
+    """Return the field path that identifies a container in an event."""
+    if container is None:
+        return ""
+    field = "containers" if container in pod.spec.containers else "initContainers"
+    return f"spec.{field}{{{container.name}}}"

@@ -1,0 +1,161 @@
+"""Compute when a container's probes succeed or fail.
+
+Probes run at multiples of their period, and all times are seconds since the container started.
+
+See: upstream ``pkg/kubelet/prober`` (worker.go).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.core import Container, PodSpec
+from kcm_lite.sim._kubelet.shell.commands import interpret
+
+PERIOD = 10  # the default periodSeconds
+PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
+PROBES = ("startup", "liveness", "readiness")
+
+Probe = Mapping[str, Any]
+
+
+def probe_of(container: Container, kind: str) -> Probe | None:
+    """Return a container's startup, liveness or readiness probe."""
+    return container.extra.get(f"{kind}Probe")
+
+
+def has_probes(container: Container) -> bool:
+    """Return whether a container has any probe."""
+    return any(probe_of(container, kind) is not None for kind in PROBES)
+
+
+def ready_delay(spec: PodSpec, alone: float) -> float:
+    """Return the seconds from a pod's start until it becomes ready, which can be infinite.
+
+    Args:
+        spec: The pod spec that defines the probes.
+        alone: Seconds until the application can respond to probes.
+    """
+    return slowest_ready_time(spec.containers, alone, alone)
+
+
+@by_identity  # pods of one template share their containers, even across nodes
+def slowest_ready_time(containers: tuple[Container, ...], responds: float, bare: float) -> float:
+    """Return the latest `ready_time` of some containers."""
+    return max((ready_time(c, responds, bare) for c in containers), default=bare)
+
+
+def startup_time(container: Container, responds: float) -> float:
+    """Return when a container passes its startup probe, or 0 if it has none."""
+    probe = probe_of(container, "startup")
+    return 0.0 if probe is None else pass_time(probe, _healthy_from(probe, responds))
+
+
+def ready_time(container: Container, responds: float, bare: float) -> float:
+    """Return when a container becomes ready.
+
+    Args:
+        container: The container.
+        responds: When the application starts to respond to probes.
+        bare: The result for a container without any probe.
+    """
+    started, probe = startup_time(container, responds), probe_of(container, "readiness")
+    if probe is None:
+        return started if has_probes(container) else bare
+    healthy = _healthy_from(probe, responds)
+    first = max(healthy, _number(probe, "initialDelaySeconds", 0))
+    if started >= first:  # readiness is probed as soon as the startup probe passes
+        return started + _success_threshold_delay(probe)
+    return pass_time(probe, healthy)
+
+
+def _healthy_from(probe: Probe, responds: float) -> float:
+    """Return when a probe starts to succeed. A trivial command does not need the application."""
+    result = interpret((probe.get("exec") or {}).get("command") or ())
+    if result is None:
+        return responds
+    timeout = _number(probe, "timeoutSeconds", 1) or 1
+    return math.inf if result.code or result.seconds > timeout else 0.0
+
+
+def pass_time(probe: Probe, when: float) -> float:
+    """Return when a probe passes, if it succeeds from ``when`` on."""
+    return _next_run(probe, when) + _success_threshold_delay(probe)
+
+
+def failure_time(probe: Probe, start: float, end: float) -> float:
+    """Return when a probe that fails between two times reaches its threshold, or infinity."""
+    last = _next_run(probe, start) + (_failure_threshold(probe) - 1) * _period(probe)
+    return last if last < end else math.inf
+
+
+def _next_run(probe: Probe, when: float) -> float:
+    earliest = max(when, _number(probe, "initialDelaySeconds", 0))
+    period = _period(probe)
+    return earliest if earliest == math.inf else math.ceil(earliest / period) * period
+
+
+def _success_threshold_delay(probe: Probe) -> float:
+    """Return the extra time needed to reach ``successThreshold``."""
+    return max(_number(probe, "successThreshold", 1) - 1, 0) * _period(probe)
+
+
+def _number(probe: Probe, key: str, default: int) -> int:
+    value = probe.get(key)
+    return value if isinstance(value, int) else default
+
+
+def _period(probe: Probe) -> int:
+    return _number(probe, "periodSeconds", PERIOD) or PERIOD
+
+
+def _failure_threshold(probe: Probe) -> int:
+    return _number(probe, "failureThreshold", 3) or 3
+
+
+class ProbeKill(NamedTuple):
+    """The probe that makes the kubelet kill a container, and when."""
+
+    probe: str
+    after: float
+
+
+def startup_kill(container: Container, responds: float) -> ProbeKill | None:
+    """Return the probe that fails before the application responds, if there is one.
+
+    If the liveness and readiness probes have different handlers, the liveness probe is assumed to
+    check something that works earlier, unless it is a trivial command.
+    """
+    started, readiness = 0.0, probe_of(container, "readiness")
+    for kind in ("startup", "liveness"):
+        if (probe := probe_of(container, kind)) is None:
+            continue
+        same = readiness is None or all(probe.get(h) == readiness.get(h) for h in PROBE_HANDLERS)
+        healthy = _healthy_from(probe, responds if kind == "startup" or same else 0.0)
+        first = max(started, _number(probe, "initialDelaySeconds", 0))
+        limit = first + _failure_threshold(probe) * _period(probe)
+        if healthy > limit:
+            return ProbeKill(kind, limit)
+        started = pass_time(probe, healthy)
+    return None
+
+
+@by_identity
+def fatal_probe(spec: PodSpec, alone: float) -> str:
+    """Describe a probe that always kills its container during startup, or return an empty string.
+
+    Args:
+        spec: The pod spec that defines the probes.
+        alone: Seconds until the application can respond to probes.
+    """
+    for container in spec.containers:
+        if kill := startup_kill(container, alone):
+            subject = f"the {kill.probe} probe of {container.name}"
+            if startup_kill(container, 0.0):
+                return f"{subject} runs a command that always fails"
+            needs = f"the container needs {alone:g} s to respond"
+            return f"{subject} gives up after {kill.after:g} s, but {needs}"
+    return ""

@@ -1,0 +1,466 @@
+"""Run the containers of one pod individually: pull, start, probe, kill and restart them.
+
+Most pods start, become ready and stop as a whole, which `kcm_lite.sim._kubelet.kubelet` does much
+more cheaply. A pod gets a `PodRuntime` only if it needs one.
+
+See: upstream ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from datetime import datetime
+from math import inf
+from typing import NamedTuple
+
+from kcm_lite.api.core import (
+    Container,
+    ContainerState,
+    ContainerStateRunning,
+    ContainerStateTerminated,
+    Pod,
+)
+from kcm_lite.api.golang import format_duration
+from kcm_lite.api.meta import Condition
+from kcm_lite.clock import Clock
+from kcm_lite.sim._kubelet import probes
+from kcm_lite.sim._kubelet.config import ConfigSources, env_references, volume_references
+from kcm_lite.sim._kubelet.containers import (
+    cannot_pull,
+    exit_of,
+    init_exit_of,
+    is_scripted,
+    is_sidecar,
+    stop_of,
+)
+from kcm_lite.sim.nodes.profile import Behaviour, Exit
+
+INITIAL_BACKOFF, MAX_BACKOFF = 10.0, 300.0
+BACKOFF_RESET = 600.0
+"""A container that runs for longer than this restarts without a delay."""
+
+SYNC_DELAY = 1.0
+"""Seconds until the kubelet reacts to an exit, a failed pull or a new ConfigMap or Secret."""
+
+
+def backoff(failures: int) -> float:
+    """Return the delay after a number of consecutive failures. It doubles up to five minutes."""
+    return min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 8), MAX_BACKOFF) if failures > 0 else 0.0
+
+
+class Environment(NamedTuple):
+    """What all the pods of a cluster share.
+
+    Attributes:
+        record: Records an event from its pod, reason, message, container and type.
+        version: The version of the scenario format.
+        mount: Returns whether a pod's PVCs are ready. If not, the pod is synced when they may be.
+    """
+
+    clock: Clock
+    config: ConfigSources
+    record: Callable[[Pod, str, str, Container | None, str], None]
+    version: int
+    mount: Callable[[Pod], bool]
+
+
+def waiting(reason: str, message: str = "") -> ContainerState:
+    """Return the state of a container that is not running."""
+    return ContainerState(waiting={"reason": reason} | ({"message": message} if message else {}))
+
+
+Step = Callable[["PodRuntime", "ContainerRun"], None]
+
+
+@dataclass(slots=True, eq=False)
+class ContainerRun:
+    """The state of one container.
+
+    Attributes:
+        started: Whether it is running and has passed its startup probe.
+        done: Whether it has exited and will not be restarted.
+        since: When it last started, in seconds.
+        failures: The number of consecutive exits, which determines the restart backoff.
+        exit: How the current run ends.
+        killed_by: Why the kubelet kills the current run, if it does.
+        pending: The time of each pending step.
+    """
+
+    spec: Container
+    init: bool
+    state: ContainerState
+    last_state: ContainerState = field(default_factory=ContainerState)
+    ready: bool = False
+    started: bool = False
+    done: bool = False
+    restarts: int = 0
+    since: float = 0.0
+    failures: int = 0
+    failed_pulls: int = 0
+    exit: Exit | None = None
+    killed_by: str = ""
+    pending: dict[Step, float] = field(default_factory=dict)
+
+    @property
+    def initialized(self) -> bool:
+        """For an init container, whether the next container can start."""
+        if is_sidecar(self.spec):
+            return self.started
+        return self.done and self.exit_code == 0
+
+    @property
+    def exit_code(self) -> int | None:
+        """The exit code, if the container is in the terminated state."""
+        return self.state.terminated.exit_code if self.state.terminated else None
+
+
+class PodRuntime:
+    """The containers of one pod. The kubelet calls `advance` and reports the result.
+
+    Attributes:
+        pod: The latest version of the pod.
+        mounted: Whether its volumes are set up.
+        initialized: Whether its init containers have completed.
+        conditions: The conditions to add when the pod finishes.
+    """
+
+    def __init__(self, pod: Pod, behaviour: Behaviour, env: Environment) -> None:
+        self.pod, self.behaviour, self.env = pod, behaviour, env
+        spec = pod.spec
+        state = waiting("PodInitializing" if spec.init_containers else "ContainerCreating")
+        self.init = [ContainerRun(c, True, state) for c in spec.init_containers]
+        self.main = [ContainerRun(c, False, state) for c in spec.containers]
+        self.runs = [*self.init, *self.main]
+        self.mounted = self.initialized = False
+        self.conditions: tuple[Condition, ...] = ()
+        self._unpullable = {run.spec.image for run in self.runs if cannot_pull(run.spec, behaviour)}
+        self._launched = 0  # how many of the containers have had their turn to start
+        self._outages: dict[str, tuple[float, float]] = {}  # when each kind of probe fails
+        self._now = env.clock.time()
+
+    # ---- what the kubelet calls
+
+    def advance(self, now: float) -> None:
+        """Do everything that is due at the given time."""
+        self._now = now
+        if not self.mounted:
+            namespace = self.pod.metadata.namespace
+            if problem := self.env.config.problem(namespace, volume_references(self.pod.spec)):
+                self._record(None, "FailedMount", problem)
+                return
+            if not self.env.mount(self.pod):
+                return
+            self.mounted = True
+        while True:
+            self._launch()
+            due = [(when, run, step) for when, run, step in self._pending() if when <= now + 1e-6]
+            if not due or self.exit_code is not None:
+                return
+            _, run, step = min(due, key=lambda item: item[0])
+            del run.pending[step]
+            step(self, run)
+
+    def next_step(self) -> tuple[float, bool]:
+        """Return when `advance` is next due, and whether a simulation can settle before then.
+
+        A loop at its maximum backoff never ends, and a restart after a long run is routine.
+        """
+        steps = [(when, self._is_steady(run, step)) for when, run, step in self._pending()]
+        return min(steps, default=(inf,))[0], all(steady for _, steady in steps)
+
+    @property
+    def exit_code(self) -> int | None:
+        """The first nonzero exit code or 0 if the pod has finished, and otherwise None."""
+        failed = [run for run in self.init if run.done and run.exit_code]
+        if not failed and not all(run.done for run in self.main):
+            return None
+        return next((run.exit_code for run in (*failed, *self.main) if run.exit_code), 0)
+
+    @property
+    def blocked(self) -> bool:
+        """Whether the pod is waiting for a volume, a ConfigMap or a Secret."""
+        return not self.mounted or any(map(_lacks_config, self.runs))
+
+    @property
+    def busy(self) -> bool:
+        """Whether a container is about to fail or recover, even if it is ready now."""
+        active = (run for run in self.runs if run.state.waiting is None)
+        between_crashes = (self._loops(run, run.failures) for run in active)
+        return not self.next_step()[1] or any(between_crashes)
+
+    @property
+    def looping(self) -> bool:
+        """Whether a container is in a crash loop that has reached the maximum backoff."""
+        return any(self._loops(run, run.failures) for run in self.runs)
+
+    @property
+    def recovered(self) -> bool:
+        """Whether every container is running or has completed, and none is going to fail."""
+        fine = (run.state.running or (run.done and not run.exit_code) for run in self.runs)
+        return all(fine) and not self.busy
+
+    def retry_config(self) -> None:
+        """Try again to start the containers that lack a ConfigMap or Secret."""
+        for run in filter(_lacks_config, self.runs):
+            run.pending[PodRuntime._start] = self.env.clock.time() + SYNC_DELAY
+
+    def update(self, pod: Pod) -> None:
+        """Handle a change to the pod's spec. A container restarts if its image has changed."""
+        self._now = self.env.clock.time()
+        specs = (*pod.spec.init_containers, *pod.spec.containers)
+        for i, (run, spec) in enumerate(zip(self.runs, specs, strict=True)):
+            changed, run.spec = run.spec.image != spec.image, spec
+            if changed and i < self._launched and not run.done:
+                run.failures = run.failed_pulls = 0
+                if run.state.running:
+                    run.killed_by = "definition changed"
+                    run.pending[PodRuntime._kill] = self._now
+                else:
+                    run.pending = {PodRuntime._start: self._now}
+
+    def fail_probe(self, kind: str, seconds: float) -> None:
+        """Make the liveness or readiness probes of all containers fail for a while."""
+        self._now = self.env.clock.time()
+        self._outages[kind] = self._now, self._now + seconds
+        for run in self.runs:
+            if run.state.running and PodRuntime._exit_killed not in run.pending:
+                self._plan_outages(run)
+
+    def resume(self, since: datetime, *, ready: bool, ended: dict[str, ContainerState]) -> None:
+        """Take over a pod whose containers all started together at an earlier time."""
+        now = self._now
+        self._now -= (self.env.clock.timestamp() - since).total_seconds()
+        self.mounted = self.initialized = True
+        self._launched = len(self.runs)
+        for run in self.runs:
+            self._run(run, since)
+            run.started = run.pending.get(PodRuntime._pass_startup, now) <= now
+            run.ready = ready or run.init
+            if run.ready or run.pending.get(PodRuntime._become_ready, inf) < now:
+                run.pending.pop(PodRuntime._become_ready, None)
+            if run.init and not is_sidecar(run.spec):
+                self._terminate(run, 0, since)
+                run.done = run.ready = True
+            elif run.spec.name in ended:
+                self._terminate(run, 0, since)
+                run.state, run.done = ended[run.spec.name], True
+
+    def stop(self, code: int) -> None:
+        """Terminate all containers for good."""
+        for run in self.runs:
+            if run.state.running:
+                self._terminate(run, code, self.env.clock.timestamp())
+            elif run.state.waiting and run.last_state.terminated:
+                run.state, run.last_state = run.last_state, ContainerState()
+            run.pending.clear()
+
+    # ---- steps
+
+    def _pending(self) -> Iterator[tuple[float, ContainerRun, Step]]:
+        return ((when, run, step) for run in self.runs for step, when in run.pending.items())
+
+    def _is_steady(self, run: ContainerRun, step: Step) -> bool:
+        # The first wait at the maximum must have begun, so that a report shows the backoff.
+        if backoff(run.failed_pulls - (step is PodRuntime._back_off_pull)) == MAX_BACKOFF:
+            return True
+        if self.pod.spec.restart_policy != "Always":  # a Job may be waiting for the outcome
+            return False
+        if step is PodRuntime._exit and run.pending[step] - run.since > BACKOFF_RESET:
+            first_crash = run.exit is not None and run.exit.code != 0 and not run.restarts
+            return self._policy(run) == "Always" and not first_crash
+        return self._loops(run, run.failures - (step is PodRuntime._restart))
+
+    def _loops(self, run: ContainerRun, failures: int) -> bool:
+        """Return whether a container has reached the maximum backoff and will never recover."""
+        fails = self._exit_of(run) or probes.startup_kill(run.spec, self.behaviour.ready_after)
+        forever = fails is not None and self.behaviour.restarts <= 0
+        return forever and backoff(failures - 1) == MAX_BACKOFF
+
+    def _launch(self) -> None:
+        """Start each init container after the previous one, and then all the others."""
+        while self._launched < len(self.runs):
+            previous = self.runs[self._launched - 1] if self._launched else None
+            if previous is not None and previous.init and not previous.initialized:
+                return
+            run = self.runs[self._launched]
+            self._launched += 1
+            self.initialized = not run.init
+            self._start(run)
+
+    def _start(self, run: ContainerRun) -> None:
+        if run.spec.image in self._unpullable:
+            self._fail_pull(run)
+        elif problem := self.env.config.problem(
+            self.pod.metadata.namespace, env_references(run.spec)
+        ):
+            self._wait(run, "CreateContainerConfigError", problem)
+            self._record(run, "Failed", f"Error: {problem}")
+        else:
+            if run.state.terminated:
+                run.last_state = run.state
+            run.restarts += run.last_state.terminated is not None
+            self._run(run, self.env.clock.timestamp())
+
+    def _run(self, run: ContainerRun, stamp: datetime) -> None:
+        """Put a container into the running state, and plan the steps of this run."""
+        behaviour, now, spec = self.behaviour, self._now, run.spec
+        run.state = ContainerState(running=ContainerStateRunning(started_at=stamp))
+        run.since, run.failed_pulls, run.killed_by, run.exit = now, 0, "", self._exit_of(run)
+        # Of simultaneous steps, the first in this order runs first.
+        run.pending = {PodRuntime._exit: now + run.exit.after} if run.exit else {}
+        if kill := probes.startup_kill(spec, behaviour.ready_after):
+            run.killed_by = f"failed {kill.probe} probe"
+            run.pending[PodRuntime._kill] = now + kill.after
+        if not kill or kill.probe != "startup":
+            bare = 0.0 if run.init else behaviour.bare_ready_after
+            ready = probes.ready_time(spec, behaviour.ready_after, bare)
+            startup = probes.startup_time(spec, behaviour.ready_after)
+            run.pending[PodRuntime._pass_startup] = now + startup
+            serves = is_sidecar(spec) if run.init else not behaviour.never_ready
+            # An application that is killed before it responds cannot pass a readiness probe.
+            if serves and ready < (kill.after if kill else inf):
+                run.pending[PodRuntime._become_ready] = now + ready
+        self._plan_outages(run)
+
+    def _exit_of(self, run: ContainerRun) -> Exit | None:
+        """Return how a container's next run ends, taking the ``restarts`` setting into account."""
+        behaviour, policy = self.behaviour, self._policy(run)
+        end = (init_exit_of if run.init else exit_of)(run.spec, behaviour)
+        limited = behaviour.restarts >= (0 if self._is_version_1(run) else 1)
+        if end is None or policy == "Never" or not limited or run.restarts < behaviour.restarts:
+            return end
+        return None if policy == "Always" else Exit(after=end.after)
+
+    def _plan_outages(self, run: ContainerRun) -> None:
+        """Plan the effects of `fail_probe` on a container's current run."""
+        startup = probes.startup_time(run.spec, self.behaviour.ready_after)
+        for kind, (start, end) in self._outages.items():
+            if (probe := probes.probe_of(run.spec, kind)) is None or end <= self._now:
+                continue
+            start, end = max(start - run.since, startup), end - run.since
+            failure = run.since + probes.failure_time(probe, start, end)
+            if kind == "liveness":
+                if failure < run.pending.get(PodRuntime._kill, inf):
+                    run.killed_by, run.pending[PodRuntime._kill] = "failed liveness probe", failure
+                continue
+            recovery = run.since + probes.pass_time(probe, end)
+            if PodRuntime._become_ready in run.pending or (run.ready and failure < inf):
+                planned = run.pending.get(PodRuntime._become_ready, 0.0)
+                run.pending[PodRuntime._become_ready] = max(planned, recovery)
+            if run.ready and failure < inf:
+                run.pending[PodRuntime._become_unready] = failure
+
+    def _pass_startup(self, run: ContainerRun) -> None:
+        run.started = True
+
+    def _become_ready(self, run: ContainerRun) -> None:
+        run.ready = True
+
+    def _become_unready(self, run: ContainerRun) -> None:
+        run.ready = False
+        self._record(run, "Unhealthy", "Readiness probe failed")
+
+    def _kill(self, run: ContainerRun) -> None:
+        """Send SIGTERM. The container exits when it has stopped or its grace period has passed."""
+        grace = self.pod.spec.termination_grace_period_seconds or 0
+        if run.killed_by.startswith("failed"):
+            kind = run.killed_by.split()[1]
+            probe = probes.probe_of(run.spec, kind) or {}
+            grace = probe.get("terminationGracePeriodSeconds") or grace
+            self._record(run, "Unhealthy", f"{kind.capitalize()} probe failed")
+        text = f"Container {run.spec.name} {run.killed_by}"
+        again = "" if self._policy(run) == "Never" else ", will be restarted"
+        self._record(run, "Killing", text + again, "Normal")
+        run.exit = stop_of((run.spec,), self.behaviour, grace, self.env.version)
+        run.pending = {PodRuntime._exit_killed: self._now + run.exit.after}
+
+    def _exit(self, run: ContainerRun) -> None:
+        assert run.exit is not None
+        policy = self._policy(run)
+        if self._is_version_1(run) and policy == "Always":
+            policy = "Never"
+        again = policy == "Always" or (policy == "OnFailure" and run.exit.code != 0)
+        self.conditions = run.exit.pod_conditions
+        self._exited(run, restart=again)
+
+    def _exit_killed(self, run: ContainerRun) -> None:
+        updated = not run.killed_by.startswith("failed")
+        self._exited(run, restart=updated or self._policy(run) != "Never")
+
+    def _exited(self, run: ContainerRun, *, restart: bool) -> None:
+        assert run.exit is not None
+        self._terminate(run, run.exit.code, self.env.clock.timestamp())
+        if restart:
+            run.failures = 1 if self._now - run.since > BACKOFF_RESET else run.failures + 1
+            run.pending[PodRuntime._restart] = self._now + SYNC_DELAY
+        else:
+            run.done, run.ready = True, run.init and run.exit.code == 0
+
+    def _terminate(self, run: ContainerRun, code: int, stamp: datetime) -> None:
+        assert run.state.running is not None
+        run.state = ContainerState(
+            terminated=ContainerStateTerminated(
+                exit_code=code,
+                reason="Error" if code else "Completed",
+                started_at=run.state.running.started_at,
+                finished_at=stamp,
+            )
+        )
+        run.ready = run.started = False
+        run.pending = {}
+
+    def _restart(self, run: ContainerRun) -> None:
+        """Restart a container immediately after its first exit, and later with a backoff."""
+        scripted = self._is_version_1(run) and not run.killed_by
+        if scripted or not (delay := backoff(run.failures - 1)):
+            self._start(run)
+            return
+        meta, name = self.pod.metadata, run.spec.name
+        pod = f"{meta.name}_{meta.namespace}({meta.uid})"
+        text = f"back-off {format_duration(delay)} restarting failed container={name} pod={pod}"
+        self._wait(run, "CrashLoopBackOff", text)
+        self._record(run, "BackOff", f"Back-off restarting failed container {name} in pod {pod}")
+        run.pending[PodRuntime._start] = self._now - SYNC_DELAY + delay
+
+    def _fail_pull(self, run: ContainerRun) -> None:
+        image = run.spec.image
+        run.failed_pulls += 1
+        self._wait(run, "ErrImagePull", f'failed to pull image "{image}": not found')
+        self._record(run, "Pulling", f'Pulling image "{image}"', "Normal")
+        self._record(run, "Failed", f'Failed to pull image "{image}": not found')
+        self._record(run, "Failed", "Error: ErrImagePull")
+        run.pending[PodRuntime._back_off_pull] = self._now + SYNC_DELAY
+        run.pending[PodRuntime._start] = self._now + backoff(run.failed_pulls)
+
+    def _back_off_pull(self, run: ContainerRun) -> None:
+        text = f'Back-off pulling image "{run.spec.image}"'
+        self._wait(run, "ImagePullBackOff", text)
+        self._record(run, "BackOff", text, "Normal")
+        self._record(run, "Failed", "Error: ImagePullBackOff")
+
+    # ---- helpers
+
+    def _policy(self, run: ContainerRun) -> str:
+        """Return a container's restart policy. An init container is not restarted on success."""
+        policy = run.spec.restart_policy or self.pod.spec.restart_policy
+        completes = run.init and not is_sidecar(run.spec)
+        return "OnFailure" if completes and policy == "Always" else policy
+
+    def _is_version_1(self, run: ContainerRun) -> bool:
+        """Return whether a container's exit has the meaning that it had in format version 1."""
+        return self.env.version == 1 and not run.init and is_scripted(run.spec, self.behaviour)
+
+    def _wait(self, run: ContainerRun, reason: str, message: str) -> None:
+        if run.state.terminated:
+            run.last_state = run.state
+        run.state = waiting(reason, message)
+
+    def _record(
+        self, run: ContainerRun | None, reason: str, message: str, type: str = "Warning"
+    ) -> None:
+        self.env.record(self.pod, reason, message, run.spec if run else None, type)
+
+
+def _lacks_config(run: ContainerRun) -> bool:
+    return (run.state.waiting or {}).get("reason") == "CreateContainerConfigError"

@@ -1,0 +1,1 @@
+"""Determine how a container's command ends, without executing it."""

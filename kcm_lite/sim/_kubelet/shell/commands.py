@@ -1,0 +1,153 @@
+"""Determine how a trivial command ends, without executing it.
+
+A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
+``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
+"""
+
+from __future__ import annotations
+
+import math
+import operator
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from kcm_lite.sim._kubelet.shell.expansion import PLAIN, Variables, expand_word
+from kcm_lite.sim._kubelet.shell.script import If, Script, parse
+from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
+
+SHELLS = frozenset({"sh", "bash", "ash", "dash"})
+SHELL_OPTIONS = re.compile(r"-[ceuxl]+")
+INTERVAL = re.compile(r"([0-9]+\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
+
+NUMBER = re.compile(r"-?(0|[1-9][0-9]{0,17})")
+COMPARISONS = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
+
+
+class Result(NamedTuple):
+    """A command's run time in seconds, which can be infinite, and its exit code."""
+
+    seconds: float
+    code: int
+
+
+def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result | None:
+    """Return the result of a command line, or None if it is not trivial."""
+    if not argv or _program(argv) not in SHELLS:
+        result = _simple(argv, 0)
+    else:
+        options = ""
+        for word in argv[1:]:
+            if not SHELL_OPTIONS.fullmatch(word):
+                break
+            options += word
+        else:
+            return None  # an interactive shell
+        result = (
+            _Shell(variables or {}, errexit="e" in options).run(word) if "c" in options else None
+        )
+    return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
+
+
+def _program(argv: Sequence[str]) -> str:
+    return re.sub(r"^(/usr)?/bin/", "", argv[0])
+
+
+def _simple(argv: Sequence[str], status: int) -> Result | None:
+    """Interpret one command. ``status`` is the exit code of the previous one."""
+    match [_program(argv), *argv[1:]] if argv else []:
+        case ["true" | ":" | "echo", *_]:
+            return Result(0.0, 0)
+        case ["false", *_]:
+            return Result(0.0, 1)
+        case ["exit"]:
+            return Result(0.0, status)
+        case ["exit", code] if re.fullmatch(r"[0-9]{1,9}", code):
+            return Result(0.0, int(code) % 256)
+        case ["sleep", *intervals] if intervals:
+            found = [m for text in intervals if (m := INTERVAL.fullmatch(text))]
+            if len(found) == len(intervals):
+                return Result(sum(float(m[1]) * UNITS[m[2] or "s"] for m in found), 0)
+        case ["test", *operands] | ["[", *operands, "]"] | ["[[", *operands, "]]"]:
+            if (holds := _test(operands)) is not None:
+                return Result(0.0, int(not holds))
+    return None
+
+
+def _test(operands: list[str]) -> bool | None:
+    """Compare numbers or strings. Tests of files depend on the image."""
+    if not all(word == "!=" or PLAIN.fullmatch(word) for word in operands):
+        return None
+    match operands:
+        case ["-z" | "-n" as kind, text]:
+            return bool(text) == (kind == "-n")
+        case [a, "=" | "==" | "!=" as kind, b]:
+            return (a != b) == (kind == "!=")
+        case [a, kind, b] if kind in COMPARISONS and NUMBER.fullmatch(a) and NUMBER.fullmatch(b):
+            return bool(COMPARISONS[kind](int(a), int(b)))
+    return None
+
+
+class _Exited(Exception):
+    """The shell has ended, or never continues."""
+
+
+class _NotTrivial(Exception):
+    """The script has reached a command whose result depends on the image."""
+
+
+class _Shell:
+    """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
+
+    def __init__(self, variables: Variables, *, errexit: bool) -> None:
+        self._variables, self._errexit = variables, errexit
+        self._seconds, self._status = 0.0, 0
+
+    def run(self, text: str) -> Result | None:
+        if (script := parse(text)) is None:
+            return None
+        try:
+            with suppress(_Exited):
+                self._list(script, handled=False)
+        except _NotTrivial:
+            return None
+        return Result(self._seconds, self._status)
+
+    def _list(self, script: Script, *, handled: bool) -> None:
+        """Run commands in turn. ``handled`` means that the caller tests their exit code."""
+        for i, (joiner, command) in enumerate(script):
+            if (joiner == "&&" and self._status) or (joiner == "||" and not self._status):
+                continue
+            tested = handled or (i + 1 < len(script) and script[i + 1][0] in ("&&", "||"))
+            if isinstance(command, If):
+                self._if(command, handled=tested)
+            else:
+                self._command(command, handled=tested)
+
+    def _if(self, command: If, *, handled: bool) -> None:
+        for condition, body in command.branches:
+            self._list(condition, handled=True)
+            if not self._status:
+                self._list(body, handled=handled)
+                return
+        if command.otherwise:
+            self._list(command.otherwise, handled=handled)
+        else:
+            self._status = 0
+
+    def _command(self, words: list[str], *, handled: bool) -> None:
+        argv: list[str] = []
+        for word in words:
+            if (expanded := expand_word(word, self._variables)) is None:
+                raise _NotTrivial
+            argv += expanded
+        if argv[:1] == ["set"] and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
+            self._errexit, self._status = self._errexit or "e" in argv[1], 0
+            return
+        if (result := _simple(argv[1:] if argv[:1] == ["exec"] else argv, self._status)) is None:
+            raise _NotTrivial
+        self._seconds, self._status = self._seconds + result.seconds, result.code
+        failed = self._errexit and self._status and not handled
+        if failed or argv[0] in ("exit", "exec") or self._seconds == math.inf:
+            raise _Exited

@@ -1,0 +1,103 @@
+"""Expand variables and arithmetic in a container's command, where the pod spec has the values.
+
+Anything that depends on the image or on another object stays as it is, with its ``$``.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import shlex
+from collections.abc import Mapping
+from contextlib import suppress
+
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.core import Container
+from kcm_lite.sim.nodes.profile import COMPLETION_INDEX
+
+Variables = Mapping[str, str]
+
+INDEX_FIELDS = (
+    f"metadata.labels['{COMPLETION_INDEX}']",
+    f"metadata.annotations['{COMPLETION_INDEX}']",
+)
+
+PLAIN = re.compile(r"[A-Za-z0-9_.,:/+=@%-]*")
+"""A value that a shell neither splits nor treats as a pattern."""
+
+ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
+_VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
+_QUOTED = re.compile(r"""'[^']*'|"[^"]*"|[^'"]+""")
+_EXPR = re.compile(r" *[0-9]+( +[+/%-] +[0-9]+)* *")
+# What Python's parser reads as a shell does. The length bounds the depth of the tree.
+_EXPRESSION = re.compile(r"(?!.*--)[0-9 +*/%-]{1,200}")
+_MAX_INTEGER = 2**63
+
+
+def variables_of(container: Container, job_index: str) -> Variables:
+    """Return the environment variables that have a literal value or the pod's completion index."""
+    found: dict[str, str] = {}
+    for entry in container.extra.get("env") or ():
+        name, source = entry.get("name", ""), entry.get("valueFrom")
+        found.pop(name, None)
+        if not source and "$" not in (value := entry.get("value") or ""):
+            found[name] = value
+        elif job_index and value_at(source, "fieldRef.fieldPath") in INDEX_FIELDS:
+            found[name] = job_index
+    return found
+
+
+def expand_references(text: str, variables: Variables) -> str:
+    """Replace ``$(NAME)`` and ``$$``, as the kubelet does before it starts a container."""
+    return re.sub(
+        r"\$\$|\$\(([^()$]*+)\)", lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text
+    )
+
+
+def expand_word(word: str, variables: Variables) -> list[str] | None:
+    """Return the arguments that a shell word becomes, or None if its arithmetic has no value."""
+    plain = {name: value for name, value in variables.items() if PLAIN.fullmatch(value)}
+
+    def expand(part: re.Match[str]) -> str:
+        if part[0].startswith("'"):
+            return part[0]
+        text = _VARIABLE.sub(lambda m: plain.get(m[1] or m[2], m[0]), part[0])
+        return re.sub(r"\$\(\((.*?)\)\)|\$\(expr(.*?)\)", lambda m: str(_calculate(m, plain)), text)
+
+    with suppress(ArithmeticError, SyntaxError, ValueError):
+        return shlex.split(_QUOTED.sub(expand, word))
+    return None
+
+
+def _calculate(found: re.Match[str], variables: Variables) -> int:
+    text = found[2] if found[1] is None else found[1]
+    if found[1] is None and not _EXPR.fullmatch(text):
+        raise ValueError(text)
+    numbers = {name: value for name, value in variables.items() if value.isdigit()}
+    text = re.sub(r"\b[A-Za-z_]\w*", lambda name: numbers.get(name[0], "?"), text)
+    if not _EXPRESSION.fullmatch(text):
+        raise ValueError(text)
+    return _evaluate(ast.parse(text.strip(), mode="eval").body)
+
+
+def _evaluate(node: ast.expr) -> int:
+    match node:
+        case ast.Constant(int(value)):
+            result = value
+        case ast.UnaryOp(ast.USub(), operand):
+            result = -_evaluate(operand)
+        case ast.BinOp(left, ast.Add(), right):
+            result = _evaluate(left) + _evaluate(right)
+        case ast.BinOp(left, ast.Sub(), right):
+            result = _evaluate(left) - _evaluate(right)
+        case ast.BinOp(left, ast.Mult(), right):
+            result = _evaluate(left) * _evaluate(right)
+        case ast.BinOp(left, ast.Div() | ast.Mod() as operator, right):
+            a, b = _evaluate(left), _evaluate(right)
+            quotient = abs(a) // abs(b) * (1 if a * b > 0 else -1)  # a shell rounds toward zero
+            result = quotient if isinstance(operator, ast.Div) else a - quotient * b
+        case _:
+            raise ValueError(node)
+    if abs(result) >= _MAX_INTEGER:
+        raise OverflowError(result)
+    return result

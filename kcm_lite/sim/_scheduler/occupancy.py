@@ -1,0 +1,430 @@
+"""Track the pods on each node, and count matching pods per topology domain.
+
+Both are updated incrementally, because recounting for every pod would take hours in a large
+cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import TypeVar
+
+from kcm_lite.api._objects.storage import pod_claims
+from kcm_lite.api._scheduling.interpodaffinity import PodTerm, pod_terms, preferred_terms
+from kcm_lite.api._scheduling.topologyspread import Spread
+from kcm_lite.api.core import Namespace, Pod
+from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.selectors import EQUALS, IN, Labels, Selector
+from kcm_lite.sim._kubelet.podstatus import NodeUsage, PodState
+from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim.nodes.machines import Machines
+
+K = TypeVar("K")
+
+MOST_TALLIES = 1000
+"""The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
+
+LONGEST_LOG = 20_000
+"""The limit on logged changes. A reader that is further behind looks at every node instead."""
+
+ANY_POD = Selector(())
+
+HARD_AFFINITY_WEIGHT = 1
+"""How strongly a pod attracts the pods that its required affinity selects."""
+
+
+class Usage(NodeUsage):
+    """The usage of a node, including the pods that `Occupancy.supposing` adds or removes.
+
+    Attributes:
+        count: The number of pods.
+        cpu: The millicores that the pods count for in scoring.
+        memory: The bytes that the pods count for in scoring.
+    """
+
+    __slots__ = ("count", "cpu", "memory")
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.count = self.cpu = self.memory = 0
+
+
+class Tally:
+    """The number of matching pods in each topology domain.
+
+    Attributes:
+        wants: Returns whether a pod matches.
+        domains: The domain of each eligible node.
+        counts: The number of pods per domain, including empty domains.
+        total: The number of pods in all domains.
+        per_node: Whether no two nodes share a domain.
+    """
+
+    __slots__ = ("_levels", "counts", "domains", "per_node", "total", "wants")
+
+    def __init__(self, wants: Callable[[Pod], bool], domains: Mapping[str, str]) -> None:
+        self.wants, self.domains = wants, domains
+        self.counts: dict[str, int] = dict.fromkeys(domains.values(), 0)
+        self.total = 0
+        self.per_node = len(self.counts) == len(domains)
+        self._levels = {0: len(self.counts)}  # number of domains with each pod count
+
+    def shift(self, node: str, by: int) -> None:
+        """Adjust the pod count of a node's topology domain by the given amount."""
+        domain = self.domains.get(node)
+        if domain is not None:
+            before, levels = self.counts[domain], self._levels
+            after = self.counts[domain] = before + by
+            self.total += by
+            if levels[before] == 1:
+                del levels[before]
+            else:
+                levels[before] -= 1
+            levels[after] = levels.get(after, 0) + 1
+
+    @property
+    def least(self) -> int:
+        """The lowest pod count in any topology domain."""
+        return min(self._levels, default=0)
+
+    def near(self, node: str) -> int | None:
+        """Return the pod count of a node's topology domain, or None if the node has no domain."""
+        domain = self.domains.get(node)
+        return None if domain is None else self.counts[domain]
+
+
+class Bucket:
+    """The bound pods that have a label, and the tallies that can only match such pods."""
+
+    __slots__ = ("pods", "tallies")
+
+    def __init__(self) -> None:
+        self.pods: dict[PodState, None] = {}
+        self.tallies: list[Tally] = []
+
+
+class Occupancy:
+    """The pods on every node, with cached counts per topology domain.
+
+    Attributes:
+        state: Incremented on every change that can affect an unscheduled pod.
+        epoch: Incremented when a `Tally` is discarded, or a bound pod brings a new affinity term.
+        repelled: For each anti-affinity term, the counts of the pods that declare it.
+        nominated: The pods that are waiting for room on each node, by node name and UID.
+        priorities: The number of bound pods with each priority.
+        claims: The number of bound pods that use each PVC, by key.
+    """
+
+    def __init__(self, machines: Machines) -> None:
+        self.machines = machines
+        self.places: dict[str, Usage] = {}
+        self.state = self.epoch = 0
+        self.namespaces: dict[str, Labels] = {}
+        self.repelled: dict[PodTerm, Tally] = {}
+        self.nominated: dict[str, dict[str, PodState]] = {}
+        self.priorities: dict[int, int] = {}
+        self.claims: dict[str, int] = {}
+        self._nominations: dict[str, str] = {}  # the node, by uid
+        self._weighted: dict[tuple[PodTerm, int], Tally] = {}  # like `repelled`, for preferences
+        self._declaring: dict[PodState, None] = {}  # the pods that can have affinity terms
+        self._tallies: dict[Hashable, Tally] = {}
+        self._domains: dict[Hashable, dict[str, str]] = {}
+        self._buckets: dict[str, dict[str, Bucket]] = {}  # by label key and value
+        self._unindexed: list[Tally] = []  # the tallies that are in no bucket
+        self._last_match: tuple[object, list[Tally]] | None = None  # consecutive pods are alike
+        self._log: list[str] = []  # the node of each of the latest changes
+        self._version = -1
+
+    def on_namespace(self, event: WatchEvent) -> None:
+        """Handle a namespace watch event, because affinity terms can select namespaces by label."""
+        namespace = event.object
+        assert isinstance(namespace, Namespace)
+        self.namespaces[namespace.metadata.name] = namespace.metadata.labels
+        if event.type == "DELETED":
+            del self.namespaces[namespace.metadata.name]
+        self._version, self._last_match = -1, None
+
+    def place(self, node: str) -> Usage:
+        """Return the pods and resource usage of a node, which does not have to exist."""
+        found = self.places.get(node)
+        if found is None:
+            found = self.places[node] = Usage()
+        return found
+
+    def add(self, seen: PodState) -> None:
+        """Count a pod on its node."""
+        pod, priority = seen.pod, seen.demands.priority
+        node = pod.spec.node_name
+        seen.place = place = self.place(node)
+        place.pods[pod.metadata.uid] = seen
+        self.priorities[priority] = self.priorities.get(priority, 0) + 1
+        if seen.demands.neighbours:
+            self._declaring[seen] = None
+        self._index(seen, pod)
+        self._shift(node, seen, pod, 1)
+        self._changed(node)
+
+    def remove(self, seen: PodState, pod: Pod) -> None:
+        """Remove a pod from the counts. ``pod`` must be the version that was counted."""
+        place, priority = seen.place, seen.demands.priority
+        assert place is not None
+        seen.place = None
+        del place.pods[pod.metadata.uid]
+        self.priorities[priority] -= 1
+        if not self.priorities[priority]:
+            del self.priorities[priority]
+        self._declaring.pop(seen, None)
+        self._shift(pod.spec.node_name, seen, pod, -1)
+        self._unindex(seen, pod)
+        self._changed(pod.spec.node_name)
+
+    def change(self, old: Pod, new: Pod) -> bool:
+        """Handle an update to a bound pod, and return whether it can affect scheduling."""
+        was, now, node = old.metadata, new.metadata, new.spec.node_name
+        if (was.labels, was.deletion_timestamp) == (now.labels, now.deletion_timestamp):
+            return False
+        seen = self.places[node].pods[now.uid]
+        self._shift(node, seen, old, -1)
+        self._unindex(seen, old)
+        self._index(seen, new)
+        self._shift(node, seen, new, 1)
+        self._changed(node)
+        return True
+
+    def nominate(self, seen: PodState, node: str) -> bool:
+        """Reserve room for a pod on a node, or on none. Return whether another node is released."""
+        uid = seen.pod.metadata.uid
+        before = self._nominations.get(uid, "")
+        if before == node:
+            return False
+        if before:
+            del self._nominations[uid], self.nominated[before][uid]
+            if not self.nominated[before]:
+                del self.nominated[before]
+            self._changed(before)
+        if node:
+            self._nominations[uid] = node
+            self.nominated.setdefault(node, {})[uid] = seen
+            self._changed(node)
+        return bool(before)
+
+    @contextmanager
+    def supposing(self, node: str, pods: Sequence[PodState], by: int) -> Iterator[None]:
+        """Temporarily count pods on a node (``by=1``), or discount pods that are on it (-1).
+
+        The tallies that are read inside the block must already exist.
+        """
+        for seen in pods:
+            self._shift(node, seen, seen.pod, by)
+        try:
+            yield
+        finally:
+            for seen in pods:
+                self._shift(node, seen, seen.pod, -by)
+
+    def _shift(self, node: str, seen: PodState, pod: Pod, by: int) -> None:
+        """Add a pod to the usage of a node and to the tallies, or subtract it."""
+        place, demands = self.place(node), seen.demands
+        cpu, memory = demands.scored
+        place.count += by
+        place.cpu += by * cpu
+        place.memory += by * memory
+        if demands.asked:
+            for name, amount in demands.asked.items():
+                place.taken[name] = place.taken.get(name, 0) + by * amount
+        for port in demands.ports:
+            (place.ports.append if by > 0 else place.ports.remove)(port)
+        if demands.neighbours:
+            self._declare(node, pod, by)
+        meta = pod.metadata
+        if demands.claims:
+            for name, _ in pod_claims(pod):
+                key = f"{meta.namespace}/{name}"
+                if count := self.claims.pop(key, 0) + by:
+                    self.claims[key] = count
+        likeness = meta.labels, meta.namespace, meta.deletion_timestamp
+        if self._last_match is None or self._last_match[0] != likeness:
+            self._last_match = likeness, self._tallies_of(pod)
+        for tally in self._last_match[1]:
+            tally.shift(node, by)
+
+    def _tallies_of(self, pod: Pod) -> list[Tally]:
+        """Return the tallies that count a pod."""
+        tallies, labels = self._unindexed, pod.metadata.labels
+        for key, buckets in self._buckets.items():
+            if key in labels and (bucket := buckets.get(labels[key])) is not None:
+                tallies = tallies + bucket.tallies
+        return [tally for tally in tallies if tally.wants(pod)]
+
+    # ---- the log of changes
+
+    def _changed(self, node: str) -> None:
+        self.state += 1
+        self._log.append(node)
+        if len(self._log) > LONGEST_LOG:
+            del self._log[: LONGEST_LOG // 2]
+
+    def changed_since(self, state: int) -> list[str] | None:
+        """Return the node of each change since a `state`, or None if it is too long ago."""
+        start = len(self._log) - (self.state - state)
+        return self._log[start:] if start >= 0 else None
+
+    # ---- the index by label, which keeps the cost per pod independent of other workloads
+
+    def _index(self, seen: PodState, pod: Pod) -> None:
+        labels = pod.metadata.labels
+        for key, buckets in self._buckets.items():
+            if key in labels:
+                _bucket(buckets, labels[key]).pods[seen] = None
+
+    def _unindex(self, seen: PodState, pod: Pod) -> None:
+        labels = pod.metadata.labels
+        for key, buckets in self._buckets.items():
+            if key in labels:
+                bucket = buckets[labels[key]]
+                del bucket.pods[seen]
+                if not bucket.pods and not bucket.tallies:
+                    del buckets[labels[key]]
+
+    def _bound(self) -> Iterator[PodState]:
+        return (seen for place in self.places.values() for seen in place.pods.values())
+
+    def _bucket_for(self, selector: Selector) -> Bucket | None:
+        """Return the least used bucket that contains every pod that a selector matches, if any."""
+        found = []
+        for needed in selector.requirements or ():
+            if needed.operator in (EQUALS, IN) and len(needed.values) == 1:
+                key = needed.key
+                if key not in self._buckets:
+                    buckets = self._buckets[key] = {}
+                    for seen in self._bound():
+                        if key in seen.pod.metadata.labels:
+                            _bucket(buckets, seen.pod.metadata.labels[key]).pods[seen] = None
+                found.append(_bucket(self._buckets[key], needed.values[0]))
+        return min(found, key=lambda b: (len(b.tallies), len(b.pods)), default=None)
+
+    # ---- tallies
+
+    def refresh(self) -> None:
+        """Discard the cached counts if nodes or namespaces have changed, or there are too many."""
+        if self._version == self.machines.version and len(self._tallies) < MOST_TALLIES:
+            return
+        self._version = self.machines.version
+        self.epoch += 1
+        self._last_match = None
+        for cache in (self._tallies, self._domains, self._unindexed, self.repelled, self._weighted):
+            cache.clear()
+        for buckets in self._buckets.values():
+            for value, bucket in list(buckets.items()):
+                bucket.tallies.clear()
+                if not bucket.pods:
+                    del buckets[value]
+        for seen in self._declaring:
+            self._declare(seen.pod.spec.node_name, seen.pod, 1)
+
+    def tally(
+        self,
+        key: Hashable,
+        wants: Callable[[Pod], bool],
+        nodes: Callable[[], Mapping[str, str]],
+        selector: Selector = ANY_POD,
+    ) -> Tally:
+        """Return the cached counts for a key, computing them on first use.
+
+        Args:
+            key: Identifies the pod selector and the topology.
+            wants: Returns whether a pod matches, by its labels, namespace and deletion timestamp.
+            nodes: Returns the domain of each eligible node.
+            selector: A selector that every matching pod satisfies.
+        """
+        found = self._tallies.get(key)
+        if found is None:
+            found = self._tallies[key] = Tally(wants, nodes())
+            bucket, self._last_match = self._bucket_for(selector), None
+            (bucket.tallies if bucket else self._unindexed).append(found)
+            for seen in bucket.pods if bucket else self._bound():
+                if wants(seen.pod):
+                    found.shift(seen.pod.spec.node_name, 1)
+        return found
+
+    def matching(self, terms: tuple[PodTerm, ...], key: str) -> Tally:
+        """Count the pods that match all terms, per topology domain."""
+
+        def wants(pod: Pod) -> bool:
+            labels = self.namespaces.get(pod.metadata.namespace, {})
+            return all(term.matches(pod, labels) for term in terms)
+
+        return self.tally((terms, key), wants, partial(self.domains, key), terms[0].selector)
+
+    def spreading(self, spread: Spread, pod: Pod, keys: tuple[str, ...]) -> Tally:
+        """Count the pods for one of a pod's spread constraints, on nodes that have all ``keys``."""
+        namespace, label = pod.metadata.namespace, spread.topology_key
+        topology = label, keys, spread.by_affinity, spread.by_taints, demands_of(pod.spec).group
+
+        def domains() -> Mapping[str, str]:
+            if topology not in self._domains:
+                self._domains[topology] = {
+                    m.name: m.labels[label]
+                    for m in self.machines.by_name.values()
+                    if all(key in m.labels for key in (label, *keys))
+                    and spread.includes(pod.spec, m.name, m.labels, m.taints)
+                }
+            return self._domains[topology]
+
+        def wants(other: Pod) -> bool:
+            return spread.counts(other, namespace)
+
+        return self.tally((spread.selector, namespace, topology), wants, domains, spread.selector)
+
+    def domains(self, key: str) -> dict[str, str]:
+        """Return a label's value for each node that has the label."""
+        if key not in self._domains:
+            nodes = self.machines.by_name.values()
+            self._domains[key] = {m.name: m.labels[key] for m in nodes if key in m.labels}
+        return self._domains[key]
+
+    # ---- the affinity terms of bound pods
+
+    def _declare(self, node: str, pod: Pod, by: int) -> None:
+        """Update the counts for a pod's affinity and anti-affinity terms."""
+        if self._version != self.machines.version:
+            return  # `refresh` recounts them before they are next used
+        terms = pod_terms(pod)
+        for term in terms.apart:
+            self._count_term(self.repelled, term, term.topology_key, node, by)
+        required = [(term, HARD_AFFINITY_WEIGHT) for term in terms.near]
+        for weighted in (*required, *preferred_terms(pod)):
+            self._count_term(self._weighted, weighted, weighted[0].topology_key, node, by)
+
+    def _count_term(self, tallies: dict[K, Tally], key: K, label: str, node: str, by: int) -> None:
+        if node not in self.domains(label):
+            return
+        if key not in tallies:
+            tallies[key] = Tally(lambda pod: False, self.domains(label))
+            self.epoch += 1
+        tallies[key].shift(node, by)
+        if not tallies[key].total:
+            del tallies[key]
+            self.epoch += 1
+
+    def repelling(self, pod: Pod) -> list[Tally]:
+        """Return the counts of the existing pods whose anti-affinity matches this pod."""
+        if not self.repelled:
+            return []
+        labels = self.namespaces.get(pod.metadata.namespace, {})
+        return [tally for term, tally in self.repelled.items() if term.matches(pod, labels)]
+
+    def attracting(self, pod: Pod) -> list[tuple[Tally, int]]:
+        """Return the counts and weights of the existing pods' preferences that match this pod."""
+        labels = self.namespaces.get(pod.metadata.namespace, {})
+        weighted = self._weighted.items()
+        return [(tally, weight) for (term, weight), tally in weighted if term.matches(pod, labels)]
+
+
+def _bucket(buckets: dict[str, Bucket], value: str) -> Bucket:
+    found = buckets.get(value)
+    if found is None:
+        found = buckets[value] = Bucket()
+    return found

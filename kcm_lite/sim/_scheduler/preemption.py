@@ -1,0 +1,154 @@
+"""Choose the node and the lower-priority pods to preempt for a pod that fits nowhere.
+
+See: the scheduler's plugin ``DefaultPreemption``.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from typing import NamedTuple
+
+from kcm_lite.api._objects.conditions import find_condition
+from kcm_lite.api.core import Pod
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.api.selectors import label_selector_as_selector
+from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._scheduler.filters import (
+    NEVER_PREEMPTS,
+    NO_VICTIMS,
+    FilterFailure,
+    first_failure,
+    topology_counts,
+)
+from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim.nodes.demands import Demands
+from kcm_lite.sim.nodes.machines import Machine
+
+PREEMPTED = "PreemptionByScheduler"
+STILL_TERMINATING = "not eligible due to a terminating pod on the nominated node."
+NOTHING_TO_PREEMPT = FilterFailure((NO_VICTIMS,), True)
+
+ENOUGH_NODES, ENOUGH_SHARE = 100, 10
+"""The search stops once it has found this many nodes, and this percentage of all nodes."""
+
+
+class Preemption(NamedTuple):
+    """A way to make room for a pod.
+
+    Attributes:
+        node: The node's name.
+        victims: The pods to delete, the most important first.
+        violations: The number of victims whose deletion violates a PodDisruptionBudget.
+    """
+
+    node: str
+    victims: list[PodState]
+    violations: int
+
+
+def ineligible(occupancy: Occupancy, pod: Pod, failures: Mapping[str, FilterFailure]) -> str:
+    """Return why a pod must not preempt others now, or an empty string if it may."""
+    if pod.spec.preemption_policy == "Never":
+        return NEVER_PREEMPTS
+    node = pod.status.nominated_node_name
+    if node in failures and not failures[node].final:
+        for seen in _lower(occupancy, node, pod):
+            target = find_condition(seen.pod.status.conditions, "DisruptionTarget")
+            preempted = target and (target.status, target.reason) == ("True", PREEMPTED)
+            if preempted and seen.pod.metadata.deletion_timestamp is not None:
+                return STILL_TERMINATING
+    return ""
+
+
+def find_preemption(
+    occupancy: Occupancy,
+    pod: Pod,
+    demands: Demands,
+    nodes: Sequence[Machine],
+    budgets: Sequence[PodDisruptionBudget],
+) -> Preemption | list[FilterFailure]:
+    """Return the least disruptive preemption on one of the nodes, or why each node has none."""
+    topology_counts(occupancy, pod, demands)  # creates the tallies
+    enough = max(ENOUGH_NODES, len(nodes) * ENOUGH_SHARE // 100)
+    found: list[Preemption] = []
+    failures: list[FilterFailure] = []
+    for machine in nodes:
+        result = _select_victims(occupancy, pod, demands, machine, budgets)
+        if isinstance(result, FilterFailure):
+            failures.append(result)
+            continue
+        found.append(result)
+        if len(found) >= enough and not all(each.violations for each in found):
+            break
+    return min(found, key=_harm) if found else failures
+
+
+def _select_victims(
+    occupancy: Occupancy,
+    pod: Pod,
+    demands: Demands,
+    machine: Machine,
+    budgets: Sequence[PodDisruptionBudget],
+) -> Preemption | FilterFailure:
+    """Remove all lower-priority pods from a node, and put back as many as still leave room."""
+    node = machine.name
+    lower = sorted(_lower(occupancy, node, pod), key=_importance)
+    if not lower:
+        return NOTHING_TO_PREEMPT
+    protected, victims = _protected(lower, budgets), []
+    with ExitStack() as changes:
+        changes.enter_context(occupancy.supposing(node, lower, -1))
+        if failure := first_failure(occupancy, machine, pod, demands):
+            return failure
+        for seen in sorted(lower, key=lambda seen: seen not in protected):
+            with ExitStack() as attempt:
+                attempt.enter_context(occupancy.supposing(node, [seen], 1))
+                if first_failure(occupancy, machine, pod, demands):
+                    victims.append(seen)
+                else:
+                    changes.push(attempt.pop_all())
+    return Preemption(node, sorted(victims, key=_importance), len(protected.intersection(victims)))
+
+
+def _lower(occupancy: Occupancy, node: str, pod: Pod) -> list[PodState]:
+    priority = pod.spec.priority or 0
+    return [
+        seen for seen in occupancy.place(node).pods.values() if seen.demands.priority < priority
+    ]
+
+
+def _protected(pods: Sequence[PodState], budgets: Sequence[PodDisruptionBudget]) -> set[PodState]:
+    """Return the pods that would exceed a budget if all of them were deleted in order."""
+    found: set[PodState] = set()
+    for budget in budgets:
+        selector, status = label_selector_as_selector(budget.spec.selector), budget.status
+        covered = [
+            seen
+            for seen in (() if selector.empty else pods)
+            if (meta := seen.pod.metadata).namespace == budget.metadata.namespace
+            and meta.labels
+            and selector.matches(meta.labels)
+            and meta.name not in status.disrupted_pods
+        ]
+        found.update(covered[max(status.disruptions_allowed, 0) :])
+    return found
+
+
+def _started(seen: PodState) -> float:
+    time = seen.pod.status.start_time
+    return time.timestamp() if time else math.inf
+
+
+def _importance(seen: PodState) -> tuple[int, float, int]:
+    """Sort pods by descending priority, and then the longest-running first."""
+    return -seen.demands.priority, _started(seen), seen.index
+
+
+def _harm(preemption: Preemption) -> tuple[int, int, int, int, float]:
+    """Rank by budget violations, the victims' priorities, their number and their youth."""
+    first, victims = preemption.victims[0], preemption.victims
+    # The offset makes every priority positive, so that one more victim is never an advantage.
+    total = sum(seen.demands.priority + 2**31 for seen in victims)
+    return preemption.violations, first.demands.priority, total, len(victims), -_started(first)

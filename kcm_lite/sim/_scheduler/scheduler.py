@@ -1,0 +1,290 @@
+"""Choose a node for a pod: filter the nodes, score them, and fall back on preemption.
+
+Upstream chooses randomly among the nodes with the highest score. Here they take turns, so that runs
+are reproducible.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from typing import NamedTuple
+
+from kcm_lite.api.core import Pod
+from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.sim._scheduler.filters import (
+    NO_CLAIMS,
+    NO_NODES,
+    NO_STATE,
+    NOT_HELPFUL,
+    NOT_NAMED,
+    TERMS_CONFLICT,
+    FilterFailure,
+    filter_by_node,
+    first_failure,
+    topology_counts,
+    unavailable,
+)
+from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim._scheduler.preemption import (
+    NOTHING_TO_PREEMPT,
+    Preemption,
+    find_preemption,
+    ineligible,
+)
+from kcm_lite.sim._scheduler.ranking import Ranking
+from kcm_lite.sim._scheduler.scoring import (
+    Candidate,
+    Preferences,
+    node_traits,
+    preferences_of,
+    resource_score,
+    scores,
+    unbeaten,
+)
+from kcm_lite.sim._scheduler.siblings import Siblings
+from kcm_lite.sim.nodes.demands import Demands, demands_of
+from kcm_lite.sim.nodes.machines import Machine, Machines
+
+MAX_TEMPLATES = 4096
+"""The number of pod templates whose feasible nodes are cached. The oldest is dropped."""
+
+MOST_RANKINGS = 128
+"""The number of kinds of pods for which nodes stay grouped. The least recently used is dropped."""
+
+
+class Diagnosis(NamedTuple):
+    """What to do about a pod that fits nowhere.
+
+    Attributes:
+        message: The text for the PodScheduled condition and the FailedScheduling Event.
+        nominated: The pod's ``nominatedNodeName`` from now on.
+        preemption: The pods to preempt, if any.
+    """
+
+    message: str
+    nominated: str = ""
+    preemption: Preemption | None = None
+
+
+class Scheduler:
+    """Chooses nodes for pods. It makes no requests.
+
+    Args:
+        machines: The nodes.
+        occupancy: The pods on each node.
+        siblings: The source of selectors for default spreading.
+        budgets: Returns the cluster's PodDisruptionBudgets.
+
+    Attributes:
+        turn: The round-robin position for breaking ties. Forced placements do not advance it.
+    """
+
+    def __init__(
+        self,
+        machines: Machines,
+        occupancy: Occupancy | None = None,
+        siblings: Siblings | None = None,
+        budgets: Callable[[], Sequence[PodDisruptionBudget]] = tuple,
+    ) -> None:
+        self.machines = machines
+        self.occupancy = occupancy or Occupancy(machines)
+        self.turn = 0
+        self._siblings, self._budgets = siblings, budgets
+        self._version = -1
+        self._fit: dict[bytes, list[Machine]] = {}
+        self._rankings: dict[Hashable, Ranking] = {}
+        self._last: tuple[object, tuple[Preferences, Ranking]] | None = None
+        self._hopeless: dict[Hashable, Diagnosis] = {}  # by `_equivalence_key`
+        self._since = (-1, -1)  # the cluster state for which those diagnoses are valid
+
+    def pick(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> str | None:
+        """Return the name of the node for a pod, or None if no node is feasible.
+
+        Args:
+            pod: The unbound pod.
+            forced: A node number from the profile, starting at 1. It bypasses all filters.
+            demands: The pod's scheduling requirements, if already computed.
+        """
+        nodes = self.machines.by_name
+        if forced is not None:
+            name = self.machines.named(forced)
+            return name if name in nodes else None
+        demands, occupancy = demands or demands_of(pod.spec), self.occupancy
+        volumes = demands.volumes
+        if volumes.problem if volumes else self._hopeless and self._known(pod):
+            return None
+        occupancy.refresh()
+        nominated = nodes.get(pod.status.nominated_node_name)
+        if nominated and not first_failure(occupancy, nominated, pod, demands):
+            return nominated.name
+        if demands.names is not None:
+            return self._pick_named(pod, demands)
+        preferences, ranking = self._prepare(pod, demands)
+        candidates = ranking.candidates()
+        if demands.neighbours or occupancy.repelled or occupancy.nominated or volumes:
+            candidates = [
+                c for c in candidates if not first_failure(occupancy, nodes[c.node], pod, demands)
+            ]
+        if not candidates:
+            return None
+        count = len(ranking.nodes)
+        start = self.turn % count
+        first = ranking.group_at(start)
+        if first is None or first not in candidates or not unbeaten(first, candidates, preferences):
+            self.turn += _distance(_best(candidates, preferences), start, count)
+        self.turn += 1
+        return ranking.nodes[(self.turn - 1) % count].name
+
+    def _pick_named(self, pod: Pod, demands: Demands) -> str | None:
+        """Choose among the nodes that a pod names. A DaemonSet's pod names only one."""
+        occupancy = self.occupancy
+        fit = [m for m in self._eligible(demands) if not first_failure(occupancy, m, pod, demands)]
+        if len(fit) < 2:
+            return fit[0].name if fit else None
+        candidates = [
+            Candidate(
+                m.name,
+                [position],
+                node_traits(m, pod.spec),
+                resource_score(m, occupancy.place(m.name), demands),
+            )
+            for position, m in enumerate(fit)
+        ]
+        return _best(candidates, preferences_of(occupancy, self._siblings, pod))[0].node
+
+    def _prepare(self, pod: Pod, demands: Demands) -> tuple[Preferences, Ranking]:
+        """Return a pod's preferences and groups of nodes, which are usually the previous pod's."""
+        occupancy, meta = self.occupancy, pod.metadata
+        versions = occupancy.epoch, self._siblings and self._siblings.version
+        likeness = demands, meta.namespace, meta.labels, meta.owner_references, versions
+        if self._last is None or self._last[0] != likeness:
+            suited = self._suited(demands)
+            preferences = preferences_of(occupancy, self._siblings, pod)
+            neighbours = topology_counts(occupancy, pod, demands)
+            tallies = preferences.tallies() + (neighbours.tallies() if neighbours else ())
+            only = None if demands.volumes is None else demands.volumes.nodes
+            asked = demands.asked.items()
+            key = demands.group, only, *asked, demands.scored, demands.ports, tallies
+            if (ranking := self._rankings.pop(key, None)) is None:
+                suited = suited if only is None else [m for m in suited if m.name in only]
+                ranking = Ranking(occupancy, suited, pod.spec, tallies)
+            self._rankings[key] = ranking
+            if len(self._rankings) > MOST_RANKINGS:
+                del self._rankings[next(iter(self._rankings))]
+            self._last = likeness, (preferences, ranking)
+        return self._last[1]
+
+    def _suited(self, demands: Demands) -> list[Machine]:
+        """Return the nodes that are feasible regardless of other pods, cached per template."""
+        if self._version != self.machines.version:
+            self._version = self.machines.version
+            self._fit.clear()
+            self._rankings.clear()
+        found = self._fit.get(demands.group)
+        if found is None:
+            if len(self._fit) >= MAX_TEMPLATES:
+                del self._fit[next(iter(self._fit))]
+            nodes = self.machines.by_name.values()
+            found = self._fit[demands.group] = [m for m in nodes if not filter_by_node(m, demands)]
+        return found
+
+    def _eligible(self, demands: Demands) -> Iterable[Machine]:
+        nodes = self.machines.by_name
+        if demands.names is None:
+            return nodes.values()
+        return [nodes[name] for name in demands.names if name in nodes]
+
+    # ---- pods that fit nowhere
+
+    def why_none(self, pod: Pod, forced: int | None) -> str:
+        """Return the scheduler's message for a pod that `pick` could not place."""
+        return self.diagnose(pod, forced).message
+
+    def diagnose(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> Diagnosis:
+        """Explain why `pick` could not place a pod, and look for pods to preempt."""
+        count = len(self.machines.by_name)
+        if forced is not None:
+            gone = forced <= self.machines.last
+            detail = ", which no longer exists" if gone else f" of {count}"
+            return Diagnosis(f"the profile demands node {forced}{detail}")
+        if not count:
+            return Diagnosis(NO_NODES)
+        if demands is not None and demands.volumes:  # a cached diagnosis could be out of date
+            return self._diagnose(pod, demands)
+        found = self._known(pod) or self._diagnose(pod, demands_of(pod.spec))
+        if not found.nominated and not pod.status.nominated_node_name:
+            self._hopeless[_equivalence_key(pod)] = found
+        return found
+
+    def _diagnose(self, pod: Pod, demands: Demands) -> Diagnosis:
+        occupancy, nodes = self.occupancy, self.machines.by_name
+        occupancy.refresh()
+        if demands.volumes and demands.volumes.problem and demands.names != ():
+            why = demands.volumes.problem
+            return Diagnosis(f"0/{len(nodes)} nodes are available: {why}. {NO_STATE}")
+        if demands.names is None and not demands.volumes:
+            results = self.obstacles(pod)
+        else:  # looking at the other nodes would make a DaemonSet quadratic
+            named = self._eligible(demands)
+            results = {m.name: first_failure(occupancy, m, pod, demands) for m in named}
+        failures = {name: failure for name, failure in results.items() if failure}
+        message = unavailable(len(nodes), failures.values(), NOT_NAMED)
+        if demands.names == ():
+            message = f"0/{len(nodes)} nodes are available: {TERMS_CONFLICT}."
+        prefix = f"{message} {NO_CLAIMS}, preemption:"
+        if why := ineligible(occupancy, pod, failures):
+            return Diagnosis(f"{prefix} {why}", pod.status.nominated_node_name)
+        helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
+        found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
+        if any(priority < demands.priority for priority in occupancy.priorities):
+            found = find_preemption(occupancy, pod, demands, helpful, self._budgets())
+        if isinstance(found, Preemption):
+            return Diagnosis(message, found.node, found)
+        return Diagnosis(f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}")
+
+    def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
+        """Return the reasons why a pod does not fit each node, by node name."""
+        demands = demands_of(pod.spec)
+        self.occupancy.refresh()
+        return {
+            machine.name: first_failure(self.occupancy, machine, pod, demands)
+            if demands.names is None or machine.name in demands.names
+            else FilterFailure((NOT_NAMED,), True)
+            for machine in self.machines.by_name.values()
+        }
+
+    def _known(self, pod: Pod) -> Diagnosis | None:
+        """Return the cached diagnosis for an equivalent pod, if it is still valid."""
+        state = self.machines.version, self.occupancy.state
+        if self._since != state:
+            self._since = state
+            self._hopeless.clear()
+        if not self._hopeless or pod.status.nominated_node_name:
+            return None
+        return self._hopeless.get(_equivalence_key(pod))
+
+
+def _equivalence_key(pod: Pod) -> Hashable:
+    """Return a key that is equal for pods that fit the same nodes."""
+    meta = pod.metadata
+    return demands_of(pod.spec), meta.namespace, tuple(sorted(meta.labels.items()))
+
+
+def _best(candidates: list[Candidate], preferences: Preferences) -> list[Candidate]:
+    """Return the candidates with the highest score."""
+    if len(candidates) == 1:
+        return candidates
+    totals = scores(candidates, preferences)
+    top = max(totals)
+    return [candidate for candidate, total in zip(candidates, totals, strict=True) if total == top]
+
+
+def _distance(candidates: list[Candidate], start: int, count: int) -> int:
+    """Return the number of steps from ``start`` to the next candidate, in a circle of nodes."""
+    nearest = count
+    for candidate in candidates:
+        positions = candidate.positions
+        following = positions[bisect_left(positions, start) % len(positions)]
+        nearest = min(nearest, (following - start) % count)
+    return nearest
