@@ -14,7 +14,7 @@ from kcm_lite.api._custom.definition import resource_of_definition
 from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api._kinds.lookup import plain
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.golang import aggregate, quote
@@ -100,7 +100,7 @@ class Extensions:
         old, before = self.by_name.get(name, (None, None))
         if spec != before and self._conflict(definition) is not None:
             spec = before and {**spec, "names": before["names"]}
-        if spec == before and not retyped(spec, before):
+        if json_equal(spec, before):
             return
         made = resource_of_definition(spec)
         if old is not None:  # existing objects keep their Python class

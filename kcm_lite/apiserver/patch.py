@@ -13,7 +13,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.patchmeta import patch_meta
 from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
@@ -228,7 +228,7 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
                 found = get_at(document, source)
                 document = set_at(remove_at(document, source), path, found, insert=True)
             case "test":
-                if (found := get_at(document, path)) != value or retyped(found, value):
+                if not json_equal(get_at(document, path), value):
                     raise JSONPatchError(f"testing value {step['path']} failed")
             case _:
                 raise JSONPatchError(f"unexpected kind: {op}")
@@ -340,7 +340,7 @@ def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     request = replace(request, body=new, field_manager="")  # ownership is already recorded
     if old is None:
         return create(reg, table, replace(request, verb="create"))
-    unchanged = new == old and not retyped(new, old)
+    unchanged = json_equal(new, old)
     return old if unchanged else update(reg, table, replace(request, verb="update"))
 
 

@@ -18,7 +18,7 @@ from typing import Any
 from kcm_lite.api._certificates.csr import is_request, update_request
 from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -382,7 +382,7 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
         commit(reg.store, table, key, old, None)
         record(reg, request, was.name, old, None)
         return new
-    unchanged = new == old and not retyped(new, old)  # in Python, True == 1
+    unchanged = json_equal(new, old)
     new = old if unchanged else commit(reg.store, table, key, old, new)
     record(reg, request, was.name, old, new)
     return new

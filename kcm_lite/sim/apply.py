@@ -20,6 +20,7 @@ from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.patchmeta import patch_meta
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object, OpenObject, replace
@@ -182,7 +183,7 @@ def three_way(
                 _retain(changes, value, now)
             if changes:
                 patch[key] = changes
-        elif value == now:
+        elif json_equal(value, now):
             continue
         elif (
             strategic

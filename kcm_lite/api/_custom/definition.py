@@ -23,7 +23,7 @@ from kcm_lite.api._custom.versions import version_priority
 from kcm_lite.api._kinds.catalog import APIResource
 from kcm_lite.api._kinds.notices import warn
 from kcm_lite.api._kinds.strategy import raise_generation
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
@@ -106,7 +106,7 @@ def _check_state(obj: OpenObject) -> list[Cause]:
 
 def _validate_update(new: OpenObject, old: OpenObject) -> list[Cause]:
     spec, was = new.extra["spec"], old.extra["spec"]
-    if spec == was and not retyped(spec, was):  # validating a large schema takes long
+    if json_equal(spec, was):  # validating a large schema takes long
         return _check_state(new)
     causes = validate_crd_spec(spec, "spec", internal_paths=True)
     # Upstream lets the scope and kind change until the CRD is established, and here a kind is

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.apps import (
@@ -151,8 +151,7 @@ def _with(new: O, part: str, old: O) -> O:
 def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
     """Increment the new object's generation if any field in ``parts`` has changed."""
     for part in parts:
-        now, was = getattr(new, part), getattr(old, part)
-        if now is not was and (now != was or retyped(now, was)):
+        if not json_equal(getattr(new, part), getattr(old, part)):
             generation = old.metadata.generation + 1
             return replace(new, metadata=replace(new.metadata, generation=generation))
     return new

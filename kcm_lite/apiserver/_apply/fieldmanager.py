@@ -20,7 +20,7 @@ from kcm_lite.api._codec.serial import decode, encode, format_time
 from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
 from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.errors import Cause, Conflict
 from kcm_lite.api.golang import quote
@@ -402,7 +402,7 @@ def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterato
     """Yield the paths of the fields in ``new`` that are missing or different in ``old``."""
     inner = children(new, part)
     if inner is None:
-        if old is ABSENT or old != new or (not isinstance(part.type, str) and retyped(new, old)):
+        if old is ABSENT or not json_equal(new, old):
             yield at
         return
     before = children(old, part) if old is not ABSENT else {}

@@ -7,7 +7,7 @@ from typing import Any
 
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._objects.equality import retyped
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.meta import Object
 
 
@@ -23,6 +23,6 @@ def edit_wire_form(old: Object, edit: Callable[[Any], Any]) -> Any:
     changed = {
         key: value
         for key, value in new.items()
-        if (key, value) not in shown.items() or retyped(value, shown[key])
+        if key not in shown or not json_equal(value, shown[key])
     }
     return {key: value for key, value in stored.items() if key in new or key not in shown} | changed
