@@ -37,7 +37,7 @@ from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim.input.manifests import in_namespace
+from kcm_lite.sim._manifests.reading import in_namespace
 from kcm_lite.testing.served import served
 
 QPS, BURST = 20, 30

@@ -24,7 +24,8 @@ from kcm_lite.api._codec.yamlscalars import resolve_key
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.input import chance, check, durations
 from kcm_lite.sim.nodes import load, profile, shape
-from kcm_lite.sim.scenario import actions, expect, filters, parse
+from kcm_lite.sim.scenario import expect, filters, parse
+from kcm_lite.sim.scenario._actions import table
 
 DESCRIPTIONS = Path(__file__).with_suffix(".yaml")
 SCHEMA_FILE = Path(kcm_lite.__file__).with_name("scenario.schema.json")
@@ -154,8 +155,8 @@ LEAF_TYPES: dict[check.Check, ValueType] = {
     chance.times: _named("distribution"),
     chance.share: _named("percentage"),
     chance.rate: _named("percentage"),
-    actions.changes: _map(_either(STRING, NULL)),
-    actions.patch: _either(MAPPING, _list(MAPPING)),
+    table.changes: _map(_either(STRING, NULL)),
+    table.patch: _either(MAPPING, _list(MAPPING)),
     load.curve: _either(_named("quantity"), _map(_named("quantity"))),
     profile.exits: _map(_either(_named("exit"), NULL)),
     profile._never_pull: _either(ValueType("boolean", {"type": "boolean"}), _list(STRING)),
@@ -252,7 +253,7 @@ def records() -> dict[str, Record]:
         "scenario": Record(top_level, parse._REQUIRED, parse.Scenario),
         "node": Record(_refined(shape._FIELDS, labels=_map(_either(STRING, _list(STRING))))),
         "taint": _record(shape._FIELDS["taints"]),
-        "taintChange": _record(actions.TAINTS),
+        "taintChange": _record(table.TAINTS),
         "kubelet": kubelet,
         "override": _record(kubelet.fields["overrides"]),
         "match": _record(profile.MATCH),
@@ -262,7 +263,7 @@ def records() -> dict[str, Record]:
         "assertion": Record(assertion),
         **{f"{name}Filter": _record(field) for name, field in filters.FIELDS.items()},
     }
-    for name, action in actions.ACTIONS.items():
+    for name, action in table.ACTIONS.items():
         if name not in faults.KINDS:
             fields = {"at": durations.duration, **action.fields}
             found[f"action.{name}"] = Record(fields, ("at", *action.required))

@@ -11,10 +11,10 @@ from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.apiserver._requests.quiet import quiet
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.sim._manifests.reading import Inert, decode_inert
 from kcm_lite.sim._scheduler import filters
 from kcm_lite.sim.apply import apply
 from kcm_lite.sim.checks.invariants import RULES
-from kcm_lite.sim.input.manifests import Inert, _decode
 from kcm_lite.sim.nodes.machines import Machine
 
 CLOCKWORK = {name: RULES[name] for name in ("once", "bounds")}
@@ -55,7 +55,7 @@ def is_simulated(resource: Resource) -> bool:
 def store(server: APIServer, inert: Inert) -> Object | None:
     """Apply a manifest without tracing. Return None if its kind is unknown or it is rejected."""
     with quiet(server), suppress(StatusError):
-        if decoded := _decode(inert, server.kinds):
+        if decoded := decode_inert(inert, server.kinds):
             if namespace := decoded[0].metadata.namespace:
                 with suppress(AlreadyExists):
                     server.create(Namespace(metadata=ObjectMeta(name=namespace)))

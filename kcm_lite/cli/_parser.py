@@ -215,7 +215,7 @@ def percentage(text: str) -> Any:
 
 def object_reference(text: str) -> tuple[str, str]:
     """Return ``kind/name`` and the namespace, which may be empty."""
-    from kcm_lite.sim.input.kinds import resource_named
+    from kcm_lite.sim._manifests.kinds import resource_named
 
     parts = text.split("/")
     if len(parts) not in (2, 3) or not all(parts):

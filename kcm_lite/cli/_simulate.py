@@ -29,7 +29,7 @@ from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import WhatIf
-from kcm_lite.sim.input._files import is_report
+from kcm_lite.sim._manifests.files import is_report
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError

@@ -37,9 +37,9 @@ from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim._network.loadbalancers import assign_load_balancers
 from kcm_lite.sim._network.nodeaddresses import NodeAddresses
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.scenario._actions.steps import attempt
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of, populate
-from kcm_lite.sim.scenario.steps import attempt
 
 HOST = "127.0.0.1"
 

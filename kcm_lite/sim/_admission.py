@@ -23,7 +23,7 @@ from kcm_lite.apiserver.admission import (
 )
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim._manifests.reading import Inert
 
 
 class AssumedPriorityClasses:

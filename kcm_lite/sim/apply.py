@@ -29,7 +29,7 @@ from kcm_lite.api.validation.meta import TOTAL_ANNOTATION_SIZE
 from kcm_lite.apiserver.patch import identity, merge_key
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.kubectl import CommandError, said
 from kcm_lite.trace import ApiWrite, Note, Record
 

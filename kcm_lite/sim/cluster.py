@@ -41,6 +41,16 @@ from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle, Sign
 from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
 from kcm_lite.sim._kubelet.kubelet import Kubelets
+from kcm_lite.sim._manifests.kinds import controllers_named, resource_named
+from kcm_lite.sim._manifests.reading import (
+    Inert,
+    after_their_crds,
+    decode_inert,
+    in_namespace,
+    live_owners,
+    read_documents,
+    read_manifest,
+)
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults._plans import Plan, read_plan
@@ -49,16 +59,6 @@ from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.input.kinds import controllers_named, resource_named
-from kcm_lite.sim.input.manifests import (
-    Inert,
-    _after_their_crds,
-    _decode,
-    in_namespace,
-    live_owners,
-    read_documents,
-    read_manifest,
-)
 from kcm_lite.sim.input.releases import new_server
 from kcm_lite.sim.kubectl import Rollout, scale, set_image
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
@@ -331,7 +331,7 @@ class Cluster:
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
         lines, objects = [], []
-        for i in _after_their_crds(prepared):
+        for i in after_their_crds(prepared):
             obj, manifest, before = prepared[i], written[i], len(self.trace.records)
             raw = manifest if isinstance(manifest, Mapping) else None
             if (stored := self.put(obj, raw)) is not None:
@@ -370,7 +370,7 @@ class Cluster:
         if not isinstance(obj, Inert):
             self.ensure_namespace(obj.metadata.namespace)
             return send(self.server, live_owners(obj, self.server), manifest)
-        if decoded := _decode(obj, self.server.kinds):
+        if decoded := decode_inert(obj, self.server.kinds):
             # Adding a Secret or a Role to the input must not change the generated names of pods.
             with separate_uids(self.server):
                 self._write(*decoded, send)

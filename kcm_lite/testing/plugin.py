@@ -126,7 +126,7 @@ def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -
     """A simulated cluster in virtual time."""
     from kcm_lite.sim.cluster import Cluster
     from kcm_lite.sim.faults._plans import read_plan, unfired
-    from kcm_lite.sim.scenario._cluster import release_arguments
+    from kcm_lite.sim.scenario._setup.arguments import release_arguments
     from kcm_lite.testing._faultreport import report_unfired
 
     marker = request.node.get_closest_marker("kcm_cluster")

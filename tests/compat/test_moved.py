@@ -49,8 +49,8 @@ def test_an_old_import_works_as_the_first_import_and_does_not_warn(program):
 
 def test_a_moved_module_is_the_same_object_under_both_paths():
     old = import_module("kcm_lite.sim.adapt")
-    assert old is import_module("kcm_lite.sim.input.exported")
-    assert old.__spec__.name == old.__name__ == "kcm_lite.sim.input.exported"
+    assert old is import_module("kcm_lite.sim._manifests.exported")
+    assert old.__spec__.name == old.__name__ == "kcm_lite.sim._manifests.exported"
 
 
 def test_a_pickle_finds_its_class_at_the_old_path():

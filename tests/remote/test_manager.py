@@ -30,7 +30,7 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
 from kcm_lite.remote.manager import Pause
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim.input.manifests import read_documents
+from kcm_lite.sim._manifests.reading import read_documents
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.testing.served import served
 from tests.support.remote import manager

@@ -11,9 +11,9 @@ from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.input.manifests import Inert, read_manifest
 from kcm_lite.sim.input.releases import admission_of, api_note
 from tests.support.manifests import job, stateful_set
 

@@ -20,9 +20,9 @@ from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import daemon_set, deployment, stateful_set

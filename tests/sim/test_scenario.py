@@ -10,10 +10,10 @@ from kcm_lite.cli._report import report
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.machines import node_name
-from kcm_lite.sim.scenario.actions import ACTIONS
+from kcm_lite.sim.scenario._actions.steps import ActionFailed, perform
+from kcm_lite.sim.scenario._actions.table import ACTIONS
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
-from kcm_lite.sim.scenario.steps import ActionFailed, perform
 from kcm_lite.trace import ApiWrite, Note
 from tests.golden.replay import OWN
 from tests.support.manifests import pod, replica_set

@@ -21,10 +21,10 @@ from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavai
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
+from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.trace import ApiWrite
 
 ASSUMED = {

@@ -31,8 +31,8 @@ from kcm_lite.sim._scheduler.binder import other_scheduler
 from kcm_lite.sim._scheduler.filters import NO_CLAIMS, NO_STATE
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.scenario._nodeupgrade import node_upgrades
-from kcm_lite.sim.scenario.drain import Drain, drains, is_drained
+from kcm_lite.sim.scenario._actions.drain import Drain, drains, is_drained
+from kcm_lite.sim.scenario._actions.nodeupgrade import node_upgrades
 from kcm_lite.trace import ApiWrite
 
 COMBINED_EVENT_PREFIX = "(combined from similar events): "

@@ -17,12 +17,12 @@ from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._kubelet.config import references
+from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input._files import HELM_HOOK
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.scenario._newpods import has_new_template, pod_template
-from kcm_lite.sim.scenario._release import AppliedRelease, Result, applied_releases
+from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
+from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result, applied_releases
 
 MAX_LISTED = 10
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")

@@ -31,10 +31,10 @@ from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.volumes import attachment_lines
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
+from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
 from kcm_lite.sim.report.tables import Table

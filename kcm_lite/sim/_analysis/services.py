@@ -12,9 +12,9 @@ from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import find_port
+from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.input.kinds import resource_named
 
 
 def service_warnings(cluster: Cluster) -> list[str]:

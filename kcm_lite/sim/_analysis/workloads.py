@@ -41,7 +41,7 @@ from kcm_lite.sim.report.deployments import Course, Point, _all_courses
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._release import applied_releases
+from kcm_lite.sim.scenario._actions.release import applied_releases
 from kcm_lite.trace import ApiWrite
 
 

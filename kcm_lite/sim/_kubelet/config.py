@@ -14,7 +14,7 @@ from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver._plugins.podreferences import TOKEN_VOLUME
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim.input.kinds import resource_named
+from kcm_lite.sim._manifests.kinds import resource_named
 
 FIELDS = {"ConfigMap": "configMap", "Secret": "secret"}
 """The prefix of the fields that refer to each kind."""

@@ -13,7 +13,7 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._plugins.limitranger import with_defaults
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import milli
-from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.nodes.load import Load
 
 

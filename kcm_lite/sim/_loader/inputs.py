@@ -13,14 +13,14 @@ from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
 from kcm_lite.sim._loader.upgrade import duplicate_warnings, read_upgrade
 from kcm_lite.sim._loader.whatif import NO_WHAT_IF, WhatIf, apply_what_if, validate_what_if
-from kcm_lite.sim.input._files import read_files, without_test_hooks
+from kcm_lite.sim._manifests.exported import adapted
+from kcm_lite.sim._manifests.files import read_files, without_test_hooks
+from kcm_lite.sim._manifests.kinds import custom_kinds
+from kcm_lite.sim._manifests.reading import Inert, read_documents
 from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.input.exported import adapted
-from kcm_lite.sim.input.kinds import _custom_kinds
-from kcm_lite.sim.input.manifests import Inert, read_documents
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.shape import NodeShape
-from kcm_lite.sim.scenario._release import last_applied
+from kcm_lite.sim.scenario._actions.release import last_applied
 from kcm_lite.sim.scenario.parse import (
     DEFAULT,
     Scenario,
@@ -100,7 +100,7 @@ def read_input(options: Options) -> Scenario:
         raise BadInput([Problem("", f"only one scenario can be run at a time, found {names}")])
     plain = [d for d in documents if not is_scenario(d.raw)]
     if scenarios:
-        with _custom_kinds(d.raw for d in plain):
+        with custom_kinds(d.raw for d in plain):
             scenario = parse_scenario(scenarios[0], release=options.release)
     elif plain:
         scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=plain[0].source)
@@ -132,7 +132,7 @@ def read_input(options: Options) -> Scenario:
         ends = options.until is not None
         paths = tuple(map(_resolve_example, options.apply))
         upgrade = read_upgrade(paths, manifests, scenario) if paths else None
-        with _custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
+        with custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
             scenario = apply_what_if(
                 scenario, objects, options.questions, ends=ends, upgrade=upgrade
             )

@@ -14,8 +14,8 @@ from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.containers import CRASH_LOOP, STARTING_REASONS
+from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
 from kcm_lite.sim.nodes.shape import NodeShape

@@ -8,9 +8,9 @@ from dataclasses import replace
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
-from kcm_lite.sim.input.exported import Key, _key, _owners
-from kcm_lite.sim.input.manifests import Inert
-from kcm_lite.sim.scenario._release import Release, read_release
+from kcm_lite.sim._manifests.exported import Key, key_of, owners_of
+from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim.scenario._actions.release import Release, read_release
 from kcm_lite.sim.scenario.parse import Scenario
 
 NOT_RELEASED = {"Node", "Event"}
@@ -38,14 +38,14 @@ def read_upgrade(
     ):
         notes += (f"objects without a namespace are applied to {home}, like the running objects",)
     new = {*map(_identity, release.objects)}
-    old = dict.fromkeys(_identity(obj) for obj in running if not _owners(obj))
+    old = dict.fromkeys(_identity(obj) for obj in running if not owners_of(obj))
     omitted = [key for key in old if key not in new and key[3] and key[1] not in NOT_RELEASED]
     return replace(release, notes=notes, omitted=tuple(omitted))
 
 
 def _identity(obj: Object | Inert) -> Key:
     """Return an object's API group, kind, namespace and name, which every version shares."""
-    api_version, kind, namespace, name = _key(obj)
+    api_version, kind, namespace, name = key_of(obj)
     if (entry := BUILT_IN.get((api_version, kind))) is not None and not entry.namespaced:
         namespace = ""
     if isinstance(obj, Inert) and not obj.raw["metadata"].get("name"):

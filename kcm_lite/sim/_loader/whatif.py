@@ -23,19 +23,19 @@ from kcm_lite.sim._analysis.workloads import (
     next_runs,
 )
 from kcm_lite.sim._kubelet.containers import command_result, helpers
+from kcm_lite.sim._manifests.exported import Key, key_of
+from kcm_lite.sim._manifests.kinds import Unknown, resource_named
+from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.input.durations import LONGEST_SPAN, START
-from kcm_lite.sim.input.exported import Key, _key
-from kcm_lite.sim.input.kinds import Unknown, resource_named
-from kcm_lite.sim.input.manifests import Inert
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
-from kcm_lite.sim.scenario._newpods import ROLLING, pod_template
-from kcm_lite.sim.scenario._release import Release
-from kcm_lite.sim.scenario.actions import ACTIONS
+from kcm_lite.sim.scenario._actions.newpods import ROLLING, pod_template
+from kcm_lite.sim.scenario._actions.release import Release
+from kcm_lite.sim.scenario._actions.steps import Step, check_action
+from kcm_lite.sim.scenario._actions.table import ACTIONS
 from kcm_lite.sim.scenario.parse import VERSION, Scenario
-from kcm_lite.sim.scenario.steps import Step, check_action
 
 SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
 LONG_RUNNING: tuple[type[Object], ...] = (*SCALABLE, DaemonSet)
@@ -361,7 +361,7 @@ def _upgrade_step(
             n: None for n in names if not isinstance(target, SUPPORTED_KINDS[n])
         }
         if len(unset) < len(names):
-            overrides[_key(target)] = _overrides(target, with_fields(questions, **unset))
+            overrides[key_of(target)] = _overrides(target, with_fields(questions, **unset))
     for name in names:
         if not any(isinstance(target, SUPPORTED_KINDS[name]) for target in targets):
             kinds = ", ".join(kind.KIND for kind in SUPPORTED_KINDS[name])

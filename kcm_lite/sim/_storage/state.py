@@ -34,7 +34,7 @@ from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import Object, OpenObject, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim.input.manifests import Inert
+from kcm_lite.sim._manifests.reading import Inert
 
 BINDER = "persistentvolume-binder-controller"
 ATTACH_DETACH = "persistentvolume-attach-detach-controller"

@@ -8,11 +8,11 @@ from dataclasses import fields
 from typing import Any
 
 from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
 from kcm_lite.sim.faults._injection import Injection
-from kcm_lite.sim.faults.types import Fault, _CustomKind, camel, check_fault
+from kcm_lite.sim.faults.types import Fault, camel, check_fault
 from kcm_lite.sim.input.chance import Exponential, LogNormal, Range
 from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.input.kinds import Unknown, resource_named
 
 Plan = Fault | Mapping[str, Any] | Iterable[Fault | Mapping[str, Any]]
 
@@ -46,7 +46,7 @@ def _read(entry: Any, kinds: Kinds | None, problems: list[Problem]) -> Fault | N
     if name and isinstance(name, str) and Kinds().named(name) is None:
         if kinds is not None and (problem := _unknown(name, kinds)):
             problems.append(Problem("fault.resource", problem))
-        entry = {**entry, "resource": _CustomKind(name)}
+        entry = {**entry, "resource": CustomKind(name)}
     return check_fault(entry, "fault", problems)
 
 
@@ -81,6 +81,6 @@ def unfired(injection: Injection) -> dict[str, list[str]]:
             why = "it affected nothing" if active in injection.begun else "it never started"
             lines.append(f"{json.dumps(entry_of(active.fault))}: {why}")
             name = getattr(active.fault, "resource", None)
-            if isinstance(name, _CustomKind) and (problem := _unknown(name, kinds)):
+            if isinstance(name, CustomKind) and (problem := _unknown(name, kinds)):
                 unknown.append(f"fault.resource: {problem}")
     return {"unfired": lines, "unknown": unknown}

@@ -22,6 +22,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import MISSING, dataclass, field, fields
 from typing import Any, ClassVar
 
+from kcm_lite.sim._manifests.kinds import CustomKind, check_kind
 from kcm_lite.sim.input.chance import Exponential, Range, Times, rate, times
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -41,7 +42,6 @@ from kcm_lite.sim.input.check import (
     which_node,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.kinds import check_kind
 
 VERBS = ("create", "get", "list", "update", "patch", "delete", "deletecollection")
 ERRORS: Mapping[str, str] = {
@@ -64,13 +64,9 @@ def camel(name: str) -> str:
     return NAMES.get(name) or first + "".join(map(str.capitalize, rest))
 
 
-class _CustomKind(str):
-    """The name of a custom kind, which is looked up on use because its CRD may come later."""
-
-
 def resource(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate a kind and return its plural resource name."""
-    if isinstance(value, _CustomKind):
+    if isinstance(value, CustomKind):
         return value
     name = string(value, path, problems)
     found = check_kind(name, path, problems) if name else None

@@ -1,4 +1,4 @@
-"""Parsing and validation of user input, such as durations, kind names and manifests.
+"""Parsing and validation of user input, such as durations and distributions.
 
 Any module in ``sim`` may import this package.
 """

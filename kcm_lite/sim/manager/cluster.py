@@ -17,7 +17,7 @@ from kcm_lite.manager.leading import Manager, start
 from kcm_lite.reconcile.loop import DebugHandler
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
-from kcm_lite.sim.scenario._cluster import cluster_arguments
+from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.trace import Trace
 

@@ -33,6 +33,7 @@ from kcm_lite.apiserver.subresources import scale_of
 from kcm_lite.client.resourcemetrics import MetricsClient, MetricsError, PodMetric
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready
+from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim.input.check import (
     BadInput,
     Problem,
@@ -43,7 +44,6 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.kinds import Unknown, resource_named
 
 RESOURCES = ("cpu", "memory")
 SCRAPE = 15.0

@@ -35,6 +35,7 @@ from kcm_lite.api._codec.fieldcheck import type_at
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.core import Event, Pod
+from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.input.check import (
     Check,
     Problem,
@@ -50,7 +51,6 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.fields import COMPARISONS, holds, steps_of, walk
-from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.report.verdicts import VERDICTS, verdict_of
 from kcm_lite.sim.scenario import filters
 from kcm_lite.sim.scenario.filters import Key, filter_of, object_key

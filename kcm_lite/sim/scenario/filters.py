@@ -10,6 +10,7 @@ from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.controllers.context import _ALL_BUILDS
 from kcm_lite.controllers.registry import agent_of
+from kcm_lite.sim._manifests.kinds import check_kind
 from kcm_lite.sim.faults.wire import UNCOUNTED
 from kcm_lite.sim.input.check import (
     Check,
@@ -23,7 +24,6 @@ from kcm_lite.sim.input.check import (
     strings,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.kinds import check_kind
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 
 PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")

@@ -9,7 +9,7 @@ A scenario is one YAML document::
     node: {allocatable: {cpu: 4}}    # their resources, labels and taints
     kubelet: {readyAfter: 1.0}       # pod behavior: kcm_lite.sim.nodes.profile
     objects: [...]                   # manifests, applied in order at t=0
-    actions:                         # kcm_lite.sim.scenario.actions
+    actions:                         # kcm_lite.sim.scenario._actions.table
     - {at: 5, do: scale, kind: ReplicaSet, name: web, replicas: 5}
     load:                            # autoscaling metrics: kcm_lite.sim.nodes.load
     - {target: deployment/web, metric: cpu, total: {0: 500m, 5m: 4}}
@@ -46,8 +46,10 @@ from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._flags import InvalidFlag
+from kcm_lite.sim._manifests.files import is_scenario as is_scenario
+from kcm_lite.sim._manifests.kinds import custom_kinds
+from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.faults.types import Fault, check_fault
-from kcm_lite.sim.input._files import is_scenario as is_scenario
 from kcm_lite.sim.input.check import (
     BadInput,
     Problem,
@@ -62,16 +64,14 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration, moment
-from kcm_lite.sim.input.kinds import _custom_kinds
-from kcm_lite.sim.input.manifests import Inert, read_manifest
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.profile import _VERSION, Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
+from kcm_lite.sim.scenario._actions.steps import Step, check_action, objects_of
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
-from kcm_lite.sim.scenario.steps import Step, _objects_of, check_action
 
 VERSION = _VERSION
 """The latest supported version of the scenario format. Older versions are also supported."""
@@ -109,7 +109,7 @@ class Scenario:
         heartbeat: The interval between node heartbeats, in seconds.
         settings: The values of the manager flags that controllers read, by flag name.
         live: Whether the objects were exported from a running cluster. See
-            `kcm_lite.sim.scenario.restore`.
+            `kcm_lite.sim.scenario._setup.restore`.
     """
 
     id: str
@@ -234,11 +234,11 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", RELEASES[-1])
     objects = [_manifest(o, f"objects[{i}]", problems, name, now) for i, o in _list(raw, "objects")]
-    with _custom_kinds(raw.get("objects") or ()):
+    with custom_kinds(raw.get("objects") or ()):
         steps = _actions(raw.get("actions") or (), problems, name, now, document.source)
     faults = [check_fault(f, f"faults[{i}]", problems) for i, f in _list(raw, "faults")]
     load = check_load(raw.get("load"), "load", problems)
-    with _custom_kinds([*(raw.get("objects") or ()), *_untyped_manifests(steps)]):
+    with custom_kinds([*(raw.get("objects") or ()), *_untyped_manifests(steps)]):
         expect = check_expect(raw.get("expect") or [], "expect", problems, namespace=name)
     if problems:
         raise BadInput(problems, document)
@@ -289,19 +289,19 @@ def _actions(
         )
 
     first = {i: check(i) for i, entry in enumerate(entries) if {"object", "files"} & entry.keys()}
-    with _custom_kinds(_untyped_manifests(filter(None, first.values()))):
+    with custom_kinds(_untyped_manifests(filter(None, first.values()))):
         steps = [first[i] if i in first else check(i) for i in range(len(entries))]
     problems += [problem for own in found for problem in own]
     return [step for step in steps if step is not None]
 
 
 def _untyped_manifests(steps: Iterable[Step]) -> list[Mapping[str, Any]]:
-    return [obj.raw for step in steps for obj in _objects_of(step) if isinstance(obj, Inert)]
+    return [obj.raw for step in steps for obj in objects_of(step) if isinstance(obj, Inert)]
 
 
 def _has_nodes(scenario: Scenario) -> bool:
     """Report whether a scenario starts with nodes or adds any later."""
-    objects = (*scenario.objects, *(obj for step in scenario.actions for obj in _objects_of(step)))
+    objects = (*scenario.objects, *(obj for step in scenario.actions for obj in objects_of(step)))
     return (
         scenario.nodes != 0
         or any(isinstance(obj, Node) for obj in objects)

@@ -18,17 +18,17 @@ from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._manifests.exported import key_of
+from kcm_lite.sim._manifests.reading import after_their_crds
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.sim.input.exported import _key
-from kcm_lite.sim.input.manifests import _after_their_crds
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._cluster import cluster_arguments
-from kcm_lite.sim.scenario._release import restore_last_applied
+from kcm_lite.sim.scenario._actions.release import restore_last_applied
+from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
+from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
+from kcm_lite.sim.scenario._setup.restore import restore
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.sim.scenario.restore import restore
-from kcm_lite.sim.scenario.steps import Step, _objects_of, attempt
 from kcm_lite.trace import Refusal
 
 Progress = Callable[[float], None]
@@ -132,15 +132,15 @@ def run_scenario(
 
 def populate(cluster: Cluster, scenario: Scenario) -> None:
     """Create a scenario's initial objects."""
-    later = [obj for step in scenario.actions for obj in _objects_of(step)]
+    later = [obj for step in scenario.actions for obj in objects_of(step)]
     reserve(cluster.server.registry, [*scenario.objects, *later])
     # What a scenario creates later does not exist yet. The old manifests of an upgrade, in
     # contrast, may rely on objects that only the new ones mention.
-    planned = [obj for s in scenario.actions if s.where != "--apply" for obj in _objects_of(s)]
+    planned = [obj for s in scenario.actions if s.where != "--apply" for obj in objects_of(s)]
     cluster._priority_classes.expect([*scenario.objects, *planned])
-    cluster.kubelets.config.absent.update(_key(obj)[1:] for obj in planned)
+    cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
     cluster.kubelets._storage.expect(planned)
-    objects = [scenario.objects[i] for i in _after_their_crds(scenario.objects)]
+    objects = [scenario.objects[i] for i in after_their_crds(scenario.objects)]
     if scenario.live:
         restore(cluster, objects)
     else:

@@ -27,8 +27,8 @@ from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.scheme import BY_KIND, resource_of
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.sim._manifests.rejections import described, refused, with_remedy, wrong_fields
 from kcm_lite.sim.input.check import BadInput, Problem, show
-from kcm_lite.sim.input.refusals import described, refused, with_remedy, wrong_fields
 
 T = TypeVar("T", bound=Object)
 
@@ -52,7 +52,7 @@ class Inert(NamedTuple):
         return f"{self.kind}/{self.name}"
 
 
-def _decode(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]] | None:
+def decode_inert(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]] | None:
     """Return the object and its manifest in the storage version, or None for an unknown kind.
 
     Raises:
@@ -73,7 +73,7 @@ def _group_kind(inert: Inert) -> tuple[str, str]:
     return inert.api_version.rpartition("/")[0], inert.kind
 
 
-def _after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
+def after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
     """Return the indexes in order, but move each custom resource behind the CRD that defines it.
 
     PriorityClasses move before the first pod, because its admission needs them.

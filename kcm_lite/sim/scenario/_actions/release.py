@@ -14,11 +14,11 @@ from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.sim._manifests.exported import Key, key_of
+from kcm_lite.sim._manifests.files import is_scenario, read_files, without_test_hooks
+from kcm_lite.sim._manifests.reading import Inert, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
-from kcm_lite.sim.input._files import is_scenario, read_files, without_test_hooks
 from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.input.exported import Key, _key
-from kcm_lite.sim.input.manifests import Inert, read_documents
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.trace import Note, Refusal, Trace
 
@@ -142,7 +142,7 @@ def last_applied(
 ) -> tuple[tuple[Key, str | None], ...]:
     """Return the manifest that kubectl last applied to each exported object, if any."""
     return tuple(
-        (_key(obj), (d.raw["metadata"].get("annotations") or {}).get(LAST_APPLIED))
+        (key_of(obj), (d.raw["metadata"].get("annotations") or {}).get(LAST_APPLIED))
         for obj, d in zip(objects, documents, strict=True)
         if _is_export(d.raw) and not _is_generated(d.raw)
     )
@@ -169,7 +169,7 @@ def apply_release(cluster: Cluster, release: Release) -> list[Result]:
     applied = AppliedRelease(release, cluster.now, results)
     cluster.trace.write(Note(cluster.now, "kubectl apply", release.source, applied))
     for obj, document in release.items:
-        key, text = _key(obj), ""
+        key, text = key_of(obj), ""
         before, after = _stored(cluster, key), None
         try:
             after = cluster.put(obj, document.raw)

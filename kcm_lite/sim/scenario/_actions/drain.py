@@ -77,12 +77,12 @@ def drain(
         NotFound: There is no such node.
         CommandError: A pod has no controller and ``force`` is not set. The node stays cordoned.
     """
-    job, task = _begin(cluster, name, force, grace_period_seconds)
+    job, task = begin_drain(cluster, name, force, grace_period_seconds)
     if timeout:
-        cluster.clock.call_later(timeout, _give_up, cluster, job, task)
+        cluster.clock.call_later(timeout, give_up_drain, cluster, job, task)
 
 
-def _begin(
+def begin_drain(
     cluster: Cluster, name: str, force: bool, grace_period_seconds: int | None
 ) -> tuple[Drain, object]:
     """Start a drain without a timeout, and return its progress and its task."""
@@ -162,7 +162,7 @@ def _settle(cluster: Cluster, job: Drain, uid: str) -> None:
             _end(cluster, job, "could not be drained" if job.failed else "drained")
 
 
-def _give_up(cluster: Cluster, job: Drain, task: object) -> None:
+def give_up_drain(cluster: Cluster, job: Drain, task: object) -> None:
     if job.ended is None:
         task.cancel()  # type: ignore[attr-defined]
         job.failed = True

@@ -31,8 +31,8 @@ from kcm_lite.reconcile.revisions import (
     template_data,
     template_of,
 )
+from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.cluster import CLUSTER, Cluster
-from kcm_lite.sim.input.manifests import Inert
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""

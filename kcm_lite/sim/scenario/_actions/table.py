@@ -1,7 +1,7 @@
 """The actions that a scenario can perform, listed in `ACTIONS`.
 
 An action raises ``LookupError`` if it has no target, `CommandError` if kubectl would reject it, and
-``StatusError`` if the API server rejects it. `kcm_lite.sim.scenario.steps` validates and performs
+``StatusError`` if the API server rejects it. `steps` validates and performs
 actions.
 """
 
@@ -15,6 +15,7 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._target import evict, matching_pods
 from kcm_lite.sim.faults.types import KINDS
@@ -34,14 +35,13 @@ from kcm_lite.sim.input.check import (
     which_node,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.kinds import resource_named
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
 from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
-from kcm_lite.sim.scenario._newpods import describe_new_pods
-from kcm_lite.sim.scenario._nodeupgrade import DOWNTIME, TIMEOUT, NodeUpgrade, begin_upgrade
-from kcm_lite.sim.scenario._release import apply_release
-from kcm_lite.sim.scenario.drain import cordon, drain
+from kcm_lite.sim.scenario._actions.drain import cordon, drain
+from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
+from kcm_lite.sim.scenario._actions.nodeupgrade import DOWNTIME, TIMEOUT, NodeUpgrade, begin_upgrade
+from kcm_lite.sim.scenario._actions.release import apply_release
 
 Args = Mapping[str, Any]
 Do = Callable[[Cluster, Args], object]

@@ -15,7 +15,7 @@ from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim.input.manifests import LIVE_UID, Inert
+from kcm_lite.sim._manifests.reading import LIVE_UID, Inert
 
 T = TypeVar("T", bound=Object)
 Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
@@ -45,7 +45,7 @@ def adapted(
         The objects, and notes that describe what was removed.
     """
     every = list(objects)
-    known = {_key(o): o for o in every if not isinstance(o, Inert)}
+    known = {key_of(o): o for o in every if not isinstance(o, Inert)}
     lines: list[str] = []
     fresh: list[Object | Inert] = []
     ended = 0
@@ -54,7 +54,7 @@ def adapted(
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
             continue
-        if refs := _owners(obj):
+        if refs := owners_of(obj):
             obj = _with_owners(obj, _live_owners(obj, refs, known, lines))
         if not isinstance(obj, Inert):
             obj = replace(obj, metadata=replace(obj.metadata, **FRESH))
@@ -85,13 +85,13 @@ def _unbound(obj: Object | Inert, lines: list[str], *, has_nodes: bool) -> Objec
     return obj._replace(raw={**obj.raw, "metadata": meta, "spec": spec})
 
 
-def _key(obj: Object | Inert) -> Key:
+def key_of(obj: Object | Inert) -> Key:
     if isinstance(obj, Inert):
         return obj[:4]
     return obj.API_VERSION, obj.KIND, obj.metadata.namespace, obj.metadata.name
 
 
-def _owners(obj: Object | Inert) -> tuple[OwnerReference, ...]:
+def owners_of(obj: Object | Inert) -> tuple[OwnerReference, ...]:
     meta = convert(obj.raw["metadata"], ObjectMeta) if isinstance(obj, Inert) else obj.metadata
     return meta.owner_references
 
@@ -105,7 +105,7 @@ def _with_owners(obj: Object | Inert, refs: tuple[OwnerReference, ...]) -> Objec
 
 def _owner_key(ref: OwnerReference, obj: Object | Inert, known: Collection[Key]) -> Key | None:
     """Return the key of an owner that is among the known objects."""
-    for namespace in (_key(obj)[2], ""):
+    for namespace in (key_of(obj)[2], ""):
         key = (ref.api_version, ref.kind, namespace, ref.name)
         if key in known:
             return key
@@ -116,7 +116,7 @@ def _live_owners(
     obj: Object | Inert, refs: Iterable[OwnerReference], known: Collection[Key], lines: list[str]
 ) -> tuple[OwnerReference, ...]:
     """Keep the references to known owners, and add a note to ``lines`` for each of the others."""
-    _, kind, _, name = _key(obj)
+    _, kind, _, name = key_of(obj)
     kept = []
     for ref in refs:
         if _owner_key(ref, obj, known) is not None:
@@ -135,11 +135,11 @@ def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
 
 def _depth(obj: Object | Inert, known: dict[Key, Object], seen: tuple[Key, ...] = ()) -> int:
     """Return an object's depth in the ownership graph, stopping at cycles."""
-    if _key(obj) in seen:
+    if key_of(obj) in seen:
         return 0
     above = 0
-    for ref in _owners(obj):
+    for ref in owners_of(obj):
         key = _owner_key(ref, obj, known)
         if key is not None:
-            above = max(above, 1 + _depth(known[key], known, (*seen, _key(obj))))
+            above = max(above, 1 + _depth(known[key], known, (*seen, key_of(obj))))
     return above

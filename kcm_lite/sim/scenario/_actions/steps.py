@@ -15,15 +15,15 @@ from typing import Any
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
+from kcm_lite.sim._manifests.kinds import Unknown, resource_named
+from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.kinds import Unknown, resource_named
-from kcm_lite.sim.input.manifests import read_manifest
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.scenario._release import Release, read_release, refusal_of
-from kcm_lite.sim.scenario.actions import ACTIONS, Args
+from kcm_lite.sim.scenario._actions.release import Release, read_release, refusal_of
+from kcm_lite.sim.scenario._actions.table import ACTIONS, Args
 from kcm_lite.trace import Refusal
 
 
@@ -148,7 +148,7 @@ def _missing_effects(args: Args, path: str) -> list[Problem]:
     ]
 
 
-def _objects_of(step: Step) -> list[Any]:
+def objects_of(step: Step) -> list[Any]:
     """Return the objects that an action creates or applies."""
     if "release" in step.args:
         return [*step.args["release"].objects]

@@ -18,19 +18,23 @@ from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
+from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
-from kcm_lite.sim.input.manifests import read_manifest
 
 
 class Unknown(ValueError):
     """A kind that the cluster does not serve."""
 
 
+class CustomKind(str):
+    """The name of a custom kind, which is looked up on use because its CRD may come later."""
+
+
 _defined: ContextVar[tuple[Resource, ...]] = ContextVar("defined", default=())
 
 
 @contextmanager
-def _custom_kinds(manifests: Iterable[Mapping[str, Any]]) -> Iterator[None]:
+def custom_kinds(manifests: Iterable[Mapping[str, Any]]) -> Iterator[None]:
     """Let validators accept the kinds that the CRDs among some manifests define.
 
     Validators are static tables with a fixed signature, so they cannot take the kinds as an

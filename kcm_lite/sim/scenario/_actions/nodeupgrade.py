@@ -11,7 +11,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.nodes.machines import report_node
-from kcm_lite.sim.scenario.drain import _begin, _give_up, cordon
+from kcm_lite.sim.scenario._actions.drain import begin_drain, cordon, give_up_drain
 from kcm_lite.trace import Note, Trace
 
 DOWNTIME = 60.0
@@ -86,11 +86,11 @@ async def _upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
 
 async def _drained(cluster: Cluster, job: NodeUpgrade, name: str) -> bool:
     # The drain's own timer would keep the cluster busy long after the drain has finished.
-    drain, task = _begin(cluster, name, job.force, job.grace_period_seconds)
+    drain, task = begin_drain(cluster, name, job.force, job.grace_period_seconds)
     while drain.ended is None:
         await cluster.clock.sleep(POLL)
         if job.timeout and cluster.now >= drain.began + job.timeout:
-            _give_up(cluster, drain, task)
+            give_up_drain(cluster, drain, task)
     return not drain.failed
 
 

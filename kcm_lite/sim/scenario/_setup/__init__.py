@@ -1,0 +1,1 @@
+"""Create a scenario's cluster and its initial objects."""
