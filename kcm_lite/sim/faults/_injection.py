@@ -19,6 +19,7 @@ from kcm_lite.apiserver.admission import NOT_READY, UNREACHABLE
 from kcm_lite.apiserver.registry import conflict
 from kcm_lite.controllers.nodelifecycle.types import Settings
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.faults._target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
@@ -188,7 +189,7 @@ def _is_resource(name: str | None, kind: type[Object]) -> bool:
     if not name:
         return True
     resource = BY_TYPE[kind]
-    if isinstance(name, faults._CustomKind) and resource._served is not None:
+    if isinstance(name, CustomKind) and resource._served is not None:
         kinds = Kinds()
         kinds.own.append(resource)
         return kinds.named(name) is resource
