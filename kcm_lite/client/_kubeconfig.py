@@ -13,7 +13,7 @@ from __future__ import annotations
 import sys
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal, NoReturn
 from urllib.parse import quote
@@ -57,7 +57,7 @@ class Access:
         authority: The PEM-encoded CA bundle. If empty, the system's trust store is used.
         verify: Whether to verify the server's certificate.
         server_name: The name to expect in the server's certificate, if it differs from the host.
-        proxy: The proxy URL.
+        proxy: The URL of an HTTP or HTTPS proxy.
         certificate: The PEM-encoded client certificate.
         key: The client's private key.
         token: A bearer token.
@@ -65,6 +65,7 @@ class Access:
         basic: The username and password for basic authentication.
         plugin: An exec plugin that provides a token or certificate.
         headers: Impersonation headers to send with every request.
+        disable_compression: Whether to ask for uncompressed responses.
     """
 
     server: str
@@ -79,6 +80,7 @@ class Access:
     basic: tuple[str, str] | None = field(default=None, repr=False)
     plugin: ExecPlugin | None = None
     headers: tuple[tuple[str, str], ...] = ()
+    disable_compression: bool = False
 
 
 def read_access(path: str | Path, context: str = "") -> Access:
@@ -215,35 +217,38 @@ class Kubeconfig:
         """Return the connection settings, reading the certificates that the context refers to."""
         cluster, user = self._cluster, self._user
         self._validate()
-        headers = tuple(_impersonation(user))
+        anonymous = Access(
+            self.server.rstrip("/"),
+            proxy=cluster.proxy_url,
+            headers=tuple(_impersonation(user)),
+            disable_compression=cluster.disable_compression,
+        )
         if not self.server.lower().startswith("https://"):  # never send credentials in plain text
-            return Access(self.server.rstrip("/"), proxy=cluster.proxy_url, headers=headers)
+            return anonymous
         if user.auth_provider is not None:
             self._fail("auth-provider: this mechanism is no longer part of Kubernetes; use exec")
         authority = self._data(cluster, "certificate-authority")
         if authority and cluster.insecure_skip_tls_verify:
             self._fail("insecure-skip-tls-verify: not allowed with a CA certificate; remove one")
         certificate = self._data(user, "client-certificate")
-        return Access(
-            server=self.server.rstrip("/"),
+        return replace(
+            anonymous,
             authority=authority,
             verify=not cluster.insecure_skip_tls_verify,
             server_name=cluster.tls_server_name,
-            proxy=cluster.proxy_url,
             certificate=certificate,
             key=self._data(user, "client-key") if certificate else b"",
             token=user.token,
             token_file=user.token_file and str(self._file.parent / user.token_file),
             basic=(user.username, user.password) if user.username else None,
             plugin=self._plugin(user.exec, authority) if user.exec else None,
-            headers=headers,
         )
 
     def _validate(self) -> None:
-        """Reject the combinations of keys that client-go rejects."""
+        """Reject SOCKS proxies, and the combinations of keys that client-go rejects."""
         user, proxy = self._user, self._cluster.proxy_url
-        if proxy and not proxy.lower().startswith(("http://", "https://", "socks5://")):
-            self._fail("proxy-url: the URL must start with http://, https:// or socks5://")
+        if proxy and not proxy.lower().startswith(("http://", "https://")):
+            self._fail("proxy-url: use an http:// or https:// proxy; SOCKS is not supported")
         if user.token and (user.username or user.password):
             self._fail("token: not allowed with username and password; remove one")
         has_certificate = user.client_certificate or user.client_certificate_data

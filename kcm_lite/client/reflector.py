@@ -107,6 +107,7 @@ class Reflector(Generic[T]):
         self.backoff = Backoff(clock, rng)
         self.last_sync_resource_version = ""
         self._failing = False  # whether the sink is known to be stale
+        self._watch: Watch | None = None  # the latest watch, which may be waiting to retry
 
     async def run(self) -> NoReturn:
         """List and watch forever, backing off before each relist."""
@@ -179,6 +180,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
         started, seen = clock.time(), 0
         if watch is None:
             watch = reflector.source.watch(reflector.last_sync_resource_version)
+        reflector._watch = watch
         try:
             while True:
                 events = await watch.next()

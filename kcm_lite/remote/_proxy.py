@@ -12,8 +12,24 @@ from ipaddress import ip_address, ip_network
 from yarl import URL
 
 
-def proxy_for(url: URL) -> str | None:
-    """Return the proxy for a URL, or None to connect directly, as is always done for loopback."""
+def proxy_for(url: URL, configured: str = "") -> str | None:
+    """Return the proxy for a URL, or None to connect directly.
+
+    Args:
+        configured: The kubeconfig's proxy, which takes precedence over the environment.
+
+    Raises:
+        ConnectionRefusedError: The proxy does not speak HTTP.
+    """
+    proxy = configured or _from_environment(url)
+    if proxy and (scheme := proxy.partition("://")[0].lower()) not in ("http", "https"):
+        source = "proxy-url" if configured else f"{url.scheme.upper()}_PROXY"
+        remedy = "use an http:// or https:// proxy"
+        raise ConnectionRefusedError(f"{source}: {scheme} proxies are not supported; {remedy}")
+    return proxy
+
+
+def _from_environment(url: URL) -> str | None:
     proxy, host = _variable(f"{url.scheme}_proxy"), url.raw_host or ""
     if not proxy or host == "localhost" or _within(host, "127.0.0.0/8") or host == "::1":
         return None

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api._certificates.pem import der_blocks
+from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.client._kubeconfig import Access, ExecPlugin
 from kcm_lite.client._log import logger
 
@@ -111,10 +112,11 @@ async def identify(access: Access) -> Identity:
     until, authorization = inf, ""
     if access.token_file:
         try:
-            token = Path(access.token_file).read_text(encoding="utf-8").strip()
+            token, problem = Path(access.token_file).read_text("utf-8").strip(), "the file is empty"
         except OSError as error:
-            if not (token := access.token):
-                raise NoCredentials(f"{access.token_file}: {error.strerror}") from None
+            token, problem = "", str(error.strerror)
+        if not (token := token or access.token):
+            raise NoCredentials(f"{access.token_file}: {problem}")
         authorization, until = f"Bearer {token}", time.monotonic() + TOKEN_FILE_SECONDS
     elif access.token:
         authorization = f"Bearer {access.token}"
@@ -163,7 +165,7 @@ async def ask(plugin: ExecPlugin) -> Identity:
         text = f"exited with status {process.returncode}{said and ': '}{said}"
         raise NoCredentials(f"credential plugin {name}: {text}")
     try:
-        return _identity(json.loads(out), plugin.api_version)
+        return _identity(_parse_output(out), plugin.api_version)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise NoCredentials(f"credential plugin {name}: invalid ExecCredential: {error}") from None
 
@@ -191,6 +193,16 @@ class _StderrRelay:
         """Return the last output of a plugin that has exited."""
         self._thread.join(1.0)
         return self._tail.decode(errors="replace").strip()
+
+
+def _parse_output(output: bytes) -> Any:
+    """Parse a plugin's output, which client-go accepts as JSON or YAML."""
+    if output.lstrip().startswith(b"{"):
+        return json.loads(output)
+    try:
+        return load_documents(output.decode())[0].raw
+    except (ManifestError, IndexError):  # the parser's message could quote the token
+        raise ValueError("the output is not a JSON or YAML object") from None
 
 
 def _identity(raw: Any, api_version: str) -> Identity:

@@ -121,7 +121,7 @@ class HttpTransport:
 
     @cached_property
     def _proxy(self) -> str | None:
-        return proxy_for(self._server)
+        return proxy_for(self._server, self.access.proxy)
 
     async def close(self) -> None:
         """Close all connections."""
@@ -270,7 +270,7 @@ class HttpTransport:
                 timeout=patience,
                 ssl=self._context(self._certificate(identity) if own else _NO_CERTIFICATE),
                 server_hostname=(home and self.access.server_name) or None,
-                proxy=self.access.proxy or (self._proxy if home else proxy_for(url)),
+                proxy=self._proxy if home else proxy_for(url, self.access.proxy),
                 allow_redirects=False,
             )
 
@@ -280,8 +280,10 @@ class HttpTransport:
             connector = aiohttp.TCPConnector(
                 limit=connections, keepalive_timeout=90.0, socket_factory=new_socket
             )
-            session = aiohttp.ClientSession(connector=connector, read_bufsize=2**20)
-            self._sessions[connections] = session
+            omitted = ["Accept-Encoding"] if self.access.disable_compression else []
+            self._sessions[connections] = aiohttp.ClientSession(
+                connector=connector, read_bufsize=2**20, skip_auto_headers=omitted
+            )
         return self._sessions[connections]
 
     def _certificate(self, identity: Identity) -> Identity:

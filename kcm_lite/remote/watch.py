@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from asyncio import sleep
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager
 from typing import Any
@@ -11,9 +12,11 @@ import msgspec
 
 from kcm_lite.api._codec.serial import decode
 from kcm_lite.api._kinds.lookup import PartialObject
-from kcm_lite.api.errors import InternalError
+from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.request import INITIAL_EVENTS_END, WatchClosed, WatchEvent
+from kcm_lite.api.request import INITIAL_EVENTS_END, Request, WatchClosed, WatchEvent
+from kcm_lite.client._log import WRITES, log_failure
+from kcm_lite.client.clientset import MAX_RETRIES, pause_before_retry
 from kcm_lite.remote.statuses import error_of
 
 
@@ -67,6 +70,7 @@ class HttpWatch:
         self._rest = b""
         self._error: Exception | None = None
         self._stopped = False
+        self._retrying = False  # tells the garbage collector that the cache may be stale
 
     async def next(self) -> list[WatchEvent]:
         """Wait for events and return all that have arrived; see ``Watch``."""
@@ -96,6 +100,24 @@ class HttpWatch:
         if self._response is not None:
             self._response.close()
 
+    async def _open(self) -> aiohttp.ClientResponse:
+        """Send the request, and follow Retry-After by the same rules as for other requests.
+
+        As in client-go, this applies only to the response's status, and not to an error event.
+        """
+        for _ in range(MAX_RETRIES):
+            try:
+                return await self._begin()
+            except StatusError as error:
+                if not (delay := pause_before_retry(Request(verb="watch", type=self.kind), error)):
+                    raise
+                log_failure(self.kind.KIND, "watch", error, level=WRITES)
+            self._retrying = True
+            await sleep(delay)
+            if self._stopped:
+                raise WatchClosed
+        return await self._begin()
+
     async def _lines(self) -> list[bytes]:
         """Read one chunk and return the complete lines, buffering any partial line.
 
@@ -103,7 +125,8 @@ class HttpWatch:
             WatchClosed: The stream has ended.
         """
         if self._response is None:
-            self._response = await self._begin()
+            self._response = await self._open()
+            self._retrying = False
         with self._broken():
             chunk = await self._response.content.readany()
         if not chunk:

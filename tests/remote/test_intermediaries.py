@@ -10,11 +10,12 @@ from yarl import URL
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import InternalError
-from kcm_lite.client._kubeconfig import Access
+from kcm_lite.client._kubeconfig import Access, BadKubeconfig, read_access
 from kcm_lite.remote._proxy import proxy_for
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.mockserver import against
+from tests.support.remote import config
 
 
 @pytest.fixture(autouse=True)
@@ -74,6 +75,29 @@ def test_requests_go_through_the_proxy_and_its_refusal_is_an_os_error(monkeypatc
                     await transport.ask(call)  # the mock does not support CONNECT
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("source", ["HTTP_PROXY", "proxy-url"])
+def test_a_socks_proxy_is_rejected_before_anything_is_sent(monkeypatch, source):
+    async def proxy(request):
+        return web.json_response({})
+
+    async def main():
+        async with mock(proxy) as address:
+            socks = address.replace("http://", "socks5://me:secret@")
+            monkeypatch.setenv("HTTP_PROXY", socks if source == "HTTP_PROXY" else address)
+            access = Access("http://api.test", proxy=socks if source == "proxy-url" else "")
+            async with HttpTransport(access) as transport:
+                await transport.ask(Call("GET", "/version", {}))
+
+    with pytest.raises(OSError, match=f"^{source}: socks5 proxies are not supported") as raised:
+        asyncio.run(main())
+    assert "secret" not in str(raised.value)
+
+
+def test_a_kubeconfig_with_a_socks_proxy_is_rejected(tmp_path):
+    with pytest.raises(BadKubeconfig, match=r"proxy-url: .*SOCKS is not supported"):
+        read_access(config(tmp_path, {}, {"proxy-url": "socks5://proxy.test:1080"}))
 
 
 def test_a_redirect_takes_credentials_only_to_the_same_server():

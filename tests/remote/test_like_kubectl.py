@@ -30,6 +30,11 @@ info = json.loads(os.environ["KUBERNETES_EXEC_INFO"])
 status = {{"token": json.dumps(info, sort_keys=True), **dict.fromkeys(sys.argv[1:], "x")}}
 print(json.dumps({{"kind": "ExecCredential", "apiVersion": info["apiVersion"], "status": status}}))
 """
+YAML_PLUGIN = f"""#!/bin/sh
+echo 'apiVersion: {V1}
+kind: ExecCredential
+status: {{token: t, expirationTimestamp: 2100-01-01T00:00:00Z}}'
+"""
 EXEC = {"command": "./plugin", "apiVersion": V1, "interactiveMode": "IfAvailable"}
 EXTENSION = {"name": "client.authentication.k8s.io/exec", "extension": {"audience": "a"}}
 TOKEN = {"token": "t"}
@@ -40,6 +45,9 @@ ACCEPTED = {
     "certificate and exec": ({**CERTIFICATE, "exec": EXEC}, CA),
     "token and token file": ({**TOKEN, "tokenFile": "token"}, CA),
     "token and missing token file": ({**TOKEN, "tokenFile": "missing"}, CA),
+    "token and empty token file": ({**TOKEN, "tokenFile": "empty"}, CA),
+    "plugin prints YAML": ({"exec": EXEC | {"command": "./yaml"}}, CA),
+    "no compression": (TOKEN, CA | {"disable-compression": True}),
     "relative plugin": ({"exec": EXEC}, CA),
     "beta plugin": ({"exec": {"command": "./plugin", "apiVersion": f"{V1}beta1"}}, CA),
     "cluster info": ({"exec": EXEC | {"provideClusterInfo": True}}, CA),
@@ -58,6 +66,8 @@ REJECTED = {
     "CA without certificates": (TOKEN, {"certificate-authority": "token"}),
     "certificate without key": ({"client-certificate": "ca.pem"}, CA),
     "token and password": ({**TOKEN, "username": "u", "password": "p"}, CA),
+    "empty token file": ({"tokenFile": "empty"}, CA),
+    "plugin prints nothing": ({"exec": EXEC | {"command": "true"}}, CA),
     "groups without user": ({**TOKEN, "as-groups": ["g"]}, CA),
     "proxy scheme": (TOKEN, CA | {"proxy-url": "ftp://127.0.0.1"}),
     "plugin version": ({"exec": EXEC | {"apiVersion": f"{V1}alpha1"}}, CA),
@@ -68,12 +78,13 @@ REJECTED = {
 
 
 class Echo(BaseHTTPRequestHandler):
-    """Responds with the request's credentials."""
+    """Responds with the request's credentials, and whether it accepts compression."""
 
     def do_GET(self):
         headers = [(name.lower(), value) for name, value in self.headers.items()]
-        wanted = [h for h in headers if h[0].startswith(("authorization", "impersonate"))]
-        body = json.dumps({"headers": sorted(wanted)}).encode()
+        credentials = [h for h in headers if h[0].startswith(("authorization", "impersonate"))]
+        compression = "Accept-Encoding" in self.headers
+        body = json.dumps({"headers": sorted(credentials), "compression": compression}).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
@@ -108,9 +119,11 @@ async def send(path):
 def test_a_kubeconfig_means_the_same(name, ports, tmp_path):
     user, cluster = (ACCEPTED | REJECTED)[name]
     files = {"ca.pem": CHAIN, "key.pem": KEY, "token": b"file\n", "plugin": PLUGIN.encode()}
+    files |= {"empty": b"", "yaml": YAML_PLUGIN.encode()}
     for file, data in (files | {"commented.pem": "# F\u0151 CA\n".encode() + CHAIN}).items():
         (tmp_path / file).write_bytes(data)
-    (tmp_path / "plugin").chmod(0o700)
+    for plugin_file in ("plugin", "yaml"):
+        (tmp_path / plugin_file).chmod(0o700)
     scheme = cluster.get("server", "https://")
     server = f"{scheme}127.0.0.1:{ports[scheme == 'https://']}"
     path = config(tmp_path, user, cluster | {"server": server})
