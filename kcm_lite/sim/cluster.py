@@ -51,6 +51,9 @@ from kcm_lite.sim._manifests.reading import (
     read_documents,
     read_manifest,
 )
+from kcm_lite.sim._scheduler.binder import Binder
+from kcm_lite.sim._storage.driver import Driver
+from kcm_lite.sim._storage.state import Storage
 from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._injection import Injection
 from kcm_lite.sim.faults._plans import Plan, read_plan
@@ -127,6 +130,10 @@ class Cluster:
         draining: The names of the nodes that are being drained.
     """
 
+    # `ServedCluster` overrides these.
+    _strict = False  # whether pods wait for objects that the input never mentions
+    _disabled: Collection[str] = ()  # the components that an outside client provides
+
     def __init__(
         self,
         nodes: int = 3,
@@ -161,6 +168,15 @@ class Cluster:
         self._priority_classes = AssumedPriorityClasses(self.server)
         self.extensions = Extensions(self.server)
         self.machines = Machines()
+        self._storage = Storage(self.server, strict=self._strict)
+        self._scheduler = Binder(
+            self.server,
+            self.clock,
+            self.machines,
+            watch=latency.watch,
+            storage=self._storage,
+            enabled="scheduler" not in self._disabled,
+        )
         self.kubelets = Kubelets(
             self.server,
             self.clock,
@@ -170,6 +186,17 @@ class Cluster:
             watch=latency.watch,
             call=latency.call / 2,
             heartbeat=heartbeat,
+            binder=self._scheduler,
+            strict=self._strict,
+        )
+        self._driver = Driver(
+            self.server,
+            self.clock,
+            self.machines,
+            self._storage,
+            latency.watch + latency.call / 2,
+            provisions="provisioner" not in self._disabled,
+            attaches="attacher" not in self._disabled,
         )
         self.rollout = Rollout(self.server, self.locate, self.clock.now)
         self.inert: list[Inert] = []
@@ -208,18 +235,12 @@ class Cluster:
             self.inject(fault)
 
     def _serve(self, disabled: Collection[str]) -> None:
-        """Prepare an empty cluster for outside clients, which expect a complete cluster.
-
-        Args:
-            disabled: The components that a client provides: scheduler, provisioner or attacher.
-        """
         kubelets = self.kubelets
-        kubelets.config.strict = kubelets._storage.strict = True
+        kubelets.config.strict = self._storage.strict = True
         kubelets.binder.enabled = kubelets.events.schedules = "scheduler" not in disabled
-        kubelets._driver.provisions = "provisioner" not in disabled
-        kubelets._driver.attaches = "attacher" not in disabled
-        # Later, because the initial objects may include a default class.
-        self.clock.call_soon(kubelets._driver.add_default_class)
+        self._driver.provisions = "provisioner" not in disabled
+        self._driver.attaches = "attacher" not in disabled
+        self.clock.call_soon(self._driver.add_default_class)
         if "node-lifecycle-controller" not in self._controllers:
             self.clock.spawn(kubelets.hearts._renew_forever(), name="node-leases")
 
@@ -258,7 +279,7 @@ class Cluster:
         )
         runs = {name: _ALL_BUILDS[name](context) for name in self._controllers}
         self._controllers = [name for name, run in runs.items() if not isinstance(run, Idle)]
-        self.kubelets._storage.controllers.update(self._controllers)
+        self._storage.controllers.update(self._controllers)
         self.informers.start()
         for name in self._controllers:
             clock.spawn(runs[name](), name=name)

@@ -152,7 +152,7 @@ def test_a_pod_that_is_deleted_while_it_waits_frees_its_place():
         "containers": [{"name": "c", "image": "a", "ports": [{"containerPort": 1, "hostPort": 1}]}]
     }
     cluster = zoned(DISKS, claim(), nodes=1)
-    cluster.kubelets._driver.provisions = False
+    cluster._driver.provisions = False
     cluster.apply([user("first", **port), user("new", volumes=[], **port)])
     cluster.run_for(5)
     assert cluster.object("pvc/data").metadata.annotations[SELECTED_NODE] == "node-1"
@@ -164,12 +164,12 @@ def test_a_pod_that_is_deleted_while_it_waits_frees_its_place():
 
 def test_a_provisioner_can_ask_for_another_node():
     cluster = zoned(DISKS, claim())
-    cluster.kubelets._driver.provisions = False
+    cluster._driver.provisions = False
     cluster.apply(user())
     cluster.run_for(5)
     first = cluster.object("pvc/data").metadata.annotations[SELECTED_NODE]
     cluster.patch(f"node/{first}", {"spec": {"unschedulable": True}})
-    cluster.kubelets._driver.provisions = True
+    cluster._driver.provisions = True
     cluster.patch("pvc/data", {"metadata": {"annotations": {SELECTED_NODE: None}}})
     cluster.run_for(5)
     assert node_of(cluster) not in (None, first)

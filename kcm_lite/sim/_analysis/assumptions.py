@@ -67,7 +67,7 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         for obj in cluster.objects(resource.type, namespace="")
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
-    storage = cluster.kubelets._storage
+    storage = cluster._storage
     for pod in _one_pod_per_owner(cluster):
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
@@ -87,7 +87,7 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
             absent = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
             if absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
                 missing[f"{ref.kind}/{ref.name}"] = None
-    if cluster.kubelets._driver.zonal:
+    if cluster._driver.zonal:
         granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
 
@@ -129,7 +129,7 @@ def multi_attach_warnings(cluster: Cluster) -> list[str]:
     """
     claims = {
         key: claim
-        for key, claim in cluster.kubelets._storage.claims.items()
+        for key, claim in cluster._storage.claims.items()
         if {*claim.spec.access_modes} <= SINGLE_NODE_MODES and _is_attached(cluster, key)
     }
     if not claims:
@@ -148,7 +148,7 @@ def _is_attached(cluster: Cluster, key: str) -> bool:
     if allows_multi_attach(volume) or HOSTNAME in str(spec_of(volume).get("nodeAffinity")):
         return False
     if "csi" in spec_of(volume):
-        return bool(attachable_name(volume, cluster.kubelets._storage.drivers))
+        return bool(attachable_name(volume, cluster._storage.drivers))
     return spec_of(volume).keys().isdisjoint(("hostPath", "local", "nfs"))
 
 

@@ -501,7 +501,7 @@ def _format_allocatable(allocatable: Mapping[str, Any], names: list[str]) -> str
 
 def max_pods_warning(cluster: Cluster) -> list[str]:
     """Return a warning if the fullest node exceeds the kubelet's default pod limit."""
-    places = cluster.kubelets.scheduler.occupancy.places
+    places = cluster._scheduler.occupancy.places
     name = max(places, key=lambda n: len(places[n].pods), default="")
     count = len(places[name].pods) if name else 0
     machine = cluster.machines.by_name.get(name)

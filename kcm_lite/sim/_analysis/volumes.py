@@ -58,15 +58,15 @@ def _out_of_service(node: str) -> str:
 
 def binding_problem(cluster: Cluster, pod: Pod) -> str:
     """Return the PVCs that the scheduler waits for after it has chosen a pod's node, if any."""
-    if pod.metadata.uid not in cluster.kubelets.binder.assumed:
+    if pod.metadata.uid not in cluster._scheduler.assumed:
         return ""
-    names = [claim.metadata.name for claim in claims_of(cluster.kubelets._storage, pod).delayed]
+    names = [claim.metadata.name for claim in claims_of(cluster._storage, pod).delayed]
     return f"waiting for PVC {', '.join(names)} to be bound" if names else ""
 
 
 def volume_hints(cluster: Cluster, pod: Pod, why: str) -> Iterator[str]:
     """Yield the cause and remedy for each PVC that keeps a pod from being scheduled."""
-    storage = cluster.kubelets._storage
+    storage = cluster._storage
     for name, source in pod_claims(pod):
         key, subject = f"{pod.metadata.namespace}/{name}", f'persistentvolumeclaim "{name}"'
         claim = storage.claims.get(key)
@@ -80,7 +80,7 @@ def volume_hints(cluster: Cluster, pod: Pod, why: str) -> Iterator[str]:
             yield _exclusive_hint(cluster, pod, name)
         elif storage.assumption(key):
             continue
-        elif error := cluster.kubelets._driver.error_of(key):
+        elif error := cluster._driver.error_of(key):
             yield error
         elif not is_bound(claim):
             if UNBOUND_IMMEDIATE in why or NO_VOLUMES in why:
@@ -110,7 +110,7 @@ def _remedy(cluster: Cluster, node: str, pods: Sequence[Pod]) -> str:
 
 
 def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[str]:
-    storage, name = cluster.kubelets._storage, claim_class(claim)
+    storage, name = cluster._storage, claim_class(claim)
     nodes, storage_class = cluster.machines.by_name.values(), class_of(storage, claim)
     if named := claim.spec.volume_name:
         volume = storage.volumes.get(named)
@@ -140,7 +140,7 @@ def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[s
 
 
 def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterator[str]:
-    nodes = cluster.kubelets.binder.volumes.nodes_for(volume)
+    nodes = cluster._scheduler.volumes.nodes_for(volume)
     if nodes is None or len(nodes) == len(cluster.machines.by_name):
         return
     required = (spec_of(volume).get("nodeAffinity") or {}).get("required") or {}
@@ -207,7 +207,7 @@ def mount_problem(cluster: Cluster, pod: Pod) -> str:
 
 def attachment_lines(cluster: Cluster) -> list[str]:
     """Return remedies for the volumes on failed nodes, and report long waits for a volume."""
-    if not cluster.kubelets._storage.volumes:
+    if not cluster._storage.volumes:
         return []
     return [*dict.fromkeys(_stranded(cluster)), *_long_waits(cluster)]
 

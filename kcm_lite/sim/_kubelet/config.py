@@ -78,14 +78,20 @@ class ConfigSources:
     Manifests often refer to objects that are managed elsewhere, so an object is assumed to exist
     unless it has been deleted or is due to be created.
 
-    Attributes:
+    Args:
+        server: The API server.
+        on_change: Called with the namespace of an object that has been created or updated.
         strict: Assume nothing, as a real kubelet does.
+
+    Attributes:
         absent: The kind, namespace and name of the objects that are not assumed to exist.
         excuse: Returns whether a pod in a namespace may start without a missing object.
     """
 
-    def __init__(self, server: APIServer, on_change: Callable[[str], None]) -> None:
-        self.strict = False
+    def __init__(
+        self, server: APIServer, on_change: Callable[[str], None], *, strict: bool
+    ) -> None:
+        self.strict = strict
         self.absent: set[tuple[str, str, str]] = set()
         self.excuse: Callable[[str, Reference], bool] = lambda namespace, ref: False
         self._objects: dict[tuple[str, str, str], Object] = {}

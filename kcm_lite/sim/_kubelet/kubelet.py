@@ -135,7 +135,7 @@ GRIDDED = frozenset({"ready", "exit", "term"})
 
 
 class Kubelets:
-    """Runs the scheduler and all kubelets from one queue of pod transitions.
+    """Runs all kubelets from one queue of pod transitions, which includes the bindings.
 
     Args:
         server: The API server.
@@ -146,6 +146,9 @@ class Kubelets:
         watch: The watch latency, in seconds.
         call: Seconds until a write is committed.
         heartbeat: The interval between node heartbeats, in seconds.
+        binder: The scheduler, to which the kubelets pass pod events. Without one, they start their
+            own scheduler and CSI driver.
+        strict: Whether pods wait for ConfigMaps and Secrets that the input never mentions.
 
     Attributes:
         config: The ConfigMaps and Secrets that pods refer to.
@@ -164,9 +167,12 @@ class Kubelets:
         watch: float = 0.0,
         call: float = 0.0,
         heartbeat: float = INTERVAL,
+        binder: Binder | None = None,
+        strict: bool = False,
     ) -> None:
         self.server, self.clock, self.machines, self.profile = server, clock, machines, profile
-        self.binder = Binder(server, clock, machines, self._plan_binding, watch=watch)
+        self.binder = binder or Binder(server, clock, machines, watch=watch)
+        self.binder.plan = self._plan_binding
         self.scheduler = self.binder.scheduler
         register_new_nodes(server, clock)
         self.hearts = Heartbeats(server, clock, heartbeat)
@@ -184,12 +190,13 @@ class Kubelets:
         self._last = -math.inf  # when the last gridded transition was due
         self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
         self._reporting: PodState | None = None  # the pod whose status is being written
-        self.config = ConfigSources(server, self._on_config)
-        self.events = PodEvents(server, clock, machines)
+        self.config = ConfigSources(server, self._on_config, strict=strict)
+        self.events = PodEvents(server, clock, machines, schedules=self.binder.enabled)
         self.hints: dict[str, None] = {}
-        self._storage = storage = self.binder.storage
+        storage = self.binder.storage
         self._mounts = Mounts(server, clock, machines, storage, self._on_volumes)
-        self._driver = Driver(server, clock, machines, storage, watch + call)
+        if binder is None:
+            Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
             clock, self.config, self.events._record, profile.version, self._mount
         )

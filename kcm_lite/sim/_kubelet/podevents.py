@@ -47,8 +47,8 @@ MAX_EVENTS = 10_000
 DEADLINE = "DeadlineExceeded"
 
 
-class PodState(msgspec.Struct, eq=False):
-    """A pod as it was last seen.
+class ObservedPod(msgspec.Struct, eq=False):
+    """The last observed version of a pod, and what has been reported about it.
 
     Attributes:
         stopped: Its kubelet has begun to stop the containers.
@@ -58,6 +58,9 @@ class PodState(msgspec.Struct, eq=False):
     pod: Pod
     stopped: bool = False
     restarted: dict[str, float] = {}
+
+
+PodState = ObservedPod
 
 
 class PendingEvent(NamedTuple):
@@ -79,17 +82,17 @@ class PodEvents:
         server: The API server.
         clock: The cluster's clock.
         machines: The simulated nodes. An unresponsive kubelet does not stop containers.
-
-    Attributes:
         schedules: Whether the simulated scheduler is the default scheduler.
     """
 
-    def __init__(self, server: APIServer, clock: Clock, machines: Machines) -> None:
+    def __init__(
+        self, server: APIServer, clock: Clock, machines: Machines, *, schedules: bool = True
+    ) -> None:
         self.server, self.clock, self.machines = server, clock, machines
-        self._pods: dict[str, PodState] = {}  # by uid
+        self._pods: dict[str, ObservedPod] = {}  # by uid
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
         self._waiting: deque[PendingEvent] = deque()
-        self.schedules = True
+        self.schedules = schedules
         self._writing = False
         self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
@@ -105,7 +108,7 @@ class PodEvents:
         known = self._pods.pop(uid, None) if gone else self._pods.get(uid)
         if known is None:
             if not gone:
-                self._pods[uid] = PodState(pod)
+                self._pods[uid] = ObservedPod(pod)
             return
         before, known.pod = known.pod, pod
         if not pod.spec.node_name:
@@ -124,7 +127,7 @@ class PodEvents:
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
             self._enqueue(pod, "Scheduled", text, source=SCHEDULER)
 
-    def _follow(self, known: PodState, before: PodStatus) -> None:
+    def _follow(self, known: ObservedPod, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""
         pod, status = known.pod, known.pod.status
         earlier = {c.name: c for c in (*before.init_container_statuses, *before.container_statuses)}
@@ -153,7 +156,7 @@ class PodEvents:
             self._enqueue(pod, "Created", "Container created", container)
             self._enqueue(pod, "Started", "Container started", container)
 
-    def _restart(self, known: PodState, containers: Iterable[Container]) -> None:
+    def _restart(self, known: ObservedPod, containers: Iterable[Container]) -> None:
         """Report container restarts. The first failure does not cause a backoff."""
         pod, meta, now = known.pod, known.pod.metadata, self.clock.time()
         for container in containers:
@@ -165,7 +168,7 @@ class PodEvents:
             known.restarted = {**known.restarted, name: now}
             self._start(pod, (container,))
 
-    def _stop(self, known: PodState, before: PodStatus) -> None:
+    def _stop(self, known: ObservedPod, before: PodStatus) -> None:
         """Report that running containers are being stopped, unless the kubelet is unresponsive."""
         pod = known.pod
         machine = self.machines.by_name.get(pod.spec.node_name)

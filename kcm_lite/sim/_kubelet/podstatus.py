@@ -12,7 +12,6 @@ import msgspec
 
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.hostports import HostPort
 from kcm_lite.api.core import (
     Container,
     ContainerState,
@@ -26,6 +25,7 @@ from kcm_lite.api.core import (
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.sim._kubelet.containers import ScheduledExit, is_sidecar
 from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime
+from kcm_lite.sim._scheduler.podinfo import NodeUsage
 from kcm_lite.sim.nodes.demands import NOTHING, Demands
 from kcm_lite.sim.nodes.profile import Behaviour
 
@@ -36,23 +36,6 @@ OWN_CONDITIONS = (
     "ContainersReady",
     "PodScheduled",
 )
-
-
-class NodeUsage:
-    """The pods on a node and the resources that they use.
-
-    Attributes:
-        pods: The unfinished pods, by UID.
-        taken: The sum of their resource requests.
-        ports: The host ports that they use.
-    """
-
-    __slots__ = ("pods", "ports", "taken")
-
-    def __init__(self) -> None:
-        self.pods: dict[str, PodState] = {}
-        self.taken: dict[str, int] = {}
-        self.ports: list[HostPort] = []
 
 
 NONE: Mapping[str, Any] = MappingProxyType({})

@@ -5,7 +5,9 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from contextlib import suppress
+from copy import copy
 from functools import partial
+from typing import Any
 
 from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api._objects.storage import pod_claims
@@ -27,8 +29,8 @@ from kcm_lite.client.events import EventLog, EventNames, Occurrence, make_event
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import TERMINAL
-from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim._scheduler.podinfo import PodInfo
 from kcm_lite.sim._scheduler.preemption import PREEMPTED, Preemption
 from kcm_lite.sim._scheduler.scheduler import Scheduler
 from kcm_lite.sim._scheduler.siblings import Siblings
@@ -53,12 +55,13 @@ class Binder:
         server: The API server.
         clock: The cluster's clock.
         machines: The nodes.
-        plan: Schedules a binding attempt for a given time.
+        plan: Schedules a call of `bind` for a given time. `Kubelets` replaces it, so that bindings
+            and the other transitions of pods run in one order.
         watch: The watch latency, in seconds.
+        storage: The PVCs, volumes and StorageClasses.
+        enabled: Whether to schedule pods. If not, another process has to bind them.
 
     Attributes:
-        enabled: Whether to schedule pods. If not, another process has to bind them.
-        storage: The PVCs, volumes and StorageClasses.
         assumed: By UID, a copy of each pod that holds its place on a node until its PVCs are bound.
     """
 
@@ -67,23 +70,24 @@ class Binder:
         server: APIServer,
         clock: Clock,
         machines: Machines,
-        plan: Callable[[float, PodState], None],
+        plan: Callable[[float, Any], None] = lambda due, pod: None,
         *,
         watch: float,
+        storage: Storage | None = None,
+        enabled: bool = True,
     ) -> None:
         self.server, self.clock = server, clock
         self.occupancy = Occupancy(machines)
         self.scheduler = Scheduler(machines, self.occupancy, Siblings(server), self._budgets)
-        self._plan, self._watch = plan, watch
+        self.plan, self._watch, self.enabled = plan, watch, enabled
         self._unscheduled = UnschedulableReporter(server, clock)
-        self._waiting: dict[str, tuple[PodState, float]] = {}  # by UID, with the last attempt
+        self._waiting: dict[str, tuple[PodInfo, float]] = {}  # by UID, with the last attempt
         # The pods with a planned attempt: its time, and whether it is a retry. By priority.
-        self._queued: dict[int, dict[PodState, tuple[float, bool]]] = {}
-        self.enabled = True
-        self.storage = Storage(server)
+        self._queued: dict[int, dict[PodInfo, tuple[float, bool]]] = {}
+        self.storage = storage or Storage(server)
         self.volumes = VolumeRules(self.storage, machines)
         self._for_storage = Waiting()
-        self.assumed: dict[str, PodState] = {}
+        self.assumed: dict[str, PodInfo] = {}
         self.storage.on_claim.append(self._for_storage.notify)
         self.storage.on_volumes = partial(self._for_storage.notify, VOLUMES)
         self.storage.on_classes = partial(self._for_storage.notify, CLASSES)
@@ -93,7 +97,7 @@ class Binder:
     def _budgets(self) -> list[PodDisruptionBudget]:
         return list(self.server.list(PodDisruptionBudget).items)
 
-    def begin(self, seen: PodState, now: float) -> None:
+    def begin(self, seen: PodInfo, now: float) -> None:
         """Queue a pod for scheduling, unless it is gated or is not this scheduler's to place."""
         spec = seen.pod.spec
         if not self.enabled:
@@ -104,22 +108,22 @@ class Binder:
             return  # the API server reports gated pods itself
         elif why := other_scheduler(seen.pod):
             self._unscheduled.record(seen.pod, why)
-            self._plan(now + PATIENCE, seen)
+            self.plan(now + PATIENCE, seen)
         else:
             self._enqueue(seen, now + seen.behaviour.schedule_after, retry=False)
 
-    def _enqueue(self, seen: PodState, due: float, *, retry: bool) -> None:
+    def _enqueue(self, seen: PodInfo, due: float, *, retry: bool) -> None:
         self._queued.setdefault(seen.demands.priority, {})[seen] = due, retry
-        self._plan(due, seen)
+        self.plan(due, seen)
 
-    def _dequeue(self, seen: PodState) -> None:
+    def _dequeue(self, seen: PodInfo) -> None:
         queue = self._queued.get(seen.demands.priority)
         if queue is not None and seen in queue:
             del queue[seen]
             if not queue:
                 del self._queued[seen.demands.priority]
 
-    def follow(self, seen: PodState, before: Pod, now: float) -> None:
+    def follow(self, seen: PodInfo, before: Pod, now: float) -> None:
         """Handle a pod update. For a new pod, ``before`` is the pod itself."""
         pod = seen.pod
         if not pod.spec.node_name:
@@ -151,7 +155,7 @@ class Binder:
         elif self.occupancy.change(before, pod):
             self.look_again(neighbours=True)
 
-    def forget(self, seen: PodState) -> None:
+    def forget(self, seen: PodInfo) -> None:
         """Stop tracking a deleted pod."""
         self._waiting.pop(seen.pod.metadata.uid, None)
         self._unscheduled.forget(seen.pod)
@@ -176,17 +180,17 @@ class Binder:
                 if seen.demands.neighbours or not neighbours:
                     self._retry(seen)
 
-    def _retry(self, seen: PodState) -> None:
+    def _retry(self, seen: PodInfo) -> None:
         self._retry_after(seen, self._waiting[seen.pod.metadata.uid][1])
 
-    def _retry_after(self, seen: PodState, tried: float) -> None:
+    def _retry_after(self, seen: PodInfo, tried: float) -> None:
         """Schedule the next attempt at a multiple of `RETRY` after the previous one."""
         self._waiting.pop(seen.pod.metadata.uid, None)
         self._for_storage.discard(seen.pod.metadata.uid)
         passed = self.clock.time() + self._watch - tried
         self._enqueue(seen, tried + RETRY * (1 + max(0, math.floor(passed / RETRY))), retry=True)
 
-    def bind(self, seen: PodState, due: float) -> None:
+    def bind(self, seen: PodInfo, due: float) -> None:
         """Run a planned attempt, after those of the pods with a higher priority."""
         priority = seen.demands.priority
         planned = self._queued[priority].get(seen) if priority in self._queued else None
@@ -204,7 +208,7 @@ class Binder:
                             self._attempt(other, due)
         self._attempt(seen, due)
 
-    def _attempt(self, seen: PodState, due: float) -> None:
+    def _attempt(self, seen: PodInfo, due: float) -> None:
         """Bind a pod to a node, or else report why it is unschedulable and preempt others."""
         self._dequeue(seen)
         pod, meta = seen.pod, seen.pod.metadata
@@ -235,7 +239,7 @@ class Binder:
             if not is_namespace_terminating(error):  # which deletes the pod, so no retry is needed
                 raise
 
-    def _fail(self, seen: PodState, due: float, demands: Demands) -> None:
+    def _fail(self, seen: PodInfo, due: float, demands: Demands) -> None:
         """Report why a pod fits nowhere, and preempt others if that helps."""
         if not (demands.volumes and demands.volumes.problem):  # no node or pod can solve that
             self._waiting[seen.pod.metadata.uid] = seen, due
@@ -246,7 +250,7 @@ class Binder:
 
     # ---- pods with PVCs
 
-    def _pick_with_claims(self, seen: PodState, due: float) -> str | None:
+    def _pick_with_claims(self, seen: PodInfo, due: float) -> str | None:
         """Choose a node and reserve volumes there. Return it once all the PVCs are bound."""
         pod = seen.pod
         claims = claims_of(self.storage, pod)
@@ -274,7 +278,7 @@ class Binder:
     def _is_reserved(self, pod: Pod) -> bool:
         return all(map(self.volumes.is_reserved, claims_of(self.storage, pod).delayed))
 
-    def _assumed_node(self, seen: PodState, claims: Claims, demands: Demands) -> str | None:
+    def _assumed_node(self, seen: PodInfo, claims: Claims, demands: Demands) -> str | None:
         """Return the node that an earlier attempt chose, unless the choice no longer holds."""
         if (assumed := self.assumed.get(seen.pod.metadata.uid)) is None:
             return None
@@ -287,22 +291,23 @@ class Binder:
         self.look_again()
         return None
 
-    def _wait_for_storage(self, seen: PodState, due: float, more: tuple[str, ...]) -> None:
+    def _wait_for_storage(self, seen: PodInfo, due: float, more: tuple[str, ...]) -> None:
         meta = seen.pod.metadata
         keys = (f"{meta.namespace}/{name}" for name, _ in pod_claims(seen.pod))
         retry = partial(self._retry_after, seen, due)
         self._for_storage.add(meta.uid, (*keys, CLASSES, *more), retry)
 
-    def _assume(self, seen: PodState, node: str) -> None:
+    def _assume(self, seen: PodInfo, node: str) -> None:
         """Count an unbound pod on a node."""
         pod, uid = seen.pod, seen.pod.metadata.uid
         if (before := self.assumed.get(uid)) is not None:
             self.occupancy.remove(before, before.pod)
         self.occupancy.nominate(seen, "")
-        self.assumed[uid] = replace(seen, pod=replace(pod, spec=replace(pod.spec, node_name=node)))
-        self.occupancy.add(self.assumed[uid])
+        assumed = self.assumed[uid] = copy(seen)
+        assumed.pod = replace(pod, spec=replace(pod.spec, node_name=node))
+        self.occupancy.add(assumed)
 
-    def _release(self, seen: PodState) -> bool:
+    def _release(self, seen: PodInfo) -> bool:
         """Stop waiting for a pod's PVCs, and return whether that frees a place on a node."""
         self._for_storage.discard(seen.pod.metadata.uid)
         if (assumed := self.assumed.pop(seen.pod.metadata.uid, None)) is not None:
@@ -311,7 +316,7 @@ class Binder:
 
     # ---- preemption
 
-    def _preempt(self, seen: PodState, preemption: Preemption) -> None:
+    def _preempt(self, seen: PodInfo, preemption: Preemption) -> None:
         """Delete the victims, and cancel the nominations of lower-priority pods on their node."""
         node, meta = preemption.node, seen.pod.metadata
         condition = Condition(

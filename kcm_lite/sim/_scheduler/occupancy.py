@@ -17,7 +17,7 @@ from kcm_lite.api._scheduling.topologyspread import Spread
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.selectors import EQUALS, IN, Labels, Selector
-from kcm_lite.sim._kubelet.podstatus import NodeUsage, PodState
+from kcm_lite.sim._scheduler.podinfo import NodeUsage, PodInfo
 from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.machines import Machines
 
@@ -33,22 +33,6 @@ ANY_POD = Selector(())
 
 HARD_AFFINITY_WEIGHT = 1
 """How strongly a pod attracts the pods that its required affinity selects."""
-
-
-class Usage(NodeUsage):
-    """The usage of a node, including the pods that `Occupancy.supposing` adds or removes.
-
-    Attributes:
-        count: The number of pods.
-        cpu: The millicores that the pods count for in scoring.
-        memory: The bytes that the pods count for in scoring.
-    """
-
-    __slots__ = ("count", "cpu", "memory")
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.count = self.cpu = self.memory = 0
 
 
 class Tally:
@@ -101,7 +85,7 @@ class Bucket:
     __slots__ = ("pods", "tallies")
 
     def __init__(self) -> None:
-        self.pods: dict[PodState, None] = {}
+        self.pods: dict[PodInfo, None] = {}
         self.tallies: list[Tally] = []
 
 
@@ -119,16 +103,16 @@ class Occupancy:
 
     def __init__(self, machines: Machines) -> None:
         self.machines = machines
-        self.places: dict[str, Usage] = {}
+        self.places: dict[str, NodeUsage] = {}
         self.state = self.epoch = 0
         self.namespaces: dict[str, Labels] = {}
         self.repelled: dict[PodTerm, Tally] = {}
-        self.nominated: dict[str, dict[str, PodState]] = {}
+        self.nominated: dict[str, dict[str, PodInfo]] = {}
         self.priorities: dict[int, int] = {}
         self.claims: dict[str, int] = {}
         self._nominations: dict[str, str] = {}  # the node, by uid
         self._weighted: dict[tuple[PodTerm, int], Tally] = {}  # like `repelled`, for preferences
-        self._declaring: dict[PodState, None] = {}  # the pods that can have affinity terms
+        self._declaring: dict[PodInfo, None] = {}  # the pods that can have affinity terms
         self._tallies: dict[Hashable, Tally] = {}
         self._domains: dict[Hashable, dict[str, str]] = {}
         self._buckets: dict[str, dict[str, Bucket]] = {}  # by label key and value
@@ -146,14 +130,14 @@ class Occupancy:
             del self.namespaces[namespace.metadata.name]
         self._version, self._last_match = -1, None
 
-    def place(self, node: str) -> Usage:
+    def place(self, node: str) -> NodeUsage:
         """Return the pods and resource usage of a node, which does not have to exist."""
         found = self.places.get(node)
         if found is None:
-            found = self.places[node] = Usage()
+            found = self.places[node] = NodeUsage()
         return found
 
-    def add(self, seen: PodState) -> None:
+    def add(self, seen: PodInfo) -> None:
         """Count a pod on its node."""
         pod, priority = seen.pod, seen.demands.priority
         node = pod.spec.node_name
@@ -166,7 +150,7 @@ class Occupancy:
         self._shift(node, seen, pod, 1)
         self._changed(node)
 
-    def remove(self, seen: PodState, pod: Pod) -> None:
+    def remove(self, seen: PodInfo, pod: Pod) -> None:
         """Remove a pod from the counts. ``pod`` must be the version that was counted."""
         place, priority = seen.place, seen.demands.priority
         assert place is not None
@@ -193,7 +177,7 @@ class Occupancy:
         self._changed(node)
         return True
 
-    def nominate(self, seen: PodState, node: str) -> bool:
+    def nominate(self, seen: PodInfo, node: str) -> bool:
         """Reserve room for a pod on a node, or on none. Return whether another node is released."""
         uid = seen.pod.metadata.uid
         before = self._nominations.get(uid, "")
@@ -211,7 +195,7 @@ class Occupancy:
         return bool(before)
 
     @contextmanager
-    def supposing(self, node: str, pods: Sequence[PodState], by: int) -> Iterator[None]:
+    def supposing(self, node: str, pods: Sequence[PodInfo], by: int) -> Iterator[None]:
         """Temporarily count pods on a node (``by=1``), or discount pods that are on it (-1).
 
         The tallies that are read inside the block must already exist.
@@ -224,7 +208,7 @@ class Occupancy:
             for seen in pods:
                 self._shift(node, seen, seen.pod, -by)
 
-    def _shift(self, node: str, seen: PodState, pod: Pod, by: int) -> None:
+    def _shift(self, node: str, seen: PodInfo, pod: Pod, by: int) -> None:
         """Add a pod to the usage of a node and to the tallies, or subtract it."""
         place, demands = self.place(node), seen.demands
         cpu, memory = demands.scored
@@ -273,13 +257,13 @@ class Occupancy:
 
     # ---- the index by label, which keeps the cost per pod independent of other workloads
 
-    def _index(self, seen: PodState, pod: Pod) -> None:
+    def _index(self, seen: PodInfo, pod: Pod) -> None:
         labels = pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels:
                 _bucket(buckets, labels[key]).pods[seen] = None
 
-    def _unindex(self, seen: PodState, pod: Pod) -> None:
+    def _unindex(self, seen: PodInfo, pod: Pod) -> None:
         labels = pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels:
@@ -288,7 +272,7 @@ class Occupancy:
                 if not bucket.pods and not bucket.tallies:
                     del buckets[labels[key]]
 
-    def _bound(self) -> Iterator[PodState]:
+    def _bound(self) -> Iterator[PodInfo]:
         return (seen for place in self.places.values() for seen in place.pods.values())
 
     def _bucket_for(self, selector: Selector) -> Bucket | None:

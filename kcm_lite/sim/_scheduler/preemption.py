@@ -14,7 +14,6 @@ from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.core import Pod
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.selectors import label_selector_as_selector
-from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._scheduler.filters import (
     NEVER_PREEMPTS,
     NO_VICTIMS,
@@ -23,6 +22,7 @@ from kcm_lite.sim._scheduler.filters import (
     topology_counts,
 )
 from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim._scheduler.podinfo import PodInfo
 from kcm_lite.sim.nodes.demands import Demands
 from kcm_lite.sim.nodes.machines import Machine
 
@@ -44,7 +44,7 @@ class Preemption(NamedTuple):
     """
 
     node: str
-    victims: list[PodState]
+    victims: list[PodInfo]
     violations: int
 
 
@@ -112,16 +112,16 @@ def _select_victims(
     return Preemption(node, sorted(victims, key=_importance), len(protected.intersection(victims)))
 
 
-def _lower(occupancy: Occupancy, node: str, pod: Pod) -> list[PodState]:
+def _lower(occupancy: Occupancy, node: str, pod: Pod) -> list[PodInfo]:
     priority = pod.spec.priority or 0
     return [
         seen for seen in occupancy.place(node).pods.values() if seen.demands.priority < priority
     ]
 
 
-def _protected(pods: Sequence[PodState], budgets: Sequence[PodDisruptionBudget]) -> set[PodState]:
+def _protected(pods: Sequence[PodInfo], budgets: Sequence[PodDisruptionBudget]) -> set[PodInfo]:
     """Return the pods that would exceed a budget if all of them were deleted in order."""
-    found: set[PodState] = set()
+    found: set[PodInfo] = set()
     for budget in budgets:
         selector, status = label_selector_as_selector(budget.spec.selector), budget.status
         covered = [
@@ -136,12 +136,12 @@ def _protected(pods: Sequence[PodState], budgets: Sequence[PodDisruptionBudget])
     return found
 
 
-def _started(seen: PodState) -> float:
+def _started(seen: PodInfo) -> float:
     time = seen.pod.status.start_time
     return time.timestamp() if time else math.inf
 
 
-def _importance(seen: PodState) -> tuple[int, float, int]:
+def _importance(seen: PodInfo) -> tuple[int, float, int]:
     """Sort pods by descending priority, and then the longest-running first."""
     return -seen.demands.priority, _started(seen), seen.index
 

@@ -20,7 +20,8 @@ from kcm_lite.api._scheduling.nodeaffinity import preferred_weight
 from kcm_lite.api._scheduling.taints import count_prefer_no_schedule
 from kcm_lite.api._scheduling.topologyspread import Spread, spread_constraints
 from kcm_lite.api.core import Pod, PodSpec
-from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally, Usage
+from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
+from kcm_lite.sim._scheduler.podinfo import NodeUsage
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim.nodes.demands import Demands
 from kcm_lite.sim.nodes.machines import Machine
@@ -89,7 +90,7 @@ def node_traits(machine: Machine, spec: PodSpec) -> tuple[int, int]:
     return taints, preferred_weight(spec, machine.name, machine.labels) if spec.affinity else 0
 
 
-def resource_score(machine: Machine, usage: Usage, demands: Demands) -> int:
+def resource_score(machine: Machine, usage: NodeUsage, demands: Demands) -> int:
     """Return the points for free CPU and memory, plus those for using them in equal measure."""
     has, asked, (cpu, memory) = machine.allocatable, demands.asked, demands.scored
     sizes = has.get("cpu", 0), has.get("memory", 0)

@@ -64,17 +64,25 @@ class Driver:
         machines: The nodes.
         storage: The PVCs, volumes and classes.
         delay: Seconds from a change to the driver's write.
-
-    Attributes:
         provisions: Whether to create, expand and delete volumes.
         attaches: Whether to complete VolumeAttachments.
+
+    Attributes:
         zonal: Whether it has chosen a zone for a volume whose class does not mention zones.
     """
 
     def __init__(
-        self, server: APIServer, clock: Clock, machines: Machines, storage: Storage, delay: float
+        self,
+        server: APIServer,
+        clock: Clock,
+        machines: Machines,
+        storage: Storage,
+        delay: float,
+        *,
+        provisions: bool = True,
+        attaches: bool = True,
     ) -> None:
-        self.provisions = self.attaches = True
+        self.provisions, self.attaches = provisions, attaches
         self.zonal = False
         self._server, self._clock, self._machines = server, clock, machines
         self._storage, self._delay = storage, delay

@@ -56,8 +56,11 @@ def is_bound(claim: PersistentVolumeClaim) -> bool:
 class Storage:
     """The storage objects of a cluster, by key.
 
-    Attributes:
+    Args:
+        server: The API server.
         strict: Assume no object, as in a real cluster.
+
+    Attributes:
         controllers: The controllers that are known to run. Pods wait only for these. A controller
             in another process is added when it first acts.
         on_claim: Called with the key of a PVC after it or its volume has changed.
@@ -65,7 +68,7 @@ class Storage:
         on_classes: Called after a StorageClass has changed.
     """
 
-    def __init__(self, server: APIServer) -> None:
+    def __init__(self, server: APIServer, *, strict: bool = False) -> None:
         def table(kind: type[Object]) -> Mapping[str, Any]:
             return server.store.tables[kind].objects
 
@@ -73,7 +76,7 @@ class Storage:
         self.volumes: Mapping[str, OpenObject] = table(PERSISTENT_VOLUME)
         self.classes: Mapping[str, OpenObject] = table(STORAGE_CLASS)
         self.drivers: Mapping[str, OpenObject] = table(CSI_DRIVER)
-        self.strict = False
+        self.strict = strict
         self.controllers: set[str] = set()
         self.on_claim: list[Callable[[str], None]] = []
         self.on_volumes: Callable[[], None] = lambda: None

@@ -96,7 +96,7 @@ class ManagedCluster(Cluster):
         start(self.candidate)
 
     def _built(self, name: str) -> None:
-        self.kubelets._storage.controllers.add(name)
+        self._storage.controllers.add(name)
         self._on_built(name)
 
     def debug_handlers(self) -> dict[str, DebugHandler]:

@@ -139,7 +139,7 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     planned = [obj for s in scenario.actions if s.where != "--apply" for obj in objects_of(s)]
     cluster._priority_classes.expect([*scenario.objects, *planned])
     cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
-    cluster.kubelets._storage.expect(planned)
+    cluster._storage.expect(planned)
     objects = [scenario.objects[i] for i in after_their_crds(scenario.objects)]
     if scenario.live:
         restore(cluster, objects)

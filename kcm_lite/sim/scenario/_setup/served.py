@@ -1,0 +1,30 @@
+"""The cluster behind ``kcm-lite serve``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
+from kcm_lite.sim.scenario.parse import Scenario
+
+
+class ServedCluster(Cluster):
+    """A cluster for outside clients, which assumes no objects and has a default StorageClass.
+
+    Args:
+        scenario: The cluster and its faults. Its objects are not created.
+        disabled: The components that a client provides: scheduler, provisioner or attacher.
+        arguments: Additional arguments for `Cluster`, which override the scenario.
+    """
+
+    _strict = True
+
+    def __init__(self, scenario: Scenario, disabled: Collection[str], **arguments: Any) -> None:
+        self._disabled = disabled
+        super().__init__(**cluster_arguments(scenario) | arguments, detail=False)
+        # Later, because the initial objects may include a default class.
+        self.clock.call_soon(self._driver.add_default_class)
+        if "node-lifecycle-controller" not in self._controllers:
+            self.clock.spawn(self.kubelets.hearts._renew_forever(), name="node-leases")
