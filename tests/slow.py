@@ -37,6 +37,7 @@ SLOW = (
     "conformance/test_convergence.py",
     "conformance/test_mutation.py::test_seeded_mutants",
     "conformance/test_vectors.py",
+    "controllers/test_edits.py::test_an_exported_edit",
     "controllers/test_trackers.py::test_trackers_do_not_change_the_trace",
     "mini/test_properties.py",
     "sim/test_faults_recovery.py",

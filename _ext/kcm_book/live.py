@@ -31,6 +31,7 @@ import kcm_lite
 from kcm_book import npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
+from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
 
 HERE = Path(__file__).parent
@@ -148,6 +149,9 @@ def pack(wheel: Path, target: Path) -> None:
             *_files(HERE, [HERE / "in_cell.py", HERE / "in_chapter.py"]),
         ]:
             archive.write(path, name)
+        changed = mirrors.PRECOMPUTED.relative_to(package.parent).as_posix()
+        # A fixed date keeps the archive the same between builds, so that `precompile` can reuse it.
+        archive.writestr(zipfile.ZipInfo(changed), "\n".join(sorted(mirrors.changed_modules())))
         with zipfile.ZipFile(wheel) as content:
             for entry in content.infolist():
                 archive.writestr(entry, content.read(entry))

@@ -298,7 +298,7 @@ class _PodTracker:
 
 def _select_pods(dc: DisruptionController, pdb: PodDisruptionBudget) -> _Selection:
     """Summarize a PDB's cached pods, from its tracker if possible."""
-    if not should_track_namespace(dc.pods.indexer, pdb.metadata.namespace):
+    if not should_track_namespace("disruption", dc.pods.indexer, pdb.metadata.namespace):
         pods = get_pods_for_budget(dc, pdb)
         return _Selection(len(pods), pods, pods, 0)
     key = object_key(pdb)

@@ -301,7 +301,7 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
 def _desired_subsets(ec: EndpointsController, service: Service) -> Subsets:
     """Return the subsets for a Service's cached pods, from its tracker if possible."""
     key, pods = object_key(service), ec.pods.indexer
-    if should_track_namespace(pods, service.metadata.namespace):
+    if should_track_namespace("endpoints", pods, service.metadata.namespace):
         if key not in ec._trackers or ec._trackers[key].service is not service:
             ec._trackers[key] = _AddressTracker(service, pods)
         if (subsets := ec._trackers[key].subsets()) is not None:

@@ -212,7 +212,7 @@ class TriggerTimes:
     def _of_cached(self, service: Service, pods: Indexer[Pod]) -> datetime | None:
         """Return the result of `of` for the selected pods, examining only those that changed."""
         key, namespace = object_key(service), service.metadata.namespace
-        if not should_track_namespace(pods, namespace):
+        if not should_track_namespace("endpoints", pods, namespace):
             self._feeds.pop(key, None)
             return self.of(service, pods_of(service, pods))
         if key not in self._feeds or self._feeds[key][0] is not service:

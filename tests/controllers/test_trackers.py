@@ -7,7 +7,7 @@ Each test runs one seeded history twice. To try more seeds, run
 import math
 import random
 import sys
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace as changed
 from unittest import mock
 
@@ -21,6 +21,7 @@ from kcm_lite.controllers.context import TODAY
 from kcm_lite.controllers.statefulset.types import StatefulSetGates
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.reconcile import _incremental
+from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults import types as faults
 from tests.notebook.support import exported_cell, read
@@ -265,8 +266,19 @@ class DaemonSetHistory(History):
 HISTORIES = [DeploymentHistory, StatefulSetHistory, DaemonSetHistory]
 
 
+@contextmanager
+def tracking_from(min_tracked):
+    """Use the trackers from this size on, even if their record is stale. Infinity disables all."""
+    edited = mirrors.MIRRORED["replicaset"] if min_tracked == math.inf else ()
+    with (
+        mock.patch.object(_incremental, "MIN_TRACKED", min_tracked),
+        mock.patch.object(mirrors, "changed_modules", lambda: frozenset(edited)),
+    ):
+        yield
+
+
 def trace_of(history, seed, min_tracked):
-    with mock.patch.object(_incremental, "MIN_TRACKED", min_tracked):
+    with tracking_from(min_tracked):
         return history(seed)._run()
 
 
@@ -312,7 +324,7 @@ def wait_for_volumes(cluster):
 def test_trackers_do_not_change_the_trace_of_a_rare_case(case):
     traces = []
     for min_tracked in 0, math.inf:
-        with mock.patch.object(_incremental, "MIN_TRACKED", min_tracked):
+        with tracking_from(min_tracked):
             cluster = Cluster(nodes=6)
             case(cluster)
             cluster.run_for(100)
@@ -327,6 +339,7 @@ def test_trackers_do_not_change_the_trace_of_a_rare_case(case):
         ("Deployment", "endpoints.subsets_of"),
         ("Deployment", "endpointslice.sync.wanted_endpoints"),
         ("Deployment", "disruption.get_pods_for_budget"),
+        ("Deployment", "replicaset.sync.claim_pods"),
         ("StatefulSet", "statefulset.sync.manage_replicas"),
         ("DaemonSet", "daemonset.sync.pods_by_node"),
     ],

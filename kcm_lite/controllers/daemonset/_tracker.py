@@ -146,7 +146,7 @@ def track(
     dsc: DaemonSetController, ds: DaemonSet, selector: Selector, digest: str
 ) -> NodeTracker | None:
     """Return an up-to-date tracker, or None if this sync must examine every node and pod."""
-    if not should_track(len(dsc.nodes.indexer)):
+    if not should_track("daemonset", len(dsc.nodes.indexer)):
         return None
     tracker: NodeTracker | None = dsc._trackers.get(object_key(ds))
     if tracker is None or not tracker.is_for(ds, digest):

@@ -100,7 +100,7 @@ def _tracked_plan(
     ec: EndpointSliceController, service: Service, slices: list[EndpointSlice], family: str
 ) -> Plan | None:
     """Plan the writes from what has changed, or return None if all pods must be examined."""
-    if not should_track_namespace(ec.pods.indexer, service.metadata.namespace):
+    if not should_track_namespace("endpoints", ec.pods.indexer, service.metadata.namespace):
         return None
     trackers = ec._trackers.setdefault(object_key(service), {})
     if family not in trackers or trackers[family].service is not service:

@@ -138,10 +138,11 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
         health.lease, health.probe = lease, renewed
     grace = nc.settings.monitor_grace_period if ready else nc.settings.startup_grace_period
     status = ready.status if ready else "Unknown"
-    if now <= health.probe + grace:
+    deadline = health.probe + grace
+    if now <= deadline:
         if not _is_auto_renewed(lease):
             # Checks are skipped while nothing changes, so request one for just after the deadline.
-            nc.ticks.wake(health.probe + grace + 1e-6)
+            nc.ticks.wake(deadline + 1e-6)
         return Observed(node, status, ready)
     node = _with_unknown_conditions(node, nc.clock.timestamp())
     new_ready = find_condition(node.status.conditions, "Ready")

@@ -42,6 +42,7 @@ from kcm_lite.controllers.replicaset.types import (
     WorkloadKind,
     decide,
 )
+from kcm_lite.reconcile._incremental.mirrors import is_as_tested
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -132,6 +133,8 @@ async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) ->
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#6923024b
 def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found | None:
     """Return the pod counts from the tally, or None if a pod must be adopted or released."""
+    if not is_as_tested("replicaset"):
+        return None
     meta, matches = rs.metadata, dict[frozenset[tuple[str, str]], bool]()
 
     def selected(state: PodState) -> bool:

@@ -165,7 +165,7 @@ def track(
 ) -> ReplicaTracker | None:
     """Return an up-to-date tracker, or None if this sync must examine every pod."""
     key, desired = object_key(sts), len(ordinals(sts))
-    if not should_track(desired) or sts.metadata.deletion_timestamp is not None:
+    if not should_track("statefulset", desired) or sts.metadata.deletion_timestamp is not None:
         return None
     tracker: ReplicaTracker | None = ssc._trackers.get(key)
     if not tracker or (tracker.sts.metadata.uid, tracker.sts.spec) != (sts.metadata.uid, sts.spec):

@@ -19,6 +19,7 @@ from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client._feed import Feed, group_of
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.reconcile._incremental.mirrors import is_as_tested
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, pod_controller_index_key
 from kcm_lite.reconcile.refmanager import Claim, classify
@@ -31,17 +32,17 @@ MIN_TRACKED = 20
 """The number of pods or nodes below which the plain computation is about as fast."""
 
 
-def should_track(size: int) -> bool:
-    """Whether to use a tracker for this many pods or nodes.
+def should_track(tracker: str, size: int) -> bool:
+    """Whether to use the named tracker for this many pods or nodes.
 
-    Trackers assume the shipped rules, so a reader's edit to a notebook cell disables them.
+    Any edit in a running kernel disables it, because its results may predate the edit.
     """
-    return size >= MIN_TRACKED and not _edits.EDITED_MODULES
+    return size >= MIN_TRACKED and not _edits.EDITED_MODULES and is_as_tested(tracker)
 
 
-def should_track_namespace(pods: Indexer[Pod], namespace: str) -> bool:
+def should_track_namespace(tracker: str, pods: Indexer[Pod], namespace: str) -> bool:
     """Whether to use a tracker for an object that selects pods from a whole namespace."""
-    return should_track(len(group_of(pods, NAMESPACE_INDEX, namespace)))
+    return should_track(tracker, len(group_of(pods, NAMESPACE_INDEX, namespace)))
 
 
 class Projection(Generic[T, V]):

@@ -1,0 +1,165 @@
+"""A reader's edit takes effect at any size, although the controllers have shortcuts."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import zipfile
+
+import nbformat
+import pytest
+
+from kcm_lite.api.core import Event, PodSpec
+from kcm_lite.controllers.daemonset import placement
+from kcm_lite.notebook import export_package
+from kcm_lite.notebook._live import SESSION
+from kcm_lite.reconcile._incremental import mirrors
+from kcm_lite.sim.cluster import Cluster
+from tests.notebook.support import copy_repository, exported_cell, read
+from tests.support.tools import ROOT
+from tests.trackers import current_record
+
+EDITS = [
+    (
+        "21_statefulset_daemonset",
+        "controllers.daemonset.rolling",
+        "    ds, nodes = ",
+        "    return\n    ds, nodes = ",
+    ),
+    (
+        "21_statefulset_daemonset",
+        "controllers.statefulset.replicas",
+        "creating = 1 if is_ordered(sts) else burst",
+        "creating = 0",
+    ),
+    (
+        "25_endpoints",
+        "controllers.endpointslice.packing",
+        "    unchanged, changed = [], []",
+        "    return\n    unchanged, changed = [], []",
+    ),
+]
+TRACKERS = ["daemonset", "endpoints", "statefulset"]
+
+
+def workload(kind, name, **spec):
+    labels = {"app": name}
+    pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "v1"}]}}
+    spec |= {"selector": {"matchLabels": labels}, "template": pod}
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+SERVICE = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "agent"}}
+SERVICE["spec"] = {"selector": {"app": "agent"}, "ports": [{"port": 80}]}
+OBJECTS = [workload("DaemonSet", "agent"), workload("StatefulSet", "db", replicas=20), SERVICE]
+PROGRAM = f"""
+import json
+from kcm_lite import Cluster
+from kcm_lite.api.services import EndpointSlice
+from kcm_lite.reconcile._incremental.mirrors import MIRRORED, is_as_tested
+
+cluster = Cluster(nodes=20)
+cluster.apply({OBJECTS[:2]})
+cluster.run_for(30)
+cluster.apply({SERVICE})
+cluster.set_image("daemonset/agent", {{"c": "v2"}})
+cluster.run_for(300)
+print(json.dumps([
+    cluster.object("daemonset/agent").status.updated_number_scheduled,
+    cluster.object("statefulset/db").status.replicas,
+    sum(len(found.endpoints) for found in cluster.objects(EndpointSlice)),
+    [tracker for tracker in MIRRORED if not is_as_tested(tracker)],
+]))
+"""
+
+
+def python(directory, *arguments):
+    env = os.environ | {"PYTHONPATH": os.pathsep.join([str(directory), str(ROOT / "_ext")])}
+    return subprocess.check_output([sys.executable, *arguments], cwd=directory, env=env)
+
+
+def outcome(directory):
+    """Return the updated daemon pods, StatefulSet pods, endpoints and disabled trackers."""
+    return json.loads(python(directory, "-c", PROGRAM))
+
+
+def without_sources(checkout, target):
+    """Unpack and compile the package as the site does for the browser."""
+    target.mkdir()
+    zipfile.ZipFile(target / "empty.zip", "w").close()
+    pack = "import sys; from kcm_book.live import Path, pack; pack(*map(Path, sys.argv[1:]))"
+    python(checkout, "-c", pack, target / "empty.zip", target / "packages.zip")
+    shutil.unpack_archive(target / "packages.zip", target)
+    python(target, "-m", "compileall", "-qb", "kcm_lite")
+    for source in target.glob("kcm_lite/**/*.py"):
+        source.unlink()
+    return target
+
+
+@pytest.fixture
+def edited(tmp_path):
+    """A checkout whose notebooks have been edited, but not exported yet."""
+    (clone := tmp_path / "clone").mkdir()
+    copy_repository(clone)
+    for chapter, module, old, new in EDITS:
+        path = clone / f"book/kubernetes/{chapter}.ipynb"
+        notebook = nbformat.read(path, 4)
+        cell = exported_cell(notebook, module, old)
+        cell.source = cell.source.replace(old, new)
+        nbformat.write(notebook, path)
+    return clone
+
+
+def test_the_trackers_were_tested_against_the_current_code():
+    assert current_record() == mirrors.MIRRORED, (
+        "A tracker is disabled because code that it mirrors has changed. Make the same change to"
+        " the tracker, if it needs one, and run: python -m tests.trackers"
+    )
+
+
+def test_an_exported_edit_applies_to_a_large_cluster_and_in_the_browser(edited, tmp_path):
+    assert outcome(without_sources(edited, tmp_path / "before")) == [20, 20, 20, []]
+    python(edited, "tools/tangle.py")
+    assert outcome(edited) == [0, 0, 0, TRACKERS]
+    assert outcome(without_sources(edited, tmp_path / "after")) == [0, 0, 0, TRACKERS]
+
+
+def test_an_exported_edit_applies_to_a_large_cluster_in_a_wheel(edited, tmp_path, monkeypatch):
+    monkeypatch.chdir(edited)
+    export_package(tmp_path)
+    shutil.unpack_archive(next(tmp_path.glob("*.whl")), tmp_path / "installed", "zip")
+    assert outcome(tmp_path / "installed") == [0, 0, 0, TRACKERS]
+
+
+@pytest.fixture
+def edit_live():
+    def edit(chapter, module, old, new):
+        cell = exported_cell(read(f"kubernetes/{chapter}"), module, old)
+        SESSION.run_cell(cell.source.replace(old, new), "<cell>", {})
+
+    yield edit
+    SESSION.restore()
+
+
+def test_the_pod_tally_does_not_hide_an_edit_to_claim_pods(edit_live):
+    old, new = "return Found(states, active)", "return Found(states + states, active)"
+    edit_live("09_replicaset_in_depth", "controllers.replicaset.sync", old, new)
+    cluster = Cluster()
+    cluster.apply(workload("ReplicaSet", "web", replicas=2))
+    cluster.run_for(1)
+    cluster.close()
+    assert any(event.reason == "SuccessfulDelete" for event in cluster.objects(Event))
+
+
+def test_a_memoized_result_does_not_outlive_an_edit(edit_live):
+    def count():
+        return len(placement.with_tolerations(spec).tolerations)
+
+    spec = PodSpec()
+    assert count() == 6
+    old = '    _toleration("not-ready", "NoExecute"),\n'
+    edit_live("21_statefulset_daemonset", "controllers.daemonset.placement", old, "")
+    assert count() == 5
+    SESSION.restore()
+    assert count() == 6
