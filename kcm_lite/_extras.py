@@ -17,13 +17,40 @@ _NAME = "kcm-lite"
 
 
 def install_hint(extra: str) -> str:
-    """Return the pip command that adds an extra, such as ``serve``, to this installation."""
-    root = Path(__file__).resolve().parents[1]
+    """Return the command that adds an extra, such as ``serve``, to this installation."""
+    root, command = Path(__file__).resolve().parents[1], _install_command()
     if _is_checkout(root):
-        return f"pip install -e {_quoted(f'{root}[{extra}]')}"
-    if requirement := _recorded_requirement(extra):
-        return f"pip install {_quoted(requirement)}"
-    return f'pip install ".[{extra}]" in a checkout of {_NAME}'
+        hint = command.format(f"-e {_quoted(f'{root}[{extra}]')}")
+    elif requirement := _recorded_requirement(extra):
+        hint = command.format(_quoted(requirement))
+    else:
+        hint = command.format(f'".[{extra}]"') + f" in a checkout of {_NAME}"
+    if extra == "cel" and sys.version_info >= (3, 15):  # as in the extra's marker
+        hint += " with Python 3.14 or earlier, because the library has no wheels for later versions"
+    return hint
+
+
+def _install_command() -> str:
+    """Return the command of the tool that manages this environment, which may have no pip."""
+    prefix = Path(sys.prefix)
+    if (prefix / "pipx_metadata.json").exists():
+        return "pipx install --force {}"
+    if (prefix / "uv-receipt.toml").exists():
+        return "uv tool install {}"
+    if _metadata("INSTALLER").strip() != "uv":
+        return "pip install {}"
+    in_cache = re.fullmatch(r"archive-v\d+", prefix.resolve().parent.name)
+    return f"uvx --from {{}} {_NAME}" if in_cache else "uv pip install {}"
+
+
+def _metadata(file: str) -> str:
+    """Return a file that the installer wrote, or an empty string."""
+    from importlib import metadata  # slow to import, and only needed after an error
+
+    try:
+        return metadata.distribution(_NAME).read_text(file) or ""
+    except (metadata.PackageNotFoundError, OSError, ValueError):
+        return ""
 
 
 def _is_checkout(directory: Path) -> bool:
@@ -35,12 +62,9 @@ def _is_checkout(directory: Path) -> bool:
 
 def _recorded_requirement(extra: str) -> str | None:
     """Return a requirement for the source that the installer recorded (PEP 610), if any."""
-    from importlib import metadata  # slow to import, and only needed after an error
-
     try:
-        record = metadata.distribution(_NAME).read_text("direct_url.json")
-        return _requirement(json.loads(record), extra) if record else None
-    except (metadata.PackageNotFoundError, OSError, ValueError, KeyError, TypeError):
+        return _requirement(json.loads(_metadata("direct_url.json")), extra)
+    except (OSError, ValueError, KeyError, TypeError):
         return None
 
 

@@ -4,13 +4,16 @@ import json
 import shlex
 import subprocess
 import sys
+import tomllib
 from importlib import metadata
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 
 from kcm_lite import _extras
 from kcm_lite._extras import install_hint
+from tests.support.tools import ROOT
 
 GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc"}}
 
@@ -20,6 +23,7 @@ def hint_for(tmp_path, monkeypatch):
     """Return the hint of an installation with the given direct_url.json."""
     monkeypatch.setattr(_extras, "__file__", str(tmp_path / "kcm_lite" / "_extras.py"))
     monkeypatch.setattr(metadata, "distribution", lambda _: metadata.Distribution.at(tmp_path))
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
 
     def hint(record):
         (tmp_path / "direct_url.json").write_text(json.dumps(record))
@@ -43,6 +47,36 @@ def test_a_checkout_is_named():
 )
 def test_a_url_is_named_without_credentials(hint_for, record, source):
     assert hint_for(record) == f'pip install "kcm-lite[serve] @ {source}"'
+
+
+@pytest.mark.parametrize(
+    ("installer", "receipt", "command"),
+    [
+        ("pip", "env/pyvenv.cfg", "pip install {}"),
+        ("uv", "env/pyvenv.cfg", "uv pip install {}"),
+        ("uv", "tools/kcm-lite/uv-receipt.toml", "uv tool install {}"),
+        ("uv", "archive-v0/abc/pyvenv.cfg", "uvx --from {} kcm-lite"),
+        ("pip", "venvs/kcm-lite/pipx_metadata.json", "pipx install --force {}"),
+    ],
+)
+def test_the_installer_is_named(hint_for, tmp_path, monkeypatch, installer, receipt, command):
+    (tmp_path / "INSTALLER").write_text(f"{installer}\n")
+    (tmp_path / receipt).parent.mkdir(parents=True)
+    (tmp_path / receipt).touch()
+    monkeypatch.setattr(sys, "prefix", str((tmp_path / receipt).parent))
+    url = "https://example.com/k.zip"
+    assert hint_for({"url": url}) == command.format(f'"kcm-lite[serve] @ {url}"')
+
+
+@pytest.mark.parametrize("minor", [14, 15])
+def test_the_hint_says_if_the_cel_extra_would_not_install_its_library(minor, monkeypatch):
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    library = Requirement(project["optional-dependencies"]["cel"][0])
+    install_hint("cel")  # its imports need the real version
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "version_info", (3, minor, 0))
+        hint = install_hint("cel")
+    assert ("3.14 or earlier" in hint) != library.marker.evaluate({"python_version": f"3.{minor}"})
 
 
 def test_a_local_file_is_named_and_quoted(hint_for, tmp_path):

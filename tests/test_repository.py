@@ -127,16 +127,30 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
 
 
 @pytest.mark.parametrize("minor", range(9, 17))
-def test_make_accepts_the_same_python_versions_as_the_package(minor, monkeypatch):
-    supported = f"3.{minor}" in SpecifierSet(PROJECT["requires-python"])
+def test_make_accepts_the_python_versions_of_the_pins_and_names_the_package(minor, monkeypatch):
+    package_supports = f"3.{minor}" in SpecifierSet(PROJECT["requires-python"])
+    assert package_supports == (minor >= 11)
     script = str(ROOT / "tools/check_python.py")
     with monkeypatch.context() as patch:
         patch.setattr(sys, "version_info", (3, minor, 1))
-        if supported:
+        if 11 <= minor <= 14:
             runpy.run_path(script)
         else:
-            with pytest.raises(SystemExit, match="PYTHON="):
+            with pytest.raises(SystemExit, match="PYTHON=") as raised:
                 runpy.run_path(script)
+            assert ("pip install ." in str(raised.value)) == package_supports
+
+
+@pytest.mark.parametrize("extra", ["serve", "cel", "re2", "dev"])
+def test_macos_14_gets_the_pinned_release_of_re2(extra):
+    mac = {"sys_platform": "darwin", "python_version": "3.14"}
+    allowed = SpecifierSet()
+    for entry in map(Requirement, PROJECT["optional-dependencies"][extra]):
+        if entry.name == "google-re2" and (not entry.marker or entry.marker.evaluate(mac)):
+            allowed &= entry.specifier
+    (pin,) = pins("requirements.txt")["google-re2"]
+    assert pin.version in allowed
+    assert "1.1.20261208" not in allowed  # the first release without wheels for macOS 14
 
 
 def test_no_test_imports_another_test_file():
