@@ -8,11 +8,11 @@ jobs:
   dip:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the test also reads the base commit
           submodules: true
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with: {python-version: "3.14"}
       - run: pip install ./third_party/kcm-lite pytest
       - run: pytest test_rollouts.py
