@@ -1,3 +1,5 @@
+# The book requires Jupyter Book 1, from requirements.txt. Version 2 cannot build it, and its
+# upgrade renames this file and _toc.yml.
 title: kcm-lite
 author: The kcm-lite authors
 copyright: "2026"
