@@ -6,6 +6,8 @@
 Importing this package starts nothing and prints nothing. Subpackages are loaded lazily, when you
 first use one of the names below. The rest of the public API is in the subpackages, such as
 ``kcm_lite.api``.
+
+PYTEST_DONT_REWRITE: without this word, pytest warns if a program imports the package before it.
 """
 
 from __future__ import annotations

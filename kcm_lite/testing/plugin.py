@@ -11,6 +11,9 @@ test requests a cluster::
     def test_rollout(kcm_cluster):
         ...
 
+The fixtures require pytest 7.0 and pluggy 1.0 or later. With older versions, only the tests that
+request a fixture fail.
+
 Fixtures:
 
 ``kcm_cluster``
@@ -63,15 +66,15 @@ The plugin cannot guard against:
 from __future__ import annotations
 
 from collections.abc import Iterator
+from inspect import signature
 from typing import TYPE_CHECKING
 
 import pytest
 
-from kcm_lite.testing._hooks import ServedHooks
-
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
     from kcm_lite.sim.faults.types import Fault
+    from kcm_lite.testing._hooks import ServedHooks
     from kcm_lite.testing.served import Served
 
 MARKERS = (
@@ -81,11 +84,16 @@ MARKERS = (
 )
 
 _HOOKS = "kcm-lite-served"
+# pytest 7.0 added version_tuple, and pluggy 1.0 added specname.
+_SUPPORTED = (
+    hasattr(pytest, "version_tuple") and "specname" in signature(pytest.hookimpl).parameters
+)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     """Register the markers and hooks."""
-    config.pluginmanager.register(ServedHooks(), _HOOKS)
+    if _SUPPORTED:
+        _hooks(config)
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 
@@ -116,6 +124,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 @pytest.fixture
 def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
     """The faults to inject in this test. Empty unless the test has a ``kcm_faults`` marker."""
+    _check_versions()
     from kcm_lite.sim.faults._plans import read_plan
 
     return read_plan(getattr(request, "param", ()))
@@ -144,7 +153,7 @@ def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
     """A simulated cluster that serves the Kubernetes API. Requires the ``serve`` extra."""
     del monkeypatch  # part of the released signature; the hooks change the environment
     planned = "kcm_faults" in getattr(getattr(request.node, "callspec", None), "params", ())
-    test = _hooks(request).begin(request.node, request)
+    test = _hooks(request.config).begin(request.node, request)
     requested = planned or "kcm_faults" in request.fixturenames
     yield test.cluster(request.getfixturevalue("kcm_faults") if requested else ())
 
@@ -152,8 +161,8 @@ def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
 @pytest.fixture(scope="session")
 def kcm_shared(request: pytest.FixtureRequest) -> Iterator[Served]:
     """One served cluster for the whole pytest run. Requires the ``serve`` extra."""
-    yield _hooks(request).begin_shared(request).cluster()
-    _hooks(request).stop_shared()
+    yield _hooks(request.config).begin_shared(request).cluster()
+    _hooks(request.config).stop_shared()
 
 
 @pytest.fixture
@@ -167,11 +176,20 @@ def kcm_namespace(
             f"{request.node.nodeid}: the kcm_served marker does not apply to the shared cluster; "
             "move its arguments to the kcm_shared ini setting"
         )
-    return _hooks(request).begin_shared(request).in_namespace(kcm_faults)
+    return _hooks(request.config).begin_shared(request).in_namespace(kcm_faults)
 
 
-def _hooks(request: pytest.FixtureRequest) -> ServedHooks:
-    hooks = request.config.pluginmanager.get_plugin(_HOOKS)
-    if not isinstance(hooks, ServedHooks):  # a conftest.py imported a fixture without the plugin
-        request.config.pluginmanager.register(hooks := ServedHooks(), _HOOKS)
+def _check_versions() -> None:
+    if not _SUPPORTED:
+        raise pytest.UsageError("kcm-lite's fixtures require pytest>=7 and pluggy>=1; upgrade them")
+
+
+def _hooks(config: pytest.Config) -> ServedHooks:
+    """Return the hooks, and register them once. A conftest.py may import from this module."""
+    _check_versions()
+    from kcm_lite.testing._hooks import ServedHooks
+
+    hooks = config.pluginmanager.get_plugin(_HOOKS)
+    if not isinstance(hooks, ServedHooks):
+        config.pluginmanager.register(hooks := ServedHooks(), _HOOKS)
     return hooks

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -61,6 +63,47 @@ def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
     )
     code, said = run_pytest(tmp_path)
     assert code == 0, said
+
+
+OLD_VERSIONS = {
+    "pytest": "import pytest\ndel pytest.version_tuple\n",
+    "pluggy": """import pytest
+hookimpl = pytest.hookimpl
+def old(function=None, hookwrapper=False, tryfirst=False, trylast=False):
+    return hookimpl(function, hookwrapper=hookwrapper, tryfirst=tryfirst, trylast=trylast)
+pytest.hookimpl = old
+""",
+}
+
+
+@pytest.mark.parametrize("old", OLD_VERSIONS)
+def test_an_old_version_fails_only_the_tests_that_request_a_fixture(tmp_path, old):
+    fixtures = ["tmp_path", "kcm_cluster", "kcm_faults", "kcm_served", "kcm_namespace"]
+    tests = (f"def test_{name}({name}): pass\n" for name in fixtures)
+    (tmp_path / "test_it.py").write_text("".join(tests))
+    (tmp_path / "old.py").write_text(OLD_VERSIONS[old])
+    _, output = run_pytest(tmp_path, "-Werror", "-rN", PYTEST_ADDOPTS="-p old")
+    assert "1 passed, 4 errors" in output
+    assert len(re.findall(r"(?m)^E .*require pytest>=7 and pluggy>=1", output)) == 4
+
+
+def test_an_unrelated_run_passes_without_dependencies_and_with_warnings_as_errors(tmp_path):
+    metadata = tmp_path / "kcm_lite-0.dist-info"
+    metadata.mkdir()
+    (metadata / "METADATA").write_text("Name: kcm-lite\nVersion: 0\n")
+    (metadata / "RECORD").write_text("kcm_lite/__init__.py,,\n")
+    (metadata / "entry_points.txt").write_text("[pytest11]\nkcm-lite = kcm_lite.testing.plugin\n")
+    (tmp_path / "kcm_lite").symlink_to(ROOT / "kcm_lite")
+    (tmp_path / "conftest.py").write_text("from kcm_lite.testing.plugin import pytest_configure\n")
+    (tmp_path / "test_it.py").write_text(
+        "import pytest\n@pytest.fixture\ndef kcm_served(): return 1\n"
+        "def test_it(kcm_served): assert kcm_served == 1\n"
+    )
+    program = (
+        "import sys; sys.modules.update(msgspec=None, yaml=None, aiohttp=None)\n"
+        "import kcm_lite, pytest; sys.exit(pytest.main(['-Werror', 'test_it.py']))"
+    )
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True, timeout=120)
 
 
 def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
