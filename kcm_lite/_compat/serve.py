@@ -19,8 +19,11 @@ from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, Manager
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR
+from kcm_lite.apiserver._plugins.chain import (
+    WRITE,
+    enable,
+)
 from kcm_lite.apiserver._requests.paging import check_resource_version, rewind
-from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Table
@@ -138,8 +141,7 @@ class Managers:
 
     def __init__(self, server: APIServer) -> None:
         self.writing: Manager | None = None
-        server.registry.plugins += (Plugin("ManagedFields", WRITE, admit=self.admit),)
-        server.registry.chains.clear()
+        enable(server.registry, Plugin("ManagedFields", WRITE, admit=self.admit))
 
     @contextmanager
     def write(self, who: Manager | None) -> Iterator[None]:

@@ -1,6 +1,7 @@
 """Admission plugins: namespaces, limits, priorities, quotas, default tolerations.
 
-`ADMISSION` lists the plugins.
+`ADMISSION` lists the plugins that every server has. `kcm_lite.apiserver._plugins.chain` has the
+order of all plugins, including those that a simulated or a served cluster adds.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/admission`` and
 ``plugin/pkg/admission``.
@@ -10,9 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, cast
+from typing import Any
 
-from kcm_lite.api._kinds.lookup import plain
 from kcm_lite.api._objects import storage
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.quota import (
@@ -23,39 +23,36 @@ from kcm_lite.api._objects.quota import (
     resource_matcher,
     usage,
 )
-from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.core import (
     PROTECTION,
     LimitRange,
     Namespace,
-    Node,
     PersistentVolumeClaim,
     Pod,
     PodSpec,
     ResourceQuota,
     ResourceQuotaStatus,
-    Taint,
     Toleration,
 )
-from kcm_lite.api.errors import Cause, Forbidden
-from kcm_lite.api.golang import quote
+from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.services import Service
+from kcm_lite.apiserver._plugins.chain import (
+    CREATE,
+    PODS,
+    UPDATE,
+    WRITE,
+    forbidden,
+    in_order,
+)
 from kcm_lite.apiserver._plugins.endpointcheck import ENDPOINT_CHECK
 from kcm_lite.apiserver._plugins.limitranger import violations, with_defaults
+from kcm_lite.apiserver._plugins.priority import SINGLE_DEFAULT, priority
 from kcm_lite.apiserver._plugins.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
 from kcm_lite.apiserver.store import commit, listing
-
-
-def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
-    """Return the 403 error for a request that an admission plugin rejects."""
-    name = obj.metadata.name or obj.metadata.generate_name or "Unknown"
-    message = f"{resource_of(obj).group_resource} {quote(name)} is forbidden: {why}"
-    return Forbidden(message, causes=causes)
 
 
 def namespace_lifecycle(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
@@ -108,82 +105,6 @@ def default_tolerations(reg: Registry, request: Request, obj: Object, old: Objec
     assert isinstance(obj, Pod)
     spec = with_default_tolerations(obj.spec)
     return obj if spec is obj.spec else replace(obj, spec=spec)
-
-
-def _taint_not_ready(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Add the not-ready taint to a new node."""
-    assert isinstance(obj, Node)
-    taint, taints = Taint(key=NOT_READY.key, effect="NoSchedule"), obj.spec.taints
-    if any((t.key, t.effect) == (taint.key, taint.effect) for t in taints):
-        return obj
-    return replace(obj, spec=replace(obj.spec, taints=(*taints, taint)))
-
-
-_PRIORITY_CLASS = cast(Resource, plain(*PRIORITY_CLASS)).type
-
-
-def _priority_classes(reg: Registry) -> Mapping[str, OpenObject]:
-    """Return the stored PriorityClasses, by name."""
-    classes: Mapping[str, Any] = reg.store.tables[_PRIORITY_CLASS].objects
-    return classes
-
-
-def _default_class(classes: Mapping[str, OpenObject]) -> str:
-    """Return the name of the class that has ``globalDefault``, or an empty string."""
-    for name, found in classes.items():
-        if found.extra.get("globalDefault"):
-            return name
-    return ""
-
-
-@by_identity
-def _with_priority(spec: PodSpec, name: str, value: int | None, policy: str | None) -> PodSpec:
-    """Return the spec with the name, value and preemption policy of a class."""
-    extra = {**spec.extra, "priorityClassName": name} if name else spec.extra
-    return replace(spec, priority=value, preemption_policy=policy, extra=extra)
-
-
-def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    """Copy the value and the preemption policy of a pod's PriorityClass into the pod."""
-    assert isinstance(obj, Pod)
-    spec, classes = obj.spec, _priority_classes(reg)
-    if isinstance(old, Pod):  # a manifest that replaces a pod lacks these fields
-        kept = old.spec.priority if spec.priority is None else spec.priority
-        policy = spec.preemption_policy or old.spec.preemption_policy
-        same = (kept, policy) == (spec.priority, spec.preemption_policy)
-        return obj if same else replace(obj, spec=_with_priority(spec, "", kept, policy))
-    name = spec.extra.get("priorityClassName") or (_default_class(classes) if classes else "")
-    value, policy = SYSTEM_CLASSES.get(name, 0), DEFAULT_POLICY
-    if name in classes:
-        value, policy = (
-            classes[name].extra.get("value") or 0,
-            classes[name].extra["preemptionPolicy"],
-        )
-    elif name and name not in SYSTEM_CLASSES:
-        raise forbidden(obj, f"no PriorityClass with name {name} was found")
-    if spec.priority not in (None, value):
-        raise _overridden(obj, "integer value of priority", spec.priority, value)
-    if spec.preemption_policy not in (None, policy):
-        raise _overridden(obj, "string value of PreemptionPolicy", spec.preemption_policy, policy)
-    return replace(obj, spec=_with_priority(spec, name, value, policy))
-
-
-def _overridden(pod: Pod, what: str, given: object, computed: object) -> Forbidden:
-    """Return the error for a pod that contradicts its PriorityClass."""
-    return forbidden(
-        pod,
-        f"the {what} ({given}) must not be provided in pod spec; priority admission "
-        f"controller computed {computed} from the given PriorityClass name",
-    )
-
-
-def _single_default(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
-    """Reject a second PriorityClass with ``globalDefault``."""
-    assert isinstance(obj, OpenObject)
-    name, default = obj.metadata.name, _default_class(_priority_classes(reg))
-    if obj.extra.get("globalDefault") and default and (old is None or default != name):
-        why = f"PriorityClass {default} is already marked as default. Only one default can exist"
-        raise forbidden(obj, why)
 
 
 def add_protection_finalizer(
@@ -330,22 +251,19 @@ def record_usage(reg: Registry, found: ResourceQuota, total: Mapping[str, Quanti
     record(reg, request, meta.name, found, new)
 
 
-CREATE, WRITE = frozenset({"create"}), frozenset({"create", "update"})
 ANY = frozenset({"", "binding", "eviction"})
-PODS: frozenset[type[Object]] = frozenset({Pod})
 CLAIMS: frozenset[type[Object]] = frozenset({PersistentVolumeClaim})
 _STORAGE = CLAIMS | {storage.PERSISTENT_VOLUME}
 SERVICES: frozenset[type[Object]] = frozenset({Service})
-# The admission plugins, in the order that they run. Add new plugins here.
-ADMISSION: tuple[Plugin, ...] = (
+ADMISSION = in_order(
     Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=namespace_lifecycle),
     Plugin("LimitRanger", CREATE, PODS, admit=default_resources, check=within_limits),
     Plugin("Priority", WRITE, PODS, admit=priority),
-    Plugin("Priority", WRITE, frozenset({_PRIORITY_CLASS}), check=_single_default),
+    SINGLE_DEFAULT,
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),
     Plugin("DefaultStorageClass", CREATE, CLAIMS, admit=_set_default_class),
     Plugin("StorageObjectInUseProtection", CREATE, _STORAGE, admit=add_protection_finalizer),
-    Plugin("PersistentVolumeClaimResize", frozenset({"update"}), CLAIMS, check=_may_expand),
+    Plugin("PersistentVolumeClaimResize", UPDATE, CLAIMS, check=_may_expand),
     Plugin("ServiceAddresses", WRITE, SERVICES, admit=allocate_addresses),
     ENDPOINT_CHECK,
     Plugin("ResourceQuota", WRITE, check=quotas),

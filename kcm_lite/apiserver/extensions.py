@@ -16,11 +16,11 @@ from kcm_lite.api._kinds.lookup import plain
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
+from kcm_lite.apiserver._plugins.chain import CREATE, enable, forbidden
 from kcm_lite.apiserver._requests.quiet import quiet
 from kcm_lite.apiserver.deletion import _CRD_FINALIZER
 from kcm_lite.apiserver.registry import Plugin, Registry
@@ -50,12 +50,12 @@ class Extensions:
         self.by_name: dict[str, tuple[Resource, Any]] = {}
         self._terminating: dict[str, Callable[[], None]] = {}  # cancels the watch of each
         self._as_written: dict[str, dict[str, Object]] = {}  # by CRD name and key
-        server.subscribe(DEFINITIONS.type, self._seen)
+        server.subscribe(DEFINITIONS.type, self._on_definition)
 
     def _definitions(self) -> Mapping[str, Any]:
         return self.server.store.tables[DEFINITIONS.type].objects
 
-    def _seen(self, event: WatchEvent) -> None:
+    def _on_definition(self, event: WatchEvent) -> None:
         name, soon = event.object.metadata.name, self.server.registry.clock.call_soon
         if event.type == "DELETED":
             self._stop_serving(name)
@@ -218,29 +218,23 @@ class Extensions:
         """Delete the objects of a kind, reject new ones, and watch for the last one to go."""
         reg, table = self.server.registry, self.server.store.tables[kind]
 
-        def seen(event: WatchEvent) -> None:
+        def on_event(event: WatchEvent) -> None:
             if not table.objects:
                 reg.clock.call_soon(self._clean_up, name)
 
-        def stop() -> None:
-            cancel()
-            reg.plugins = tuple(other for other in reg.plugins if other is not plugin)
-            reg.chains.clear()
-
-        plugin = Plugin("CRDTerminating", frozenset({"create"}), frozenset({kind}), admit=_reject)
-        reg.plugins = (plugin, *reg.plugins)
-        reg.chains.clear()
-        cancel = self.server.subscribe(kind, seen)
-        self._terminating[name] = stop
+        self._terminating[name] = self.server.subscribe(kind, on_event)
+        enable(reg, Plugin("CRDTerminating", CREATE, admit=self._reject_if_terminating))
         for meta in [obj.metadata for obj in table.objects.values()]:
             self.server.delete(kind, meta.namespace, meta.name, agent=AGENT)
+
+    def _reject_if_terminating(
+        self, reg: Registry, request: Request, obj: Object, old: Object | None
+    ) -> Object:
+        if BY_TYPE[request.type].group_resource in self._terminating:
+            why = "create not allowed while custom resource definition is terminating"
+            raise forbidden(obj, why)
+        return obj
 
 
 def _names(names: Mapping[str, Any], key: str) -> list[str]:
     return list(names.get(key) or ()) if key == "shortNames" else [names[key]]
-
-
-def _reject(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-    about = f"{BY_TYPE[request.type].group_resource} {quote(obj.metadata.name)}"
-    why = "create not allowed while custom resource definition is terminating"
-    raise Forbidden(f"{about} is forbidden: {why}")

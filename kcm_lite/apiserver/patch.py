@@ -21,7 +21,16 @@ from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager
 from kcm_lite.apiserver._apply.nulls import reject_nulls
 from kcm_lite.apiserver._requests.jsonpatch import edit_wire_form
-from kcm_lite.apiserver.registry import Registry, check_name, create, find, key_of, update, write
+from kcm_lite.apiserver.registry import (
+    Registry,
+    check_name,
+    conflict,
+    create,
+    find,
+    in_namespace,
+    key_of,
+    write,
+)
 from kcm_lite.apiserver.store import Table
 
 
@@ -325,7 +334,9 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
     if request.patch_type == "apply":
         return _server_side_apply(reg, table, request)
     old = find(table, request.namespace, request.name)
-    new = patched(old, request.patch_type, request.body)
+    new = in_namespace(
+        table.resource, request.namespace, patched(old, request.patch_type, request.body)
+    )
     check_name(new, request.name, request.namespace)
     return write(reg, table, request, old, new)
 
@@ -335,13 +346,17 @@ def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     exists = key_of(request.namespace, request.name) in table.objects
     old = find(table, request.namespace, request.name) if exists or request.subresource else None
     new = FieldManager(request, reg.clock.timestamp()).apply(old)
+    if old is None and (uid := new.metadata.uid):
+        why = f"the provided object specified uid {uid}, and no existing object was found"
+        raise conflict(table.resource.group_resource, request.name, f"uid mismatch: {why}")
+    new = in_namespace(table.resource, request.namespace, new)
     check_name(new, request.name, request.namespace)
     reject_nulls(request, new)
-    request = replace(request, body=new, field_manager="")  # ownership is already recorded
-    if old is None:
-        return create(reg, table, replace(request, verb="create"))
-    unchanged = json_equal(new, old)
-    return old if unchanged else update(reg, table, replace(request, verb="update"))
+    request = replace(request, field_manager="")  # ownership is already recorded
+    if old is not None:
+        return write(reg, table, replace(request, verb="update", body=new), old, new)
+    new = replace(new, metadata=replace(new.metadata, resource_version=""))
+    return create(reg, table, replace(request, verb="create", body=new))
 
 
 def patched(old: Object, patch_type: str, body: Any) -> Any:

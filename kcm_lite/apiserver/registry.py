@@ -13,11 +13,9 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from typing import Any
 
-from kcm_lite.api._certificates.csr import is_request, update_request
 from kcm_lite.api._custom.versions import as_stored
-from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
@@ -30,13 +28,14 @@ from kcm_lite.api.errors import (
     NotFound,
 )
 from kcm_lite.api.golang import quote
-from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, replace
+from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import BY_TYPE, Resource, Strategy
+from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager
+from kcm_lite.apiserver._requests.strategies import kind_strategy, strategy_for
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace
@@ -158,15 +157,6 @@ def find(table: Table, namespace: str, name: str) -> Object:
     return obj
 
 
-def _strategy(request: Request) -> Strategy[Any]:
-    """Return the kind's strategy. A custom resource has one for each API version."""
-    if request.api_version:
-        version = BY_TYPE[request.type]._versions.get(request.api_version)
-        if version is not None:
-            return strategy_of(version)
-    return STRATEGIES[request.type]
-
-
 def record(
     reg: Registry, request: Request, name: str, old: Object | None, new: Object | None
 ) -> None:
@@ -202,7 +192,7 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
         Forbidden: An admission plugin rejected the object.
     """
     kind, resource = request.type, table.resource
-    strategy = _strategy(request)
+    strategy = strategy_for(request, reg.clock)
     admit, check = chain(reg, "create", kind)
     obj = strategy.default(in_namespace(resource, request.namespace, request.body))
     if obj.metadata.resource_version:
@@ -301,10 +291,14 @@ def updated_metadata(
         Conflict: The resource version or UID of ``new`` differs from the stored one.
         Invalid: The resource version is missing, and this kind requires one.
     """
-    if request.verb != "patch":
+    if not request.patch_type:
         check_uid(resource, was, new.uid)
     anyway = new.resource_version in ("", "0")
-    if anyway and request.subresource != "scale" and not _strategy(request).unconditional_update:
+    if (
+        anyway
+        and request.subresource != "scale"
+        and not kind_strategy(request).unconditional_update
+    ):
         cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
         text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
         raise Invalid(text, causes=(cause,))
@@ -393,26 +387,25 @@ def before_update(
     reg: Registry, request: Request, old: Object, new: Object
 ) -> tuple[Object, Iterable[Cause]]:
     """Restore the fields that the request may not change, and return the object and any errors."""
-    strategy = _strategy(request)
-    if isinstance(old, OpenObject) and is_request(request.type):
-        if request.subresource:
-            return update_request(new, old, request.subresource, reg.clock.timestamp())
-        new = replace(new, extra=old.extra)  # a CertificateSigningRequest's spec never changes
-    if request.subresource == "status":
+    strategy = strategy_for(request, reg.clock)
+    if isinstance(old, Namespace) and request.subresource == "finalize":
+        return strategy.default(replace(new, status=old.status)), ()
+    of_status = request.subresource in ("status", "approval")
+    admit, check = chain(reg, "update", request.type, request.subresource if of_status else "")
+    if not of_status:
+        new = strategy.default(new)
+    for change in admit:
+        new = change(reg, request, new, old)
+    if of_status:
         new = strategy.prepare_for_status_update(new, old)
         if request.field_manager and old.metadata.managed_fields:
             new = FieldManager(request, reg.clock.timestamp()).update(old, new)
-        return new, strategy.validate_status_update(new, old)
-    if isinstance(old, Namespace) and request.subresource == "finalize":
-        return strategy.default(replace(new, status=old.status)), ()
-    new = strategy.default(new)
-    admit, check = chain(reg, "update", request.type)
-    for change in admit:
-        new = change(reg, request, new, old)
-    if request.field_manager and not request.subresource:
-        new = FieldManager(request, reg.clock.timestamp()).update(old, new)
-    new = strategy.prepare_for_update(new, old)
-    causes = strategy.validate_update(new, old)
+        causes = strategy.validate_status_update(new, old)
+    else:
+        if request.field_manager and not request.subresource:
+            new = FieldManager(request, reg.clock.timestamp()).update(old, new)
+        new = strategy.prepare_for_update(new, old)
+        causes = strategy.validate_update(new, old)
     if not causes:
         for verify in check:
             verify(reg, request, new, old)

@@ -66,6 +66,8 @@ MAX_CACHED_EVENTS = 256
 
 HEALTH = ("/healthz", "/livez", "/readyz")
 
+_CACHE_HEADERS = {"Cache-Control": "public", "Vary": "Accept"}
+
 log = logging.getLogger("kcm_lite.serve")
 
 
@@ -137,7 +139,8 @@ class ApiHandler:
         if (page := self._discovery(path, form)) is not None:
             if request.method not in ("GET", "HEAD"):
                 raise MethodNotSupported(NOT_ALLOWED)
-            return _with_etag(request, page) if path.startswith("/openapi/") else page
+            cached = path.startswith("/openapi/") or "Cache-Control" in page.headers
+            return _with_etag(request, page) if cached else page
         version, parts = split_path(self.kinds, path)
         if not parts:
             if (listed := discovery.resource_list(self.kinds, version)) is None:
@@ -171,9 +174,8 @@ class ApiHandler:
             core = trimmed == "/api"
             if form.shape == "APIGroupDiscoveryList" and form.params.get("v") == "v2":
                 body = json.dumps(discovery.aggregated(self.kinds, core))
-                return web.Response(
-                    body=body.encode(), headers={"Content-Type": discovery.AGGREGATED}
-                )
+                headers = {"Content-Type": discovery.AGGREGATED, **_CACHE_HEADERS}
+                return web.Response(body=body.encode(), headers=headers)
             listed = discovery.versions(self.address) if core else discovery.group_list(self.kinds)
             return _json_response(listed)
         if trimmed.startswith("/openapi/"):
@@ -298,7 +300,7 @@ def _with_etag(request: web.Request, response: web.Response) -> web.Response:
     assert isinstance(response.body, bytes)
     etag = hashlib.sha256(response.body).hexdigest()
     if any(known.value == etag for known in request.if_none_match or ()):
-        response = web.Response(status=304)
+        response = web.Response(status=304, headers=response.headers)
     response.etag = etag
     return response
 

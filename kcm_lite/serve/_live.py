@@ -18,6 +18,10 @@ from typing import Any
 from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
+from kcm_lite.apiserver._auth.writes import AUTHORIZATION
+from kcm_lite.apiserver._plugins.chain import (
+    enable,
+)
 from kcm_lite.apiserver._requests.external import current_bookmark, isolate_watchers, limit_pods
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
@@ -99,6 +103,7 @@ class Live:
         self._skipped = _skipped or SkippedChecks()
         if _skipped is None:
             self._skipped.observe(self.server)
+        enable(self.server.registry, *AUTHORIZATION)
         isolate_watchers(self.server, self._errors.report)  # simulated nodes run inside each write
 
     @property

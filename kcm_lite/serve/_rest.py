@@ -26,8 +26,7 @@ from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.validation._options import check_options, reject_options, validate_initial_events
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._auth.reviews import is_review, review
-from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User
-from kcm_lite.apiserver._auth.writes import admit_write
+from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest
 from kcm_lite.apiserver._plugins.skipped import skipped_conversion
 from kcm_lite.apiserver._requests.external import Response
 from kcm_lite.apiserver._requests.fieldvalidation import duplicate_fields_in_patch
@@ -129,7 +128,7 @@ async def dispatch(live: Live, call: Call) -> Reply:
 
     def answer(request: Request) -> Response:
         live._snapshots.check(request)
-        return live._skipped.respond(live.server, admit_write(live.server, call.user, request))
+        return live._skipped.respond(live.server, request)
 
     response: Response = await live.call(request, answer)
     result = response.result
@@ -153,7 +152,8 @@ def conversion_warnings(live: Live, call: Call) -> list[str]:
 def _parse(call: Call) -> tuple[Request, list[str]]:
     """Return the API request, and warnings about anything that was left out of it."""
     info, query = call.place, call.query
-    request = Request(
+    request: Request = UserRequest(
+        user=call.user,
         verb=call.verb,
         type=info.resource.type,
         namespace=info.namespace,

@@ -19,8 +19,11 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.apiserver._plugins.podreferences import resolve_pod_references
-from kcm_lite.apiserver._plugins.podsecurity import enable_pod_security
+from kcm_lite.apiserver._plugins.chain import (
+    enable,
+)
+from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
+from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
@@ -100,10 +103,10 @@ def begin(
         excuse_generated_secrets(cluster, _skipped._log.add)
     cluster._serve(disabled)
     create_default_roles(cluster.server)
-    enable_pod_security(cluster.server)
+    enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)
     cluster._priority_classes.require()
-    resolve_pod_references(cluster.server)
+    enable(cluster.server.registry, *POD_REFERENCES)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     create_service_network(cluster.server)

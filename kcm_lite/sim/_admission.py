@@ -8,19 +8,25 @@ from contextlib import suppress
 
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
-from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._requests.quiet import separate_uids
-from kcm_lite.apiserver.admission import (
-    _PRIORITY_CLASS,
+from kcm_lite.apiserver._plugins.chain import (
     CREATE,
+    PODS,
     WRITE,
-    _priority_classes,
-    _taint_not_ready,
-    _with_priority,
+    enable,
 )
+from kcm_lite.apiserver._plugins.priority import (
+    PRIORITY_CLASS_TYPE,
+    SINGLE_DEFAULT,
+    priority,
+    priority_classes,
+    with_priority,
+)
+from kcm_lite.apiserver._requests.quiet import separate_uids
+from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim._manifests.reading import Inert
@@ -33,10 +39,12 @@ class AssumedPriorityClasses:
         self._server = server
         self._lenient = True
         self._defined = set(SYSTEM_CLASSES)  # a pod is rejected while one of these is missing
-        reg = server.registry
-        reg.plugins = tuple(map(self._relaxed, reg.plugins))
-        reg.plugins += (Plugin("Priority", WRITE, frozenset({_PRIORITY_CLASS}), check=self._note),)
-        reg.chains.clear()
+        enable(
+            server.registry,
+            Plugin("Priority", WRITE, PODS, admit=self._admit),
+            SINGLE_DEFAULT,
+            dataclasses.replace(SINGLE_DEFAULT, check=self._record_class),
+        )
 
     def expect(self, objects: Iterable[object]) -> None:
         """Stop assuming that the classes in ``objects`` exist, because they will be created."""
@@ -50,39 +58,38 @@ class AssumedPriorityClasses:
         api_version, kind = PRIORITY_CLASS
         for name, value in SYSTEM_CLASSES.items():
             raw = {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}}
-            built_in = convert(raw | {"value": value}, _PRIORITY_CLASS)
+            built_in = convert(raw | {"value": value}, PRIORITY_CLASS_TYPE)
             with separate_uids(self._server), suppress(AlreadyExists):
                 self._server.create(built_in, agent="kube-apiserver")
 
-    def _note(self, reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+    def _record_class(
+        self, reg: Registry, request: Request, obj: Object, old: Object | None
+    ) -> None:
         if not request.dry_run:
             self._defined.add(obj.metadata.name)
 
-    def _relaxed(self, plugin: Plugin) -> Plugin:
-        """Return a plugin unchanged, unless it is the one that resolves a pod's priority."""
-        strict = plugin.admit
-        if plugin.name != "Priority" or strict is None:
-            return plugin
-
-        def admit(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-            assert isinstance(obj, Pod)
-            if self._lenient and old is None:
-                if obj.spec.priority is not None:
-                    return obj  # a pod that was exported from a cluster has been admitted before
-                name = obj.spec.extra.get("priorityClassName")
-                if name and name not in self._defined and name not in _priority_classes(reg):
-                    policy = obj.spec.preemption_policy or DEFAULT_POLICY
-                    return replace(obj, spec=_with_priority(obj.spec, name, 0, policy))
-            return strict(reg, request, obj, old)
-
-        return dataclasses.replace(plugin, admit=admit)
+    def _admit(self, reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+        assert isinstance(obj, Pod)
+        if self._lenient and old is None:
+            if obj.spec.priority is not None:
+                return obj  # a pod that was exported from a cluster has been admitted before
+            name = obj.spec.extra.get("priorityClassName")
+            if name and name not in self._defined and name not in priority_classes(reg):
+                policy = obj.spec.preemption_policy or DEFAULT_POLICY
+                return replace(obj, spec=with_priority(obj.spec, name, 0, policy))
+        return priority(reg, request, obj, old)
 
 
 def taint_joining_nodes(reg: Registry) -> None:
     """Give the not-ready taint to nodes that join later. Nodes at t=0 have already joined."""
 
     def admit(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
-        return _taint_not_ready(reg, request, obj, old) if reg.clock.time() > 0 else obj
+        assert isinstance(obj, Node)
+        taint, taints = Taint(key=NOT_READY.key, effect="NoSchedule"), obj.spec.taints
+        if reg.clock.time() <= 0 or any(
+            (t.key, t.effect) == (taint.key, taint.effect) for t in taints
+        ):
+            return obj
+        return replace(obj, spec=replace(obj.spec, taints=(*taints, taint)))
 
-    reg.plugins += (Plugin("TaintNodesByCondition", CREATE, frozenset({Node}), admit=admit),)
-    reg.chains.clear()
+    enable(reg, Plugin("TaintNodesByCondition", CREATE, frozenset({Node}), admit=admit))

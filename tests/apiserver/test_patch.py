@@ -489,7 +489,12 @@ def test_carried_fields_survive_a_patch() -> None:
         ("json", [{"op": "add", "path": "/spec/replicas", "value": []}], Invalid, "spec.replicas"),
         ("merge", {"spec": {"replicas": -1}}, Invalid, "must be greater than or equal to 0"),
         ("merge", {"metadata": {"name": "b"}}, BadRequest, r"\(b\) does not match .* \(web\)"),
-        ("merge", {"metadata": {"namespace": "b"}}, BadRequest, r"\(b\) .* \(default\)"),
+        (
+            "merge",
+            {"metadata": {"namespace": "b"}},
+            BadRequest,
+            "does not match the namespace sent",
+        ),
         ("merge", {"spec": {"selector": {"matchLabels": {"a": "b"}}}}, Invalid, "spec.selector"),
         ("merge", [], BadRequest, "merge patch"),
         ("merge", None, BadRequest, "merge patch"),

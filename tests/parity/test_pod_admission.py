@@ -170,3 +170,12 @@ def test_invalid_labels(both, namespace):
         "metadata": {"labels": {f"{PREFIX}enforce": "strict", f"{PREFIX}warn-version": "1.30"}}
     }
     assert both.compare("PATCH", f"/api/v1/namespaces/{namespace}", patch, MERGE).status == 422
+
+
+def test_the_first_plugin_in_upstream_order_rejects_a_pod(both, namespace):
+    missing = {"serviceAccountName": "a", "priorityClassName": "a", "runtimeClassName": "a"}
+    for field, kind in zip(
+        [*missing], ("serviceaccount", "PriorityClass", "RuntimeClass"), strict=True
+    ):
+        assert kind in submit(both, namespace, pod(**missing)).json()["message"]
+        del missing[field]

@@ -284,3 +284,10 @@ def test_the_role_of_a_binding_is_immutable(api, namespace):
     path = api.create(binding("a", "a", user("a")), namespace)
     response = api.request("PATCH", path, {"roleRef": {"name": "b"}}, MERGE)
     assert response.status == 422 and "cannot change roleRef" in response.text
+
+
+def test_a_local_review_must_name_the_namespace_of_its_url(both, namespace):
+    path = f"/apis/authorization.k8s.io/v1/namespaces/{namespace}/localsubjectaccessreviews"
+    spec = {"user": "a", "resourceAttributes": {"namespace": namespace}}
+    body = {"metadata": {"namespace": "default"}, "spec": spec}
+    assert both.compare("POST", path, body).status == 400

@@ -5,6 +5,7 @@ See: upstream ``pkg/apis/certificates/validation`` and ``pkg/registry/certificat
 
 from __future__ import annotations
 
+import dataclasses
 import warnings
 from base64 import b64decode
 from collections.abc import Mapping, Sequence
@@ -27,6 +28,8 @@ from kcm_lite.api.validation.field import (
 
 if TYPE_CHECKING:
     from cryptography import x509
+
+    from kcm_lite.api.scheme import Strategy
 
 Raw = Mapping[str, Any]
 
@@ -163,7 +166,7 @@ def _validate_signer_name(name: str, path: str) -> Causes:
     return causes
 
 
-# ---- updates
+# ---- the strategy
 
 
 def is_request(kind: type[Object]) -> bool:
@@ -171,25 +174,60 @@ def is_request(kind: type[Object]) -> bool:
     return kind.KIND == "CertificateSigningRequest" and kind.API_VERSION == "certificates.k8s.io/v1"
 
 
-def update_request(
-    new: Object, old: Object, subresource: str, now: datetime
-) -> tuple[Object, Causes]:
-    """Return the result of an update of ``approval`` or ``status``, and any errors.
+def strategy(
+    base: Strategy[Any], subresource: str, requester: Raw | None, now: datetime
+) -> Strategy[Any]:
+    """Add the rules of CSRs to the strategy of an untyped kind.
 
-    Only ``approval`` can approve or deny a request, and only ``status`` can set its certificate.
+    The spec never changes. Only the ``approval`` subresource can approve or deny a request, and
+    only ``status`` can set its certificate.
+
+    Args:
+        base: The strategy to extend.
+        subresource: The subresource that is written.
+        requester: The client's UserInfo, or None for a caller in this process, which is trusted.
+        now: The time of the write.
     """
-    assert isinstance(new, OpenObject) and isinstance(old, OpenObject)
-    before = {condition.get("type"): condition for condition in conditions_of(old)}
     approval = subresource == "approval"
+    return dataclasses.replace(
+        base,
+        prepare_for_create=lambda csr: base.prepare_for_create(_with_requester(csr, requester)),
+        prepare_for_update=lambda new, old: base.prepare_for_update(
+            replace(new, extra=old.extra), old
+        ),
+        prepare_for_status_update=lambda new, old: _prepare_status(new, old, approval, now),
+        validate_status_update=lambda new, old: (
+            base.validate_update(replace(new, status=old.status), old)
+            + _validate_status(new, old, approval)
+        ),
+    )
+
+
+def _with_requester(csr: OpenObject, requester: Raw | None) -> OpenObject:
+    if requester is None:
+        return csr
+    given = (csr.extra.get("spec") or {}).items()
+    spec = {k: v for k, v in given if k not in ("username", "uid", "groups", "extra")}
+    return replace(csr, extra={**csr.extra, "spec": {**spec, **requester}})
+
+
+def _prepare_status(new: OpenObject, old: OpenObject, approval: bool, now: datetime) -> OpenObject:
+    before = {condition.get("type"): condition for condition in conditions_of(old)}
     conditions = [
         before[kind]
         if (kind := condition.get("type")) in DECISIONS and kind in before and not approval
         else _with_timestamps(condition, before.get(kind, {}), format_time(now))
         for condition in conditions_of(new)
     ]
-    issued = status_of(old).get("certificate")
-    certificate = issued if approval else status_of(new).get("certificate")
-    causes = _validate_conditions(conditions)
+    certificate = status_of(old if approval else new).get("certificate")
+    status = {"conditions": conditions, "certificate": certificate}
+    return replace(new, extra=old.extra, status={k: v for k, v in status.items() if v})
+
+
+def _validate_status(new: OpenObject, old: OpenObject, approval: bool) -> Causes:
+    before = {condition.get("type") for condition in conditions_of(old)}
+    certificate, issued = (status_of(csr).get("certificate") for csr in (new, old))
+    causes = _validate_conditions(conditions := conditions_of(new))
     if certificate and certificate != issued and (problem := _check_certificate(certificate)):
         causes.append(invalid(CERTIFICATE, "<certificate data>", problem))
     kinds = {condition.get("type") for condition in conditions}
@@ -203,8 +241,7 @@ def update_request(
             causes.append(forbidden(CONDITIONS, detail))
     if issued and certificate != issued:
         causes.append(forbidden(CERTIFICATE, "updates may not modify existing certificate content"))
-    status = {"conditions": conditions, "certificate": certificate}
-    return replace(new, extra=old.extra, status={k: v for k, v in status.items() if v}), causes
+    return causes
 
 
 def _with_timestamps(condition: Raw, old: Raw, now: str) -> Raw:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
+from kcm_lite.api._codec.fieldtable import normalize, type_of
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
@@ -44,9 +45,9 @@ def check_escalation(
     """
     if old is not None and _without_gc_fields(new) == _without_gc_fields(old):
         return
-    namespace = request.namespace
+    namespace, fields = request.namespace, normalize(new.extra, type_of(new.API_VERSION, new.KIND))
     if new.KIND.endswith("Binding"):
-        ref = new.extra.get("roleRef") or {}
+        ref = fields.get("roleRef") or {}
         if ref.get("kind") not in ("Role", "ClusterRole") or not ref.get("name"):
             return  # validation rejects it
         bind = Attributes("bind", GROUP, KINDS[ref["kind"]].plural, "", namespace, ref["name"])
@@ -59,7 +60,7 @@ def check_escalation(
     elif authorize(store, user, request._replace(verb="escalate")).allowed:
         return
     else:
-        rules = new.extra.get("rules") or ()
+        rules = fields.get("rules") or ()
     request, own = request._replace(name=new.metadata.name), list(grants(store, user, namespace))
     held = [rule for grant in own for rule in grant.rules]
     if missing := _missing(held, rules):

@@ -13,12 +13,14 @@ from kcm_lite.api._codec.wire import check_body
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, Unauthorized
 from kcm_lite.api.golang import aggregate
+from kcm_lite.api.meta import Object, ObjectMeta
 from kcm_lite.api.request import Request
+from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation import field
 from kcm_lite.apiserver._auth.rbac import Attributes, authorize, grants
 from kcm_lite.apiserver._auth.tokens import ISSUER, JSON, authenticate, issue
 from kcm_lite.apiserver._auth.users import User
-from kcm_lite.apiserver.registry import Registry
+from kcm_lite.apiserver.registry import Registry, in_namespace
 from kcm_lite.apiserver.store import Store
 
 REVIEWS = frozenset(key for key in BUILT_IN if key[1].endswith("Review"))
@@ -56,7 +58,10 @@ def review(reg: Registry, key: str, user: User, request: Request) -> dict[str, A
             raw = {"status": _rules_status(reg, user, spec.get("namespace", ""))}
         case _:
             if request.namespace:
-                raw["metadata"] = {"namespace": request.namespace, **raw.get("metadata", {})}
+                meta = raw.get("metadata", {})
+                named = Object(metadata=ObjectMeta(namespace=meta.get("namespace", "")))
+                in_namespace(resource_of(request.type), request.namespace, named)
+                raw["metadata"] = {**meta, "namespace": request.namespace}
             if causes := tuple(_validate_access_review(kind, request.namespace, spec)):
                 message = f'.authorization.k8s.io "" is invalid: {field.aggregate(causes)}'  # sic
                 raise Invalid(message, causes=causes)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcm_lite.api.request import Request
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 
 MASTERS = "system:masters"
@@ -25,6 +26,12 @@ class User(NamedTuple):
         """Return the user as the API's UserInfo."""
         fields = {"username": self.name, "uid": self.uid, "groups": list(self.groups)}
         return {key: value for key, value in {**fields, "extra": self.extra}.items() if value}
+
+
+class UserRequest(Request, frozen=True, kw_only=True):
+    """A request from an external client."""
+
+    user: User
 
 
 ADMINISTRATOR = User("kcm-lite", (MASTERS, AUTHENTICATED))

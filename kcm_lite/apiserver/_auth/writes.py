@@ -1,81 +1,64 @@
-"""The permission checks that depend on what a request writes, not only on its URL."""
+"""The permission checks that depend on what a request writes, not only on its URL.
+
+They are admission plugins, so they see the same object whether it came from a create, an update, a
+patch or a server-side apply. Requests from inside the process have no user, and are exempt.
+"""
 
 from __future__ import annotations
 
-from kcm_lite.api._codec.fieldtable import normalize, type_of
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.golang import quote
-from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._auth.escalation import check_escalation
-from kcm_lite.apiserver._auth.rbac import GROUP, Attributes, Denied, authorize, require
-from kcm_lite.apiserver._auth.users import MASTERS, User
-from kcm_lite.apiserver.registry import key_of
-from kcm_lite.apiserver.server import APIServer
-
-_CSR = "certificates.k8s.io", "certificatesigningrequests"
+from kcm_lite.apiserver._auth.rbac import KINDS, Attributes, Denied, authorize, require
+from kcm_lite.apiserver._auth.users import MASTERS, UserRequest
+from kcm_lite.apiserver._plugins.chain import CREATE, UPDATE, WRITE
+from kcm_lite.apiserver.registry import Plugin, Registry
 
 
-def admit_write(server: APIServer, user: User, request: Request) -> Request:
-    """Check a user's request, and return it with the fields that record who sent it.
-
-    Raises:
-        StatusError: The user lacks a permission, or the write would fail for another reason.
-    """
-    if request.verb not in ("create", "update", "patch"):
-        return request
+def _attributes(request: Request, verb: str) -> Attributes:
     resource = resource_of(request.type)
-    group = resource.api_version.rpartition("/")[0]
-    namespace, name, subresource = request.namespace, request.name, request.subresource
-    is_csr = (group, resource.plural) == _CSR
-    if is_csr and request.verb == "create":
-        return replace(request, body=_with_requester(request.body, user))
-    if MASTERS in user.groups:
-        return request
-    attributes = Attributes(request.verb, group, resource.plural, subresource, namespace, name)
-    old = server.store.tables[request.type].objects.get(key_of(namespace, name))
-    if old is None and request.verb != "create":
-        upserts = request.verb == "update" and STRATEGIES[request.type].create_on_update
-        if subresource or not (upserts or request.patch_type == "apply"):
-            return request  # the server responds with 404
-        require(server.store, user, attributes._replace(verb="create"))
-    if group == GROUP:
-        assert old is None or isinstance(old, OpenObject)
-        check_escalation(server.store, user, attributes, _written(server, request), old)
-    elif is_csr and subresource and isinstance(old, OpenObject):
-        _check_signer(server, user, attributes, _written(server, request), old)
-    return request
+    return Attributes(verb, resource.group, resource.plural, "", request.namespace, request.name)
 
 
-def _written(server: APIServer, request: Request) -> OpenObject:
-    """Return the object that a request wants to store."""
-    obj = server.handle(replace(request, dry_run=True)) if request.verb == "patch" else request.body
-    raw = normalize(encode(obj), type_of(obj.API_VERSION, obj.KIND))
-    written = STRATEGIES[request.type].default(decode(raw, request.type))
-    assert isinstance(written, OpenObject)
-    return written
+def _authorize_create(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+    """Require ``create`` of an update or a patch that creates. Only their URLs have a name."""
+    if isinstance(request, UserRequest) and request.name:
+        require(reg.store, request.user, _attributes(request, "create"))
 
 
-def _with_requester(csr: Object, user: User) -> Object:
-    """Record the requester in a CertificateSigningRequest, and drop its status."""
-    assert isinstance(csr, OpenObject)
-    given = (csr.extra.get("spec") or {}).items()
-    spec = {k: v for k, v in given if k not in ("username", "uid", "groups", "extra")}
-    return replace(csr, status=None, extra={**csr.extra, "spec": spec | user.info()})
+def _prevent_escalation(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
+    """Check a role or a binding. As upstream, this comes before validation."""
+    if isinstance(request, UserRequest) and MASTERS not in request.user.groups:
+        assert isinstance(obj, OpenObject) and isinstance(old, OpenObject | None)
+        check_escalation(reg.store, request.user, _attributes(request, request.verb), obj, old)
+    return obj
 
 
-def _check_signer(
-    server: APIServer, user: User, request: Attributes, new: OpenObject, old: OpenObject
-) -> None:
+def _check_signer(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
     """Require the permission to approve or sign for a CertificateSigningRequest's signer."""
-    if request.subresource == "status" and (new.status or {}) == (old.status or {}):
-        return
+    assert isinstance(new, OpenObject) and isinstance(old, OpenObject)
     verb = "approve" if request.subresource == "approval" else "sign"
-    signer = old.extra["spec"]["signerName"]
+    unchanged = verb == "sign" and (new.status or {}) == (old.status or {})
+    if unchanged or not isinstance(request, UserRequest):
+        return
+    signer, attributes = old.extra["spec"]["signerName"], _attributes(request, request.verb)
     for name in (signer, f"{signer.partition('/')[0]}/*"):
-        wanted = Attributes(verb, request.group, "signers", name=name)
-        if authorize(server.store, user, wanted).allowed:
+        required = Attributes(verb, attributes.group, "signers", name=name)
+        if authorize(reg.store, request.user, required).allowed:
             return
-    raise Denied(request, f"user not permitted to {verb} requests with signerName {quote(signer)}")
+    why = f"user not permitted to {verb} requests with signerName {quote(signer)}"
+    raise Denied(attributes, why)
+
+
+_RBAC = frozenset(resource.type for resource in KINDS.values())
+_CSRS = frozenset({untyped("certificates.k8s.io/v1", "CertificateSigningRequest")})
+
+AUTHORIZATION = (
+    Plugin("CreateAuthorization", CREATE, check=_authorize_create),
+    Plugin("CertificateApproval", UPDATE, _CSRS, frozenset({"approval"}), check=_check_signer),
+    Plugin("CertificateSigning", UPDATE, _CSRS, frozenset({"status"}), check=_check_signer),
+    Plugin("RBACEscalation", WRITE, _RBAC, admit=_prevent_escalation),
+)

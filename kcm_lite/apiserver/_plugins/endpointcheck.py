@@ -1,4 +1,4 @@
-"""Validate the Endpoints and EndpointSlices that clients write.
+"""Validate the Endpoints and EndpointSlices that anyone but their built-in controllers writes.
 
 Their strategies skip the slower checks, because they cannot tell a client from a controller.
 """
@@ -12,20 +12,24 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.services import Endpoints, EndpointSlice
 from kcm_lite.api.validation._endpoints import is_managed
 from kcm_lite.api.validation._kindrules import validate_values
+from kcm_lite.apiserver._plugins.chain import (
+    WRITE,
+)
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
+
+EXEMPT_AGENTS = ("endpoint-controller", "endpointslice-controller")
+"""These rewrite their objects whenever a pod changes, from fields that were validated before."""
 
 
 def _check(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
-    # Every HTTP request names an API version, and the built-in controllers do not.
-    if request.api_version or request.agent == "user":
-        skipped = STRATEGIES[request.type].validate(new) if old and is_managed(new, old) else []
-        if causes := skipped + validate_values(encode(new)):
-            raise invalid(request.type, new.metadata.name, causes)
+    # An HTTP client can claim any agent, but only its requests name an API version.
+    if request.agent in EXEMPT_AGENTS and not request.api_version:
+        return
+    skipped = STRATEGIES[request.type].validate(new) if old and is_managed(new, old) else []
+    if causes := skipped + validate_values(encode(new)):
+        raise invalid(request.type, new.metadata.name, causes)
 
 
 ENDPOINT_CHECK = Plugin(
-    "EndpointAddresses",
-    frozenset({"create", "update"}),
-    frozenset({Endpoints, EndpointSlice}),
-    check=_check,
+    "EndpointAddresses", WRITE, frozenset({Endpoints, EndpointSlice}), check=_check
 )

@@ -20,9 +20,12 @@ from kcm_lite.api.names import generate_name
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import ServiceAccount
-from kcm_lite.apiserver.admission import CREATE, PODS, forbidden
+from kcm_lite.apiserver._plugins.chain import (
+    CREATE,
+    PODS,
+    forbidden,
+)
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
-from kcm_lite.apiserver.server import APIServer
 
 _RUNTIME_CLASS = untyped("node.k8s.io/v1", "RuntimeClass")
 
@@ -39,15 +42,6 @@ _PROJECTED = {
 }
 
 _DEFAULT_ACCOUNT = ServiceAccount()
-
-
-def resolve_pod_references(server: APIServer) -> None:
-    """Add the ServiceAccount and RuntimeClass plugins."""
-    server.registry.plugins += (
-        Plugin("ServiceAccount", CREATE, PODS, admit=_service_account),
-        Plugin("RuntimeClass", CREATE, PODS, admit=_runtime_class),
-    )
-    server.registry.chains.clear()
 
 
 def _service_account(reg: Registry, request: Request, pod: Object, old: Object | None) -> Object:
@@ -137,3 +131,9 @@ def _runtime_class(reg: Registry, request: Request, pod: Object, old: Object | N
 
 def _amounts(resources: Mapping[str, Any]) -> dict[str, object]:
     return {name: parse_quantity(amount) for name, amount in resources.items()}
+
+
+POD_REFERENCES = (
+    Plugin("ServiceAccount", CREATE, PODS, admit=_service_account),
+    Plugin("RuntimeClass", CREATE, PODS, admit=_runtime_class),
+)

@@ -20,10 +20,12 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.validation import field
+from kcm_lite.apiserver._plugins.chain import (
+    WRITE,
+    forbidden,
+)
 from kcm_lite.apiserver._plugins.podsecuritystandards import LEVELS, Violation, violations
-from kcm_lite.apiserver.admission import WRITE, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
-from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import listing
 
 _PREFIX = "pod-security.kubernetes.io/"
@@ -36,12 +38,6 @@ class _Policy(NamedTuple):
 
     def __str__(self) -> str:
         return quote(f"{self.level}:{self.version}")
-
-
-def enable_pod_security(server: APIServer) -> None:
-    """Add the plugin, ahead of the one that charges quotas."""
-    server.registry.plugins = (Plugin("PodSecurity", WRITE, check=_check), *server.registry.plugins)
-    server.registry.chains.clear()
 
 
 def _check(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
@@ -130,3 +126,6 @@ def _validate_labels(labels: Mapping[str, str]) -> Iterator[Cause]:
             yield field.invalid(f"metadata.labels[{key}]", level, why)
         if not _VERSION.fullmatch(version := labels.get(key := f"{key}-version", "latest")):
             yield field.invalid(f"metadata.labels[{key}]", version, 'must be "latest" or "v1.x"')
+
+
+POD_SECURITY = Plugin("PodSecurity", WRITE, check=_check)

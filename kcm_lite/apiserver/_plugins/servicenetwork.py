@@ -18,9 +18,12 @@ from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.services import HEADLESS, Endpoints, EndpointSlice, Service
 from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation.field import invalid as invalid_value
+from kcm_lite.apiserver._plugins.chain import (
+    WRITE,
+    enable,
+)
 from kcm_lite.apiserver._plugins.serviceaddresses import NETWORK
 from kcm_lite.apiserver._requests.quiet import separate_uids
-from kcm_lite.apiserver.admission import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer
 
@@ -56,10 +59,8 @@ def create_service_network(server: APIServer) -> None:
     server.patch(
         SERVICE_CIDR, "", "kubernetes", patch, subresource="status", agent="kube-apiserver"
     )
-    reg = server.registry
     plugin = Plugin("ServiceCIDR", WRITE, frozenset({Service}), check=_check_cluster_ip)
-    reg.plugins = (plugin, *reg.plugins)  # before a quota is charged
-    reg.chains.clear()
+    enable(server.registry, plugin)
     _publish_addresses(server)
 
 

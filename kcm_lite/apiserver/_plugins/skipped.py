@@ -20,7 +20,10 @@ from kcm_lite.api.meta import LabelSelector, Object, OpenObject
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.apiserver.admission import WRITE
+from kcm_lite.apiserver._plugins.chain import (
+    WRITE,
+    enable,
+)
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
@@ -62,8 +65,11 @@ def report_skipped_admission(server: APIServer, report: Callable[[str], None]) -
     def check(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
         notice("Validating", request, new, old)
 
-    server.registry.plugins += (Plugin("Webhooks", WRITE, admit=admit, check=check),)
-    server.registry.chains.clear()
+    enable(
+        server.registry,
+        Plugin("MutatingAdmissionWebhook", WRITE, admit=admit),
+        Plugin("ValidatingAdmissionWebhook", WRITE, check=check),
+    )
 
 
 def skipped_outside_admission(server: APIServer, request: Request) -> Iterator[str]:

@@ -16,6 +16,11 @@ from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
 from kcm_lite.api.validation._events import validate_strictly
+from kcm_lite.apiserver._plugins.chain import (
+    CREATE,
+    PODS,
+    enable,
+)
 from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer
@@ -102,9 +107,7 @@ def limit_pods(server: APIServer, limit: int) -> None:
             why = f"kcm-lite serve holds at most {limit:,} pods; scale down or delete a workload"
             raise Forbidden(f'pods "{pod.metadata.name}" is forbidden: {why}')
 
-    plugin = Plugin("PodLimit", frozenset({"create"}), frozenset({Pod}), check=check)
-    server.registry.plugins = (plugin, *server.registry.plugins)  # before a quota is charged
-    server.registry.chains.clear()
+    enable(server.registry, Plugin("PodLimit", CREATE, PODS, check=check))
 
 
 def isolate_watchers(server: APIServer, report: Callable[[Exception, str], object]) -> None:
