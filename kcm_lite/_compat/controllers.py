@@ -41,7 +41,8 @@ from kcm_lite.controllers import (
     ttlafterfinished,
 )
 from kcm_lite.controllers import endpointslicemirroring as mirroring
-from kcm_lite.controllers._standalone import standalone_context
+from kcm_lite.controllers._setup.builtin import Build
+from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers._volume import claimprotection
 from kcm_lite.controllers.cronjob import handlers as cronjob
 from kcm_lite.controllers.cronjob import sync as cronjob_sync
@@ -66,12 +67,11 @@ from kcm_lite.controllers.nodelifecycle import handlers as nodelifecycle
 from kcm_lite.controllers.nodelifecycle import types as nodelifecycle_types
 from kcm_lite.controllers.nodelifecycle.sync import process_pod
 from kcm_lite.controllers.nodelifecycle.taints import process_node
-from kcm_lite.controllers.registry import Build
 from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types
 from kcm_lite.controllers.statefulset import sync as statefulset
 from kcm_lite.controllers.statefulset import types as statefulset_types
-from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners
+from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners
 from kcm_lite.reconcile.loop import ControllerContext, Sign, _sync_or_drop
 from kcm_lite.reconcile.servicepods import MAX_RETRIES
 from kcm_lite.reconcile.worker import Sync, start_workers

@@ -18,7 +18,7 @@ from kcm_lite.cli._terminal import (
     print_error,
     print_line,
 )
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.manager.registry import (
     disabled_by_default,
     is_controller_enabled,
@@ -85,7 +85,7 @@ def controllers_of(text: str) -> list[str]:
         texts = [problem.format(name, nearest(name, every)) for name in unknown]
         raise BadInput([Problem("--controllers", text) for text in texts])
     off = disabled_by_default(new_controller_descriptors())
-    return [name for name in _ALL_BUILDS if is_controller_enabled(name, off, entries)]
+    return [name for name in ALL_BUILDS if is_controller_enabled(name, off, entries)]
 
 
 def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:

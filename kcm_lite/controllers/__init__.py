@@ -1,4 +1,4 @@
-"""The controllers, one per module or package. `kcm_lite.controllers.context` registers them.
+"""The controllers, one per module or package. ``_setup/builtin.py`` lists them.
 
 Each has a ``build`` function, which declares its `ControlLoop`.
 

@@ -35,10 +35,10 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
 from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
-from kcm_lite.reconcile._monitors import refresh_for_scale
-from kcm_lite.reconcile._owners import resolve_owner
+from kcm_lite.reconcile._startup.monitors import refresh_for_scale
+from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile._sync.owners import resolve_owner
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal

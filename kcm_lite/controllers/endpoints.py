@@ -32,8 +32,9 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.controllers._setup.gates import ENDPOINTS, EndpointsGates
 from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -209,18 +210,6 @@ class _AddressTracker:
         return (EndpointSubset(addresses=ready, not_ready_addresses=waiting, ports=ports),)
 
 
-@dataclass(frozen=True, slots=True)
-class _EndpointsGates:
-    """Version differences in the Endpoints controller. The defaults match v1.36.
-
-    Attributes:
-        any_port_order: Before v1.35, upstream rewrites Endpoints whose ports are not in the order
-            of their MD5 hashes.
-    """
-
-    any_port_order: bool = True
-
-
 def _port_hash(port: SubsetPort) -> bytes:
     """Hash a port as upstream does, by way of Go's debug representation of the struct."""
     app_protocol = port.app_protocol or "<nil>"
@@ -264,7 +253,7 @@ class EndpointsController:
     triggers: TriggerTimes = field(default_factory=TriggerTimes)
     entries: PerPod[Entries] = field(default_factory=PerPod)
     _trackers: dict[str, _AddressTracker] = field(default_factory=dict, init=False, repr=False)
-    _gates: _EndpointsGates = field(default=_EndpointsGates(), repr=False)
+    _gates: EndpointsGates = field(default=ENDPOINTS, repr=False)
 
 
 async def sync_service(ec: EndpointsController, key: str) -> None:
@@ -404,7 +393,7 @@ def build(context: ControllerContext) -> Run:
         clock=loop.clock,
         period=context.setting(PERIOD, 0.0),
         trace=loop.trace,
-        _gates=context.gates.of(_EndpointsGates),
+        _gates=context.gates.of(EndpointsGates),
     )
 
     def on_pod(old: Pod | None, new: Pod | None) -> None:

@@ -26,27 +26,13 @@ from kcm_lite.client.ratelimit import (
 )
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.controllers._setup.gates import NAMESPACE, NamespaceGates
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace
 
 AGENT = "namespace-controller"
-
-
-@dataclass(frozen=True, slots=True)
-class NamespaceGates:
-    """The namespace controller's feature gates. The defaults match v1.36.
-
-    Attributes:
-        ordered_deletion: Delete all pods before any other objects (`OrderedNamespaceDeletion`).
-    """
-
-    ordered_deletion: bool = True
-
-
-TODAY = NamespaceGates()
-RELEASE_1_22 = NamespaceGates(ordered_deletion=False)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,7 +43,7 @@ class NamespaceController:
     namespaces: Cache[Namespace]
     queue: RateLimitingQueue[str]
     clock: Clock
-    gates: NamespaceGates = TODAY
+    gates: NamespaceGates = NAMESPACE
     trace: Trace | None = None
     kinds: Kinds = field(default_factory=Kinds)
 

@@ -20,7 +20,7 @@ from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, patch_pod_status, update_pod_condition
 from kcm_lite.reconcile.podutil import TERMINAL

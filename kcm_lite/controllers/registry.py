@@ -9,44 +9,14 @@ runs after the informers have started. `register_controller` makes a controller 
 from __future__ import annotations
 
 import re
-from collections import ChainMap
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.reconcile.loop import ControllerContext, Run
-
-Build = Callable[[ControllerContext], Run]
-
-
-@dataclass(frozen=True, slots=True)
-class Controller:
-    """A controller's registration data. See `register_controller` for the fields."""
-
-    name: str
-    agent: str
-    kind: type[Object] | None = None
-    queue: str = ""
-    flags: tuple[str, ...] = ()
-
-
-REGISTERED: dict[str, Controller] = {}
-"""The controllers by name, in registration order."""
-
-CONTROLLERS: dict[str, Build] = {}
-"""The build function of each controller, by the name used in ``--controllers``.
-
-Like `REGISTERED`, it omits the two bootstrap token controllers, which ``*`` does not enable.
-"""
-
-# These also have the controllers that run only if they are named. Programs rely on ``*`` enabling
-# all of CONTROLLERS.
-_ALL_REGISTERED: ChainMap[str, Controller] = ChainMap(REGISTERED, {})
-_ALL_BUILDS: ChainMap[str, Build] = ChainMap(CONTROLLERS, {})
-
-_REPLACEABLE: set[Build] = set()
-"""Built-in controllers that earlier releases lacked, whose names programs may already use."""
+from kcm_lite.controllers._setup.builtin import ALL_REGISTERED, REPLACEABLE, Build
+from kcm_lite.controllers._setup.builtin import CONTROLLERS as CONTROLLERS
+from kcm_lite.controllers._setup.builtin import REGISTERED as REGISTERED
+from kcm_lite.controllers._setup.builtin import Controller as Controller
 
 _NAME = re.compile(r"[a-z][-a-z0-9]*")
 
@@ -81,7 +51,7 @@ def register_controller(
     if not _NAME.fullmatch(name):
         raise ValueError(f'controller "{name}": use a lowercase name, such as "backup-controller"')
     taken = next((other for other in CONTROLLERS if short_name(other) == short_name(name)), "")
-    if taken and CONTROLLERS[taken] not in _REPLACEABLE:
+    if taken and CONTROLLERS[taken] not in REPLACEABLE:
         remedy = f'call unregister_controller("{taken}") first'
         raise ValueError(f'controller "{name}": {taken} is already registered; {remedy}')
     if kind is not None and kind not in BY_TYPE:
@@ -91,12 +61,6 @@ def register_controller(
         unregister_controller(taken)
     REGISTERED[name] = Controller(name, agent or name, kind, queue, tuple(flags))
     CONTROLLERS[name] = build
-
-
-def _register_opt_in(controller: Controller, build: Build) -> None:
-    """Register a built-in controller that is disabled by default."""
-    _ALL_REGISTERED.maps[1][controller.name] = controller
-    _ALL_BUILDS.maps[1][controller.name] = build
 
 
 def unregister_controller(name: str) -> None:
@@ -117,5 +81,5 @@ def short_name(name: str) -> str:
 
 def agent_of(name: str) -> str:
     """Return a controller's user agent."""
-    found = _ALL_REGISTERED.get(name)
+    found = ALL_REGISTERED.get(name)
     return name if found is None else found.agent

@@ -28,14 +28,14 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
-from kcm_lite.reconcile._monitors import (
+from kcm_lite.reconcile._startup.monitors import (
     MonitoringLoop,
     monitored_type,
     stop_unserved,
     unreliable,
     wait_for_new,
 )
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace

@@ -21,7 +21,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run, new_client
 from kcm_lite.reconcile.podstatus import (
     DISRUPTION_TARGET,

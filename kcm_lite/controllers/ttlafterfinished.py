@@ -20,7 +20,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Histogram, exponential_buckets
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from kcm_lite.client._log import WRITES, logger
-from kcm_lite.controllers.registry import _ALL_REGISTERED
+from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import NOT_BUILT, ManagerContext, build_controllers
 
@@ -55,7 +55,7 @@ def effective_flags(context: ManagerContext) -> frozenset[str]:
     settings = _RecordedSettings(context.controllers.settings)
     recording = replace(context, controllers=replace(context.controllers, settings=settings))
     built = [
-        _ALL_REGISTERED[name] for name in build_controllers(recording) if name in _ALL_REGISTERED
+        ALL_REGISTERED[name] for name in build_controllers(recording) if name in ALL_REGISTERED
     ]
     # A controller may read the flags that it has registered only once it is running.
     return MANAGER_FLAGS.union(settings.read, *(controller.flags for controller in built))

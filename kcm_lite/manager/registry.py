@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
-from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import short_name
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.featuregates import FeatureGates
@@ -44,7 +45,7 @@ class ControllerDescriptor:
     @property
     def constructor(self) -> Callable[[ControllerContext], Run] | None:
         """The function that builds the controller, or None if it is not implemented."""
-        return _ALL_BUILDS.get(self.name)
+        return ALL_BUILDS.get(self.name)
 
 
 # %% book/kubernetes/04_controller_selection.ipynb#35958e5f

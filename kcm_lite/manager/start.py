@@ -34,7 +34,7 @@ from kcm_lite.manager.registry import (
     is_controller_enabled,
     new_controller_descriptors,
 )
-from kcm_lite.reconcile._flags import InvalidFlag
+from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 from kcm_lite.trace import Note, Trace
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from kcm_lite._edits import EDITED_MODULES
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.notebook._modules import shipped_source
 from kcm_lite.notebook._source import parse, undefined_globals
@@ -74,6 +75,8 @@ def build_wheel(directory: Path) -> tuple[Path, list[str]]:
 def check_modules() -> None:
     """Exit with a message if a generated module fails to import or uses an undefined name."""
     importlib.import_module("kcm_lite.sim.cluster")
+    for build in ALL_BUILDS.values():
+        importlib.import_module(build.__module__)
     for path in sorted(Path("kcm_lite").rglob("*.py")):
         if not path.read_text(encoding="utf-8").startswith("# Generated from"):
             continue

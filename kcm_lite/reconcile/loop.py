@@ -35,8 +35,8 @@ from kcm_lite.client.ratelimit import RateLimiter
 from kcm_lite.client.resourcemetrics import NO_METRICS, MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import Traced, record_decision
-from kcm_lite.reconcile._owners import enqueue_owners
+from kcm_lite.reconcile._sync.decisions import Traced, record_decision
+from kcm_lite.reconcile._sync.owners import enqueue_owners
 from kcm_lite.reconcile.worker import Sync, is_panic, start_workers
 from kcm_lite.trace import Trace
 

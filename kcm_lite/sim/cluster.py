@@ -35,7 +35,8 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.resourcemetrics import NO_METRICS
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock, VirtualClock
-from kcm_lite.controllers.context import _ALL_BUILDS, TODAY, Gates
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.context import TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle, Sign
@@ -277,7 +278,7 @@ class Cluster:
             root_ca=lambda: self._root_ca,
             token_signer=lambda: self._token_signer,
         )
-        runs = {name: _ALL_BUILDS[name](context) for name in self._controllers}
+        runs = {name: ALL_BUILDS[name](context) for name in self._controllers}
         self._controllers = [name for name, run in runs.items() if not isinstance(run, Idle)]
         self._storage.controllers.update(self._controllers)
         self.informers.start()

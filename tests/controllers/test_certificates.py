@@ -10,7 +10,7 @@ import pytest
 from cryptography import x509
 
 from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.reconcile._flags import InvalidFlag
+from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input import durations
 from kcm_lite.trace import ApiWrite, SyncEnd

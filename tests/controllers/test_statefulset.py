@@ -12,7 +12,7 @@ from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
-from kcm_lite.reconcile._owners import controlling_owner
+from kcm_lite.reconcile._sync.owners import controlling_owner
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
 from tests.support.metrics import Lab

@@ -3,7 +3,7 @@
 import json
 
 from kcm_lite import __version__
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from tests.differential.managers import KUBEADM_FLAGS, SHORT_PERIODS, TEST_FLAGS
 from tests.differential.run import failure
 
@@ -13,7 +13,7 @@ def write_report(path, stories, upstream, ours):
         "kubernetes": upstream.version,
         "kcm_lite": __version__,
         "flags": {"kubeadm": KUBEADM_FLAGS, "added": TEST_FLAGS + SHORT_PERIODS},
-        "controllers": sorted(_ALL_BUILDS),
+        "controllers": sorted(ALL_BUILDS),
         "denied_requests": len(ours.denied),
         "stories": [
             {

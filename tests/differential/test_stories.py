@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from tests.differential import mini
 from tests.differential.managers import MINI
 from tests.differential.run import Result, Run, failure, run_both, run_under
@@ -65,14 +65,14 @@ def test_the_fidelity_page_reports_the_small_managers_stories():
 
 
 def test_every_controller_has_a_story():
-    assert {name for story in STORIES for name in story.controllers} == set(_ALL_BUILDS)
+    assert {name for story in STORIES for name in story.controllers} == set(ALL_BUILDS)
 
 
 def test_the_fidelity_page_reports_existing_stories_for_every_controller():
     rows = json.loads((ROOT / REPORT).read_text(encoding="utf-8"))["stories"]
     stale = f"run: python -m tests.differential --report {REPORT}"
     assert {row["name"] for row in rows} <= {story.name for story in STORIES}, stale
-    assert {name for row in rows for name in row["controllers"]} == set(_ALL_BUILDS), stale
+    assert {name for row in rows for name in row["controllers"]} == set(ALL_BUILDS), stale
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ import pytest
 from kcm_lite.api.core import Pod
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers import context as controllers_context
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.leading import RELEASE_ON_EXIT
 from kcm_lite.manager.registry import ControllerDescriptor, new_controller_descriptors
@@ -98,7 +98,7 @@ def test_the_time_between_reminders_is_one_to_two_periods(managed: Managed) -> N
 # ---- building
 
 
-@pytest.mark.parametrize("broken", sorted(_ALL_BUILDS))
+@pytest.mark.parametrize("broken", sorted(ALL_BUILDS))
 def test_a_build_error_starts_nothing_whichever_it_is(
     broken: str, bare_cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -120,7 +120,7 @@ def test_health_checks_are_those_of_what_was_built(managed: Managed) -> None:
     checks: list[str] = []
     built = build_controllers(managed(f"{ALL},-job"), add_health_check=checks.append)
     assert checks == list(built) and "job-controller" not in checks
-    assert set(checks) == _ALL_BUILDS.keys() - IDLE - {"job-controller"}
+    assert set(checks) == ALL_BUILDS.keys() - IDLE - {"job-controller"}
     assert checks == [name for name in new_controller_descriptors() if name in built]
 
 
@@ -128,7 +128,7 @@ def test_health_checks_come_after_the_last_build(
     managed: Managed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     events: list[str] = []
-    for name, build in _ALL_BUILDS.items():
+    for name, build in ALL_BUILDS.items():
 
         def noted(context: ControllerContext, name: str = name, build: Any = build) -> Any:
             events.append(f"build {name}")
@@ -137,7 +137,7 @@ def test_health_checks_come_after_the_last_build(
         monkeypatch.setitem(controllers_context.CONTROLLERS, name, noted)
     build_controllers(managed(ALL), add_health_check=lambda name: events.append(f"check {name}"))
     kinds = [event.split()[0] for event in events]
-    assert kinds == ["build"] * len(_ALL_BUILDS) + ["check"] * len(_ALL_BUILDS.keys() - IDLE)
+    assert kinds == ["build"] * len(ALL_BUILDS) + ["check"] * len(ALL_BUILDS.keys() - IDLE)
 
 
 def test_a_name_that_is_asked_for_twice_is_built_once(managed: Managed) -> None:
@@ -171,13 +171,13 @@ def test_informers_start_when_all_have_been_built_and_before_any_controller_runs
 
         return built
 
-    for name, build in _ALL_BUILDS.items():
+    for name, build in ALL_BUILDS.items():
         monkeypatch.setitem(controllers_context.CONTROLLERS, name, spy(name, build))
     bare_cluster.clock.run(run(context))
     names = [task.get_name() for task in context.crew.tasks]
-    assert names[-len(_ALL_BUILDS) :] == [n for n in new_controller_descriptors() if n in names]
+    assert names[-len(ALL_BUILDS) :] == [n for n in new_controller_descriptors() if n in names]
     bare_cluster.run_for(1)
-    assert events == ["build"] * len(_ALL_BUILDS) + ["run"] * len(_ALL_BUILDS)
+    assert events == ["build"] * len(ALL_BUILDS) + ["run"] * len(ALL_BUILDS)
     assert all(len(informer.tasks) <= 2 for informer in informers(context))  # started once
     tasks = [informer.tasks[:] for informer in informers(context)]
     start_informers(context)

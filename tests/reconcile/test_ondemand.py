@@ -6,7 +6,7 @@ import pytest
 
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.controllers.registry import register_controller, unregister_controller
-from kcm_lite.reconcile._ondemand import Trigger, on_demand
+from kcm_lite.reconcile._startup.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import manifest
@@ -23,7 +23,7 @@ def build(context):
 @pytest.fixture
 def cluster():
     wanted = Trigger("v1", "ConfigMap", lambda obj: obj.metadata.name == "wanted")
-    lazy = on_demand(f"{__name__}:build", wanted, Trigger("v1", "Secret"))
+    lazy = LazyBuild(f"{__name__}:build", wanted, Trigger("v1", "Secret"))
     register_controller("late-controller", lazy)
     BUILT.clear()
     made = Cluster()
@@ -59,5 +59,5 @@ def test_a_restarted_manager_builds_it_again(cluster, kind):
 def test_on_a_real_server_it_is_built_at_startup(cluster):
     cluster.apply(manifest("v1", "Secret", "wanted"))
     cluster.run_for(1)
-    run = on_demand(f"{__name__}:build")(replace(BUILT[0], kinds=Kinds()))
+    run = LazyBuild(f"{__name__}:build")(replace(BUILT[0], kinds=Kinds()))
     assert isinstance(run.__self__, ControlLoop)

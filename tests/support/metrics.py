@@ -10,7 +10,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers.context import _ALL_BUILDS, TODAY, Gates
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.context import TODAY, Gates
 from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 
@@ -32,7 +33,7 @@ class Lab:
             rng,
             metrics=self.registry,
         )
-        runs = [build(context) for build in _ALL_BUILDS.values()]
+        runs = [build(context) for build in ALL_BUILDS.values()]
         informers.start()
         for run in runs:
             cluster.clock.spawn(run(), name="controller")

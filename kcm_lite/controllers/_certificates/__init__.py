@@ -5,8 +5,7 @@ See: upstream ``pkg/controller/certificates``.
 
 from __future__ import annotations
 
-from kcm_lite.controllers.registry import register_controller
-from kcm_lite.reconcile._ondemand import Trigger, on_demand
+from kcm_lite.reconcile._startup.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 
 AGENT, QUEUE = "certificate-controller", "certificate"
@@ -38,7 +37,7 @@ def configured_signers(context: ControllerContext) -> dict[str, str]:
     return {signer: prefix for signer, prefix in SIGNER_FILES.items() if given(prefix)}
 
 
-def build_signer(context: ControllerContext) -> Run:
+def build(context: ControllerContext) -> Run:
     """Build the signer from the files in the flags.
 
     A simulated cluster without a command line has no such files, so it generates a CA.
@@ -48,28 +47,5 @@ def build_signer(context: ControllerContext) -> Run:
 
         return signer.build(context)
     if context.kinds.in_process and file_flags(DEFAULT_FILES)[0] not in context.settings:
-        return on_demand(f"{__name__}.signer:build_simulated", _REQUESTS)(context)
+        return LazyBuild(f"{__name__}.signer:build_simulated", _REQUESTS)(context)
     return Idle("disabled because no CSR signing certificate and key were specified")
-
-
-def register() -> None:
-    """Register the controllers, without importing them."""
-    prefixes = (DEFAULT_FILES, *SIGNER_FILES.values())
-    register_controller(
-        "certificatesigningrequest-signing-controller",
-        build_signer,
-        agent=AGENT,
-        queue=QUEUE,
-        flags=(DURATION, *(flag for prefix in prefixes for flag in file_flags(prefix))),
-    )
-    register_controller(
-        "certificatesigningrequest-approving-controller",
-        on_demand(f"{__name__}.approver:build", _REQUESTS),
-        agent=AGENT,
-        queue=QUEUE,
-    )
-    register_controller(
-        "certificatesigningrequest-cleaner-controller",
-        on_demand(f"{__name__}.cleaner:build", _REQUESTS),
-        agent=AGENT,
-    )

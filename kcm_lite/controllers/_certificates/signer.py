@@ -24,7 +24,7 @@ from kcm_lite.controllers._certificates.requests import (
     with_condition,
     with_status,
 )
-from kcm_lite.reconcile._flags import InvalidFlag
+from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 if TYPE_CHECKING:

@@ -21,7 +21,6 @@ from kcm_lite.api._objects.storage import (
 from kcm_lite.api.core import PersistentVolumeClaim, Pod, VolumeClaimTemplate
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import ObjectMeta, object_key
-from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 
@@ -41,7 +40,10 @@ def _new_claim(pod: Pod, name: str, volume: Mapping[str, Any]) -> PersistentVolu
 def build(context: ControllerContext) -> Run:
     """Build the ephemeral volume controller."""
     loop = ControlLoop(
-        context, names.EPHEMERAL, queue="ephemeral_volume", event_source="ephemeral_volume"
+        context,
+        "ephemeral-volume-controller",
+        queue="ephemeral_volume",
+        event_source="ephemeral_volume",
     )
     pods = loop.reconciles(Pod, on=("add",), when=has_ephemeral_volume)
     pods.add_indexers({POD_CLAIM_INDEX: claims_of})
@@ -72,5 +74,5 @@ def build(context: ControllerContext) -> Run:
                 loop.recorder.event(pod, "Warning", "FailedBinding", message)
                 raise RuntimeError(message)
 
-    loop.add_workers(sync, context.setting(names.EPHEMERAL_WORKERS, 5))
+    loop.add_workers(sync, context.setting("concurrent-ephemeralvolume-syncs", 5))
     return loop.run

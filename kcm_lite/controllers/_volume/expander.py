@@ -12,7 +12,6 @@ from kcm_lite.api._objects import storage
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.quantity import Quantity, parse_quantity
-from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 _RESIZER = "volume.kubernetes.io/storage-resizer"
@@ -29,7 +28,9 @@ def _needs_expansion(claim: PersistentVolumeClaim) -> bool:
 
 def build(context: ControllerContext) -> Run:
     """Build the volume expansion controller."""
-    loop = ControlLoop(context, names.EXPANDER, queue="volume_expand", event_source="volume_expand")
+    loop = ControlLoop(
+        context, "expand-controller", queue="volume_expand", event_source="volume_expand"
+    )
     claims = loop.reconciles(PersistentVolumeClaim, on=("add",), when=_needs_expansion)
 
     def on_update(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> None:

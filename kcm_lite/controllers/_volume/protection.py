@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from kcm_lite.api._objects.storage import PERSISTENT_VOLUME, VOLUME_PROTECTION, phase_of
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.controllers._volume import names
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
@@ -19,7 +18,7 @@ def _needs_sync(volume: OpenObject) -> bool:
 
 def build(context: ControllerContext) -> Run:
     """Build the PV protection controller."""
-    loop = ControlLoop(context, names.PROTECTION, queue="pvprotection")
+    loop = ControlLoop(context, "pv-protection-controller", queue="pvprotection")
     volumes = loop.reconciles(PERSISTENT_VOLUME, on=("add", "update"), when=_needs_sync)
 
     async def sync(name: str) -> None:

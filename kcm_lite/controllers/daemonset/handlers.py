@@ -13,7 +13,7 @@ from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.daemonset.placement import node_should_run
 from kcm_lite.controllers.daemonset.types import DaemonSetController
-from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners, potential_adopters
+from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners, potential_adopters
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 POD_NODE_INDEX = "daemonPodNode"

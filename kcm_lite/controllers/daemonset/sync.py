@@ -15,6 +15,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.controllers._setup.gates import DaemonSetGates
 from kcm_lite.controllers.daemonset import handlers
 from kcm_lite.controllers.daemonset._tracker import NodeTracker, manage_tracked, roll_tracked, track
 from kcm_lite.controllers.daemonset.history import (
@@ -29,7 +30,6 @@ from kcm_lite.controllers.daemonset.types import (
     AGENT,
     COMPONENT,
     DaemonSetController,
-    DaemonSetGates,
     PodsByNode,
     SyncState,
     decide,

@@ -1,4 +1,4 @@
-"""The DaemonSet controller's state and feature gates.
+"""The DaemonSet controller's state.
 
 See: upstream ``DaemonSetsController``.
 """
@@ -19,7 +19,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
@@ -34,22 +34,6 @@ BURST_REPLICAS = 250
 
 PodsByNode = dict[str, list[Pod]]
 """A DaemonSet's pods, grouped by the node that they are bound to or target."""
-
-
-@dataclass(frozen=True, slots=True)
-class DaemonSetGates:
-    """The DaemonSet controller's feature gates. The defaults match v1.36.
-
-    Attributes:
-        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
-            writes (StaleControllerConsistencyDaemonSet).
-    """
-
-    stale_controller_consistency: bool = True
-
-
-TODAY = DaemonSetGates()  # the v1.36 defaults
-RELEASE_1_22 = DaemonSetGates(stale_controller_consistency=False)
 
 
 FIRST, LONGEST = 1.0, 900.0

@@ -29,8 +29,8 @@ from kcm_lite.controllers.endpointslice.types import (
     Written,
     is_ours,
 )
-from kcm_lite.reconcile._decisions import Traced, record_decision
 from kcm_lite.reconcile._incremental import should_track_namespace
+from kcm_lite.reconcile._sync.decisions import Traced, record_decision
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import (
     _stamped,

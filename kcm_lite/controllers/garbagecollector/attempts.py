@@ -30,8 +30,8 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_delete,
     remember_absent,
 )
-from kcm_lite.reconcile._decisions import record_decision
-from kcm_lite.reconcile._monitors import PERIOD, monitored_type, unreliable, wait_for_new
+from kcm_lite.reconcile._startup.monitors import PERIOD, monitored_type, unreliable, wait_for_new
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.refmanager import release_patch
 from kcm_lite.trace import Trace
 

@@ -16,7 +16,7 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._standalone import standalone_context
+from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers.garbagecollector import dump
 from kcm_lite.controllers.garbagecollector.attempts import (
     NAME,
@@ -36,7 +36,7 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_update,
     unlink,
 )
-from kcm_lite.reconcile._monitors import (
+from kcm_lite.reconcile._startup.monitors import (
     MonitoringLoop,
     follow_kinds,
     monitored_type,

@@ -15,6 +15,7 @@ from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import get_scale, update_scale
+from kcm_lite.controllers._setup.gates import AutoscalerGates
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import (
     Bounds,
     normalize,
@@ -40,7 +41,6 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     AGENT,
     DEFAULT,
     START_UP,
-    AutoscalerGates,
     HorizontalController,
     Memory,
     Sample,

@@ -30,7 +30,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     Memory,
     SyncState,
 )
-from kcm_lite.reconcile._monitors import refresh_for_scale
+from kcm_lite.reconcile._startup.monitors import refresh_for_scale
 
 
 async def read_target(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:

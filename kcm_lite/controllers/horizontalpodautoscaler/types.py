@@ -1,4 +1,4 @@
-"""The HPA controller's settings, feature gates and state.
+"""The HPA controller's settings and state.
 
 See: chapter *Autoscaling*; upstream ``HorizontalController``.
 """
@@ -19,27 +19,12 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.resourcemetrics import MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._setup.gates import AUTOSCALER, AutoscalerGates
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, Tolerances
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.trace import Trace
 
 AGENT = "horizontal-pod-autoscaler"
-
-
-@dataclass(frozen=True, slots=True)
-class AutoscalerGates:
-    """The HPA controller's feature gates. The defaults match v1.36.
-
-    Attributes:
-        configurable_tolerance: An HPA can set its own scale-up and scale-down tolerances
-            (HPAConfigurableTolerance).
-    """
-
-    configurable_tolerance: bool = True
-
-
-TODAY = AutoscalerGates()
-RELEASE_1_22 = AutoscalerGates(configurable_tolerance=False)
 
 
 START_UP = StartUp()
@@ -111,7 +96,7 @@ class HorizontalController:
     queue: RateLimitingQueue[str]
     clock: Clock
     settings: Settings = DEFAULT
-    gates: AutoscalerGates = TODAY
+    gates: AutoscalerGates = AUTOSCALER
     trace: Trace | None = None
     memory: dict[str, Memory] = field(default_factory=dict)
     kinds: Kinds = field(default_factory=Kinds)

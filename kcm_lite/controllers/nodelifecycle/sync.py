@@ -28,7 +28,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
     zone_of,
 )
 from kcm_lite.controllers.nodelifecycle.zones import add_evictor_for_new_zone, handle_disruption
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, update_pod_condition
 from kcm_lite.reconcile.podutil import pod_ready_condition
 

@@ -22,7 +22,7 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache, SharedInformer, SharedInformerFactory
 from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._standalone import standalone_context
+from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers.replicaset import handlers
 from kcm_lite.controllers.replicaset.manage import manage_replicas
 from kcm_lite.controllers.replicaset.status import (

@@ -13,6 +13,7 @@ from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import Tombstone, last_state
+from kcm_lite.controllers._setup.gates import StatefulSetGates
 from kcm_lite.controllers.statefulset._tracker import ReplicaTracker, manage_tracked_replicas, track
 from kcm_lite.controllers.statefulset.history import (
     adopt_orphan_revisions,
@@ -29,12 +30,11 @@ from kcm_lite.controllers.statefulset.status import (
 from kcm_lite.controllers.statefulset.types import (
     AGENT,
     StatefulSetController,
-    StatefulSetGates,
     StatefulSetMetrics,
     decide,
     metric_labels,
 )
-from kcm_lite.reconcile._owners import controlling_owner, enqueue_owners, potential_adopters
+from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners, potential_adopters
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl

@@ -1,4 +1,4 @@
-"""The StatefulSet controller's feature gates, metrics and state.
+"""The StatefulSet controller's metrics and state.
 
 See: upstream ``StatefulSetController``.
 """
@@ -18,34 +18,13 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._decisions import record_decision
+from kcm_lite.controllers._setup.gates import STATEFUL_SET, StatefulSetGates
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.trace import Trace
 
 AGENT = "statefulset-controller"
-
-
-@dataclass(frozen=True, slots=True)
-class StatefulSetGates:
-    """The StatefulSet controller's feature gates. The defaults match v1.36.
-
-    Attributes:
-        max_unavailable: A rolling update can replace several pods at a time
-            (MaxUnavailableStatefulSet).
-        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
-            writes (StaleControllerConsistencyStatefulSet).
-        semantic_revisions: A revision that only lacks newer defaults still matches the template
-            (StatefulSetSemanticRevisionComparison).
-    """
-
-    max_unavailable: bool = False
-    stale_controller_consistency: bool = True
-    semantic_revisions: bool = True
-
-
-TODAY = StatefulSetGates()  # the v1.36 defaults
-RELEASE_1_22 = StatefulSetGates(stale_controller_consistency=False)
 
 
 class StatefulSetMetrics:
@@ -90,7 +69,7 @@ class StatefulSetController:
     queue: RateLimitingQueue[str]
     consistency: ConsistencyStore
     clock: Clock
-    gates: StatefulSetGates = TODAY
+    gates: StatefulSetGates = STATEFUL_SET
     trace: Trace | None = None
     metrics: StatefulSetMetrics | None = None
     # The `ReplicaTracker` for each key. Its module imports this one.

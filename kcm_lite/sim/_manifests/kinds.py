@@ -17,7 +17,8 @@ from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.extensions import DEFINITIONS
-from kcm_lite.controllers.context import _ALL_BUILDS, CONTROLLERS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
 
@@ -94,9 +95,9 @@ def controllers_named(names: Iterable[str] | None) -> list[str]:
     out: list[str] = []
     problems: list[Problem] = []
     for i, name in enumerate(names):
-        full = name if name in _ALL_BUILDS else f"{name}-controller"
-        if full not in _ALL_BUILDS:
-            choice(*_ALL_BUILDS)(name, f"controllers[{i}]", problems)
+        full = name if name in ALL_BUILDS else f"{name}-controller"
+        if full not in ALL_BUILDS:
+            choice(*ALL_BUILDS)(name, f"controllers[{i}]", problems)
         out.append(full)
     if problems:
         raise BadInput(problems)

@@ -8,7 +8,7 @@ from typing import Any
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.registry import agent_of
 from kcm_lite.sim._manifests.kinds import check_kind
 from kcm_lite.sim.faults.wire import UNCOUNTED
@@ -38,7 +38,7 @@ Filter = Callable[[Any], bool]
 
 def controller_agents() -> dict[str, str]:
     """Return each controller's user agent, keyed by its name in ``--controllers``."""
-    return {name: agent_of(name) for name in _ALL_BUILDS}
+    return {name: agent_of(name) for name in ALL_BUILDS}
 
 
 def agents() -> dict[str, str]:
@@ -74,7 +74,7 @@ def agent(value: Any, path: str, problems: list[Problem]) -> str:
 
 def controller(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate the name of a controller that reconciles one object per sync."""
-    names = (name for name in _ALL_BUILDS if name != COLLECTOR)
+    names = (name for name in ALL_BUILDS if name != COLLECTOR)
     found: str = choice(*names)(value, path, problems)
     return found
 

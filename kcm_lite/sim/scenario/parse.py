@@ -45,7 +45,7 @@ from kcm_lite.manager.featuregates import TODAY, text_of
 from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
-from kcm_lite.reconcile._flags import InvalidFlag
+from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
 from kcm_lite.sim._manifests.reading import Inert, read_manifest

@@ -10,7 +10,6 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.controllers._volume import names
 from kcm_lite.controllers._volume.attachdetach.state import (
     AttachDetach,
     driver_and_handle,
@@ -102,7 +101,7 @@ def _by_node(pod: Pod) -> tuple[str, ...]:
 
 def build(context: ControllerContext) -> Run:
     """Build the attach/detach controller."""
-    loop = ControlLoop(context, names.ATTACH_DETACH)
+    loop = ControlLoop(context, "attachdetach-controller")
 
     def names_of(volume_name: str) -> str | None:
         volume = volumes.indexer.get(volume_name)
@@ -126,8 +125,8 @@ def build(context: ControllerContext) -> Run:
         MutationCache(volumes),
         MutationCache(nodes),
         MutationCache(attachments),
-        force_detach=not context.setting(names.DISABLE_FORCE_DETACH, False),
-        verify=not context.setting(names.DISABLE_RECONCILE_SYNC, False),
+        force_detach=not context.setting("disable-force-detach-on-timeout", False),
+        verify=not context.setting("disable-attach-detach-reconcile-sync", False),
     )
 
     def on_attachment_deleted(deleted: OpenObject | Tombstone[OpenObject]) -> None:

@@ -11,7 +11,6 @@ from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject, object_key
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.controllers._volume import names
 from kcm_lite.controllers._volume.binder.claims import sync_claim
 from kcm_lite.controllers._volume.binder.state import Binder, by_claim, by_volume
 from kcm_lite.controllers._volume.binder.volumes import sync_volume
@@ -25,13 +24,16 @@ _BATCH_SECONDS = 1.0
 def build(context: ControllerContext) -> Run:
     """Build the PersistentVolume binder."""
     loop = ControlLoop(
-        context, names.BINDER, queue="claims", event_source="persistentvolume-controller"
+        context,
+        "persistent-volume-binder",
+        queue="claims",
+        event_source="persistentvolume-controller",
     )
     claims = loop.reconciles(PersistentVolumeClaim)
     volumes = loop.informer(storage.PERSISTENT_VOLUME)
     classes, pods = loop.informer(storage.STORAGE_CLASS), loop.informer(Pod)
     pods.add_indexers({storage.POD_CLAIM_INDEX: storage.claims_of})
-    provisioning = context.setting(names.DYNAMIC_PROVISIONING, True)
+    provisioning = context.setting("enable-dynamic-provisioning", True)
     binder = Binder(
         loop, MutationCache(claims), MutationCache(volumes), classes, pods, provisioning
     )
@@ -62,7 +64,7 @@ def build(context: ControllerContext) -> Run:
 
     async def resync() -> None:
         """Repeat the events that say why a claim is pending, because events expire."""
-        while (period := context.setting(names.SYNC_PERIOD, 15.0)) > 0:
+        while (period := context.setting("pvclaimbinder-sync-period", 15.0)) > 0:
             await loop.clock.sleep(period, background=True)
             enqueue_claims("")
 

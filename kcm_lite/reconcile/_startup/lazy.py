@@ -1,4 +1,4 @@
-"""Build a controller only when a simulated cluster first has work for it.
+"""Import a controller only when it is built, and build it only when a simulation needs it.
 
 Most simulations have no volumes or certificates. They should not pay for importing those
 controllers, or for their informers and workers.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from functools import partial
 from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
@@ -31,22 +30,33 @@ class Trigger(NamedTuple):
     on_update: bool = False
 
 
-def on_demand(build: str, *triggers: Trigger) -> Callable[[ControllerContext], Run]:
-    """Return a build function that, in a simulated cluster, waits for one of the triggers.
-
-    On a real API server, the controller is built at startup like any other.
+class LazyBuild:
+    """A build function that is imported when it is called, and is equal to that function.
 
     Args:
-        build: The controller's build function, as ``package.module:name``.
-        triggers: The objects without which the controller has nothing to do.
+        path: The build function, as ``package.module:name``.
+        triggers: The objects without which the controller has nothing to do. A simulated cluster
+            waits for one of them. On a real API server, the controller is built at startup.
     """
-    return partial(_build, build, triggers)
 
+    def __init__(self, path: str, *triggers: Trigger) -> None:
+        self._path, self._triggers = path, triggers
+        self.__module__, _, self.__name__ = path.partition(":")
 
-def _build(build: str, triggers: tuple[Trigger, ...], context: ControllerContext) -> Run:
-    if not context.kinds.in_process:
-        run: Run = resolve_name(build)(context)
+    def __call__(self, context: ControllerContext) -> Run:
+        if self._triggers and context.kinds.in_process:
+            return _build_on_demand(self._path, self._triggers, context)
+        run: Run = resolve_name(self._path)(context)
         return run
+
+    def __eq__(self, other: object) -> bool:
+        return self._path == f"{getattr(other, '__module__', '')}:{getattr(other, '__name__', '')}"
+
+    def __hash__(self) -> int:
+        return hash(self._path)
+
+
+def _build_on_demand(build: str, triggers: tuple[Trigger, ...], context: ControllerContext) -> Run:
     changed, needed = asyncio.Event(), False
 
     def notice(when: Callable[[Any], object] | None, obj: Any) -> None:

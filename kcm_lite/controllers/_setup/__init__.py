@@ -1,0 +1,1 @@
+"""What is needed to select and configure controllers, without importing any of them."""

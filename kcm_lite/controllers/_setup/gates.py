@@ -1,0 +1,90 @@
+"""The feature gates of the controllers that no chapter generates, with their values in v1.22."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class DaemonSetGates:
+    """The DaemonSet controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
+            writes (StaleControllerConsistencyDaemonSet).
+    """
+
+    stale_controller_consistency: bool = True
+
+
+DAEMON_SET = DaemonSetGates()
+DAEMON_SET_1_22 = DaemonSetGates(stale_controller_consistency=False)
+
+
+@dataclass(frozen=True, slots=True)
+class AutoscalerGates:
+    """The HPA controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        configurable_tolerance: An HPA can set its own scale-up and scale-down tolerances
+            (HPAConfigurableTolerance).
+    """
+
+    configurable_tolerance: bool = True
+
+
+AUTOSCALER = AutoscalerGates()
+AUTOSCALER_1_22 = AutoscalerGates(configurable_tolerance=False)
+
+
+@dataclass(frozen=True, slots=True)
+class NamespaceGates:
+    """The namespace controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        ordered_deletion: Delete all pods before any other objects (`OrderedNamespaceDeletion`).
+    """
+
+    ordered_deletion: bool = True
+
+
+NAMESPACE = NamespaceGates()
+NAMESPACE_1_22 = NamespaceGates(ordered_deletion=False)
+
+
+@dataclass(frozen=True, slots=True)
+class StatefulSetGates:
+    """The StatefulSet controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        max_unavailable: A rolling update can replace several pods at a time
+            (MaxUnavailableStatefulSet).
+        stale_controller_consistency: A sync waits until the caches reflect the previous sync's
+            writes (StaleControllerConsistencyStatefulSet).
+        semantic_revisions: A revision that only lacks newer defaults still matches the template
+            (StatefulSetSemanticRevisionComparison).
+    """
+
+    max_unavailable: bool = False
+    stale_controller_consistency: bool = True
+    semantic_revisions: bool = True
+
+
+STATEFUL_SET = StatefulSetGates()
+STATEFUL_SET_1_22 = StatefulSetGates(stale_controller_consistency=False)
+
+
+@dataclass(frozen=True, slots=True)
+class EndpointsGates:
+    """Version differences in the Endpoints controller. The defaults match v1.36.
+
+    Attributes:
+        any_port_order: Before v1.35, upstream rewrites Endpoints whose ports are not in the order
+            of their MD5 hashes.
+    """
+
+    any_port_order: bool = True
+
+
+ENDPOINTS = EndpointsGates()
+ENDPOINTS_1_22 = EndpointsGates(any_port_order=False)

@@ -1,0 +1,1 @@
+"""Helpers that syncs and event handlers share."""

@@ -1,0 +1,79 @@
+"""The table of built-in controllers agrees with them, and imports only those that are built."""
+
+import json
+import subprocess
+import sys
+from dataclasses import replace
+from datetime import UTC, datetime
+from pkgutil import resolve_name
+
+import pytest
+
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
+from kcm_lite.controllers._setup.standalone import standalone_context
+from kcm_lite.manager._pki import self_signed
+from kcm_lite.manager._startup_report import _RecordedSettings
+from kcm_lite.reconcile.loop import ControlLoop
+from kcm_lite.sim.cluster import Cluster
+
+CERTIFICATE, KEY = self_signed("ca", [], datetime.now(UTC), elliptic=True)
+ROLLOUT = """
+import json, sys
+from kcm_lite import Cluster
+
+labels = {"app": "web"}
+pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": "v1"}]}}
+spec = {"replicas": 3, "selector": {"matchLabels": labels}, "template": pod}
+cluster = Cluster(controllers=["deployment", "replicaset", "job"])
+cluster.apply(
+    {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec}
+)
+cluster.run_for(30)
+cluster.set_image("deployment/web", {"web": "v2"})
+cluster.run_for(300)
+status = cluster.object("deployment/web").status
+assert (status.observed_generation, status.updated_replicas, status.replicas) == (2, 3, 3)
+modules = {m.__name__: m.__file__ for n, m in sys.modules.items() if n.startswith("kcm_lite")}
+print(json.dumps({name: len(open(file, "rb").readlines()) for name, file in modules.items()}))
+"""
+
+
+def test_a_cluster_with_three_controllers_loads_less_than_half_of_the_package():
+    lines = json.loads(subprocess.check_output([sys.executable, "-c", ROLLOUT]))
+    loaded = {name for name, build in ALL_BUILDS.items() if build.__module__ in lines}
+    # Simulated nodes need the TTL controller's table.
+    assert loaded == {f"{name}-controller" for name in ("deployment", "replicaset", "job", "ttl")}
+    assert sum(lines.values()) < 48_000
+
+
+@pytest.mark.parametrize("name", ALL_REGISTERED)
+def test_the_table_has_the_agent_queue_and_flags_of_a_controller(name, monkeypatch, tmp_path):
+    agents, queues, new_queue = set(), {""}, ControlLoop.new_queue
+
+    def record_queue(loop, queue, *args, **options):
+        queues.add(queue)
+        return new_queue(loop, queue, *args, **options)
+
+    monkeypatch.setattr(ControlLoop, "new_queue", record_queue)
+    (tmp_path / "cert").write_bytes(CERTIFICATE[: CERTIFICATE.rindex(b"-----BEGIN")])
+    (tmp_path / "key").write_bytes(KEY)
+    values = {"allocate-node-cidrs": True, "cluster-cidr": "10.244.0.0/16"}
+    for part in "cert", "key":
+        values[f"cluster-signing-kubelet-client-{part}-file"] = str(tmp_path / part)
+    settings, cluster = _RecordedSettings(values), Cluster(controllers=[])
+    context = replace(
+        standalone_context(None, cluster.informers, cluster.clock, kinds=cluster.server.kinds),
+        client_for=lambda agent: agents.add(agent) or cluster.client_for(agent),
+        settings=settings,
+        root_ca=lambda: CERTIFICATE,
+        token_signer=lambda: str,
+    )
+    run = resolve_name(f"{ALL_BUILDS[name].__module__}:build")(context)
+    cluster.informers.start()
+    cluster.clock.spawn(run(), name=name)
+    cluster.run_for(1)
+    cluster.close()
+    registered = ALL_REGISTERED[name]
+    assert agents == {registered.agent}
+    assert registered.queue in queues
+    assert set(registered.flags) <= settings.read
