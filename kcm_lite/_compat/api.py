@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
@@ -13,8 +14,12 @@ from kcm_lite.api._kinds.catalog import BUILT_IN, REMOVED_IN, APIResource
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api._kinds.strategy import complete_strategy
 from kcm_lite.api._objects.quota import LEGACY_COUNTS
-from kcm_lite.api.meta import Object
+from kcm_lite.api._rules.untyped import name_rule, validate_rest, validate_values
+from kcm_lite.api.errors import Cause
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import RESOURCES, Resource, Rules, Strategy, resource_of
+from kcm_lite.api.validation.content import is_dns1123_subdomain
+from kcm_lite.api.validation.meta import validate_generic_meta
 
 if TYPE_CHECKING:
     from kcm_lite.apiserver.extensions import Extensions
@@ -121,3 +126,27 @@ def countable() -> set[str]:
     """Return the resource names that limit the object counts of Secrets and registered kinds."""
     counts = {f"count/{r.group_resource}" for r in RESOURCES if r.namespaced}
     return {"pods", "count/secrets", *LEGACY_COUNTS} | counts
+
+
+def rules_of(
+    check: Callable[[OpenObject], list[Cause]], *, namespaced: bool, **more: Any
+) -> Rules[OpenObject]:
+    """Return rules that apply the metadata validation used for custom resources.
+
+    That validation does not restrict finalizers to the standard names.
+    """
+
+    def validate(obj: OpenObject) -> list[Cause]:
+        return validate_generic_meta(obj.metadata, namespaced, is_dns1123_subdomain) + check(obj)
+
+    return Rules(validate=validate, validate_update=lambda new, old: check(new), **more)
+
+
+def _validate_spec(key: tuple[str, str], spec: Mapping[str, Any], path: str) -> list[Cause]:
+    causes = validate_values({"apiVersion": key[0], "kind": key[1], "metadata": {}, "spec": spec})
+    return [replace(cause, field=path + cause.field.removeprefix("spec")) for cause in causes]
+
+
+NAMES = {key: rule for key in BUILT_IN if (rule := name_rule(*key)) is not is_dns1123_subdomain}
+RULES = {key: partial(_validate_spec, key) for key in BUILT_IN}
+WHOLE = dict.fromkeys(BUILT_IN, validate_rest)

@@ -12,6 +12,10 @@ from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct
 REPLICA_FAILURE = "ReplicaFailure"
 """The ReplicaSet and Deployment condition that reports a failure to create or delete pods."""
 
+RECREATE, ROLLING_UPDATE = "Recreate", "RollingUpdate"
+ROLLBACK_TO = "deprecated.deployment.rollback.to"
+"""The annotation that requests a rollback. Its value is the target revision number."""
+
 
 class ReplicaSetSpec(Struct, frozen=True, kw_only=True):
     """The desired state of a ReplicaSet: replica count, selector and pod template."""

@@ -362,8 +362,8 @@ def _check_parts(resource: Resource) -> None:
 # --- built-in kinds -----------------------------------------------------------------------------
 
 
-def _register_built_in(kind: type[Object]) -> None:
-    """Register a class as the catalog describes it, with rules such as ``builtin.CRON_JOB``."""
+def _register_built_in(kind: type[Object], module: str) -> None:
+    """Register a class as the catalog describes it, with rules such as ``batch.CRON_JOB``."""
     entry = BUILT_IN[kind.API_VERSION, kind.KIND]
     constant = re.sub(r"\B(?=[A-Z])", "_", kind.KIND).upper()
     register(
@@ -374,35 +374,35 @@ def _register_built_in(kind: type[Object]) -> None:
         has_scale="scale" in entry.subresources,
         short_names=entry.short_names,
         fields=entry.selectable_fields,
-        # By name, because validation imports the scheme.
-        rules=f"kcm_lite.api._kinds.builtin:{constant}",
+        # By name, so that they are imported on first use.
+        rules=f"kcm_lite.api._rules.{module}:{constant}",
     )
 
 
 # Controllers that watch every kind start their informers in this order, so it affects traces.
-for _kind in (
-    core.Namespace,
-    core.Node,
-    core.Pod,
-    core.ReplicationController,
-    core.ResourceQuota,
-    core.LimitRange,
-    core.PersistentVolumeClaim,
-    core.ConfigMap,
-    core.Event,
-    apps.Deployment,
-    apps.ReplicaSet,
-    apps.StatefulSet,
-    apps.DaemonSet,
-    apps.ControllerRevision,
-    coordination.Lease,
-    batch.Job,
-    batch.CronJob,
-    autoscaling.HorizontalPodAutoscaler,
-    policy.PodDisruptionBudget,
-    services.Service,
-    services.Endpoints,
-    services.EndpointSlice,
-    services.ServiceAccount,
+for _kind, _module in (
+    (core.Namespace, "core.namespaces"),
+    (core.Node, "core.nodes"),
+    (core.Pod, "core.pods"),
+    (core.ReplicationController, "apps"),
+    (core.ResourceQuota, "core.namespaces"),
+    (core.LimitRange, "core.namespaces"),
+    (core.PersistentVolumeClaim, "core.persistentvolumes"),
+    (core.ConfigMap, "core.configuration"),
+    (core.Event, "events"),
+    (apps.Deployment, "apps"),
+    (apps.ReplicaSet, "apps"),
+    (apps.StatefulSet, "apps"),
+    (apps.DaemonSet, "apps"),
+    (apps.ControllerRevision, "apps"),
+    (coordination.Lease, "coordination"),
+    (batch.Job, "batch"),
+    (batch.CronJob, "batch"),
+    (autoscaling.HorizontalPodAutoscaler, "autoscaling"),
+    (policy.PodDisruptionBudget, "policy"),
+    (services.Service, "core.services"),
+    (services.Endpoints, "core.services"),
+    (services.EndpointSlice, "core.services"),
+    (services.ServiceAccount, "core.configuration"),
 ):
-    _register_built_in(_kind)
+    _register_built_in(_kind, _module)

@@ -20,6 +20,8 @@ HEADLESS = "None"
 OUTSIDE = ("NodePort", "LoadBalancer")
 """The Service types that are reachable from outside the cluster."""
 
+NODE_PORTS = range(30_000, 32_768)
+
 
 class ServicePort(Struct, frozen=True, kw_only=True):
     """A port that a Service exposes, and the target port on its pods."""

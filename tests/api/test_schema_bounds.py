@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api._custom.schemas import check
+from kcm_lite.api._custom.extensions import check
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,10 @@ import pytest
 
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._rules.apps import (
+    validate_not_more_than_100_percent,
+    validate_positive_int_or_percent,
+)
 from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.content import (
     is_config_map_key,
@@ -18,10 +22,6 @@ from kcm_lite.api.validation.content import (
     is_qualified_name,
     is_valid_percent,
     is_valid_port_name,
-)
-from kcm_lite.api.validation.deployment import (
-    validate_not_more_than_100_percent,
-    validate_positive_int_or_percent,
 )
 from kcm_lite.api.validation.field import Causes, aggregate, text_of
 

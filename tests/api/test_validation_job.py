@@ -9,10 +9,10 @@ import pytest
 
 from kcm_lite.api._codec.serial import convert, decode
 from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._rules.batch import check_indexes, overlap_of
 from kcm_lite.api.batch import Job, UncountedTerminatedPods
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.validation.field import text_of
-from kcm_lite.api.validation.job import check_indexes, overlap_of
 from tests.support.manifests import job as manifest
 
 START = datetime(2026, 1, 1, tzinfo=UTC)

@@ -8,9 +8,9 @@ import pytest
 
 from kcm_lite.api._codec.serial import DecodeError, decode
 from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._rules.untyped import validate_stored
 from kcm_lite.api.core import Container, Pod, PodSpec
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.api.validation.stored import validate_stored
 
 
 def problems(container: dict[str, Any], **spec: Any) -> list[str]:

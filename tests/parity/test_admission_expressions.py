@@ -4,7 +4,7 @@ import pytest
 
 from kcm_lite.api._custom import cel
 from kcm_lite.api._kinds.notices import collect
-from kcm_lite.api.validation.stored import validate_stored
+from kcm_lite.api._rules.untyped import validate_stored
 from tests.parity.custom import error_fields, mismatches, outcome, try_create
 from tests.support.manifests import manifest
 

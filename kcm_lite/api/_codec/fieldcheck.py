@@ -21,6 +21,7 @@ from kcm_lite.api._codec.fieldtable import (
     type_of,
 )
 from kcm_lite.api._codec.scalars import (
+    UNKNOWN_FIELD,
     DecodeError,
     Decoder,
     decode_bytes,
@@ -128,7 +129,7 @@ def _field_of(name: str, field: str) -> str:
 
 
 def _no_field(field: str, choices: Iterable[str]) -> NoReturn:
-    raise DecodeError("unknown field", choices=tuple(choices)).inside(field)
+    raise DecodeError("unknown field", choices=tuple(choices), cause=UNKNOWN_FIELD).inside(field)
 
 
 @cache
@@ -150,8 +151,9 @@ def type_checker(name: str, reading: Reading) -> Check:
         if not isinstance(key, str):
             return mismatch("a string key", key)
         if (releases := elsewhere.get(key)) is not None:
-            return DecodeError(f"unknown field {_when(releases, release)}").inside(key)
-        return DecodeError("unknown field", choices=plan).inside(key)
+            problem = f"unknown field {_when(releases, release)}"
+            return DecodeError(problem, cause=UNKNOWN_FIELD).inside(key)
+        return DecodeError("unknown field", choices=plan, cause=UNKNOWN_FIELD).inside(key)
 
     def check(raw: Any) -> Sequence[DecodeError]:
         if type(raw) is not dict and not isinstance(raw, Mapping):  # fast path for dict
@@ -166,7 +168,8 @@ def type_checker(name: str, reading: Reading) -> Check:
                 found += [error.inside(key) for error in errors]
         for key in required:
             if _is_zero(raw.get(key)):
-                found.append(DecodeError(MISSING.get(key, "Required value")).inside(key))
+                problem = MISSING.get(key, "Required value")
+                found.append(DecodeError(problem, cause="FieldValueRequired").inside(key))
         return found
 
     return check
@@ -247,7 +250,7 @@ def _one_of(words: Sequence[str]) -> Check:
         if wrong := _PLAIN["string"](raw):
             return wrong
         problem = f"Unsupported value: {quote(raw)}: supported values: {allowed}"
-        return (DecodeError(problem),)
+        return (DecodeError(problem, cause="FieldValueNotSupported"),)
 
     return check
 

@@ -18,6 +18,8 @@ from kcm_lite.api.quantity import parse_quantity
 Decoder = Callable[[Any], Any]
 """A function that converts a raw value to its Python type, or raises `DecodeError`."""
 
+UNKNOWN_FIELD = "UnknownField"
+
 _TIMESTAMP = re.compile(
     r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII | re.IGNORECASE
 )
@@ -32,6 +34,7 @@ class DecodeError(BadRequest):
         expected: The expected Go type, such as ``int32``.
         value: The invalid value.
         choices: The valid field names, if the error is an unknown field.
+        cause: `UNKNOWN_FIELD`, or the reason to report in a validation error.
     """
 
     def __init__(
@@ -42,6 +45,7 @@ class DecodeError(BadRequest):
         value: Any = None,
         keys: tuple[str, ...] = (),
         choices: Iterable[str] = (),
+        cause: str = "FieldValueInvalid",
     ) -> None:
         self.path = "".join(keys).lstrip(".")
         self.owner = ""
@@ -49,6 +53,7 @@ class DecodeError(BadRequest):
         self.value = value
         self.choices = choices
         self.problem = problem
+        self.cause = cause
         super().__init__(self._text())
 
     def _text(self) -> str:

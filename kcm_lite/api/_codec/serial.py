@@ -19,8 +19,8 @@ import msgspec
 from kcm_lite.api import coordination, core, meta, services
 from kcm_lite.api._codec.fieldcheck import Check, Reading, checks_of
 from kcm_lite.api._codec.fieldtable import field_types, normalize, type_of
-from kcm_lite.api._codec.scalars import DecodeError as DecodeError
 from kcm_lite.api._codec.scalars import (
+    UNKNOWN_FIELD,
     Decoder,
     decode_quantity,
     decode_time,
@@ -29,6 +29,7 @@ from kcm_lite.api._codec.scalars import (
     parse_time,
     scalar_decoder,
 )
+from kcm_lite.api._codec.scalars import DecodeError as DecodeError
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
@@ -172,7 +173,8 @@ def struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
             elif not isinstance(key, str):
                 raise mismatch("a string key", key)
             elif strict:
-                raise DecodeError("unknown field", choices=plan).inside(key, cls.__name__)
+                unknown = DecodeError("unknown field", choices=plan, cause=UNKNOWN_FIELD)
+                raise unknown.inside(key, cls.__name__)
             elif (is_open or keep) and (value is not None or _has_nulls(cls)):
                 extra[key] = value
         if extra:

@@ -8,7 +8,7 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import Reading, check_fields, type_checker
 from kcm_lite.api._codec.fieldtable import canonical, fields_of, kinds, type_of
-from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api._codec.scalars import UNKNOWN_FIELD, DecodeError
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._custom.schemas import unknown as unknown_fields
 from kcm_lite.api._custom.versions import in_version
@@ -132,7 +132,7 @@ def field_errors(
         return [], []
     wrong, unknown = [], []
     for error in check_fields(raw, Reading(strict=True)):
-        if error.problem.startswith("unknown field"):
+        if error.cause == UNKNOWN_FIELD:
             unknown.append(f"unknown field {quote(error.path)}")
         else:
             wrong.append(error)

@@ -1,41 +1,71 @@
-"""Default and validate a CustomResourceDefinition (CRD), and build the kind that it defines.
+"""Default a CustomResourceDefinition (CRD), and build the kind that it defines.
 
 See: k8s.io/apiextensions-apiserver.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._custom.crdvalidation import (
-    SCALE_PATHS,
-    schema_of,
-    validate_approval,
-    validate_crd_spec,
-    validate_names,
-    validate_stored_versions,
-)
-from kcm_lite.api._custom.formats import known_format
-from kcm_lite.api._custom.rules import VersionRules
-from kcm_lite.api._custom.tree import subschemas
+from kcm_lite.api._codec.addresses import parse_request_uri
+from kcm_lite.api._custom import cel
+from kcm_lite.api._custom.patterns import unavailable_warning
+from kcm_lite.api._custom.tree import has_rules, subschemas
 from kcm_lite.api._custom.versions import version_priority
 from kcm_lite.api._kinds.catalog import APIResource
-from kcm_lite.api._kinds.notices import warn
-from kcm_lite.api._kinds.strategy import raise_generation
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.api.scheme import BY_TYPE, Resource, Rules, Scaling, define
-from kcm_lite.api.validation.content import is_dns1123_subdomain
-from kcm_lite.api.validation.field import invalid
-from kcm_lite.api.validation.meta import immutable, validate_generic_meta
+from kcm_lite.api.scheme import BY_TYPE, Resource, Scaling, define
 
 JSON = Mapping[str, Any]
 
 CUSTOM_VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update", "watch")
 """The verbs of a custom resource, in discovery order."""
+
+
+SCALE_PATHS = {
+    "specReplicasPath": (".spec",),
+    "statusReplicasPath": (".status",),
+    "labelSelectorPath": (".spec", ".status"),
+}
+
+
+APPROVAL = "api-approved.kubernetes.io"
+
+
+def schema_of(version: JSON) -> JSON:
+    """Return the OpenAPI schema of an item of ``spec.versions``."""
+    return (version.get("schema") or {}).get("openAPIV3Schema") or {}
+
+
+def skipped_checks(schema: JSON) -> list[str]:
+    """Return warnings if a schema has patterns or rules that this installation cannot check."""
+    if not schema:
+        return []
+    found = []
+    warning = unavailable_warning()
+    if warning and any(inner.get("pattern") for inner, _ in subschemas(schema)):
+        found.append(warning)
+    if not cel.is_installed() and has_rules(schema):
+        found.append(cel.unavailable_warning())
+    return found
+
+
+def approval(group: str, annotations: Mapping[str, str]) -> tuple[str, str]:
+    """Return the reason and message about a CRD's approval, which Kubernetes' own groups need."""
+    if not f".{group}".endswith((".k8s.io", ".kubernetes.io")):
+        return "", ""
+    value, needed = annotations.get(APPROVAL), "protected groups must have approval annotation"
+    link = "see https://github.com/kubernetes/enhancements/pull/1111"
+    if not value:
+        return "MissingAnnotation", f'{needed} "{APPROVAL}", {link}'
+    if value.startswith("unapproved"):
+        return "UnapprovedAnnotation", f"not approved: {quote(value)}"
+    if (url := parse_request_uri(value)) and url.scheme and url.netloc:
+        return "ApprovedAnnotation", f"approved in {value}"
+    either = 'with either a URL or a reason starting with "unapproved"'
+    return "InvalidAnnotation", f'{needed} "{APPROVAL}" {either}, {link}'
 
 
 def default_definition(obj: OpenObject) -> OpenObject:
@@ -55,113 +85,15 @@ def default_definition(obj: OpenObject) -> OpenObject:
         spec["conversion"] = {**spec["conversion"], "webhook": {**webhook, "clientConfig": config}}
     status = dict(obj.status or {})
     if not status.get("storedVersions"):
-        status["storedVersions"] = _storage_name(spec)
+        status["storedVersions"] = storage_name(spec)
     extra = {**obj.extra, "spec": spec}
     same = extra == obj.extra and status == obj.status
     return obj if same else replace(obj, extra=extra, status=status)
 
 
-def _storage_name(spec: JSON) -> list[str]:
+def storage_name(spec: JSON) -> list[str]:
     """Return the name of the storage version, or nothing for a spec that has none."""
     return [v.get("name", "") for v in spec.get("versions") or () if v.get("storage")][:1]
-
-
-def check_definition(obj: OpenObject) -> list[Cause]:
-    """Return a CRD's validation errors."""
-    spec, causes = obj.extra.get("spec") or {}, []
-    if obj.metadata.name != f"{(spec.get('names') or {}).get('plural')}.{spec.get('group')}":
-        text = 'must be spec.names.plural+"."+spec.group'
-        causes.append(invalid("metadata.name", obj.metadata.name, text))
-    causes += validate_crd_spec(spec, "spec", internal_paths=True) + _check_state(obj)
-    if not causes:
-        _warn_about_formats(spec, {})
-    return causes
-
-
-def _warn_about_formats(spec: JSON, old: JSON) -> None:
-    """Warn about the new formats that the API server ignores."""
-    known = _unrecognized_formats(old)
-    for name in _unrecognized_formats(spec):
-        if name not in known:
-            warn(f"unrecognized format {quote(name)}")
-
-
-def _unrecognized_formats(spec: JSON) -> list[str]:
-    return [
-        schema["format"]
-        for version in spec.get("versions") or ()
-        for schema, _ in subschemas(schema_of(version))
-        if schema.get("format") and not known_format(schema)
-    ]
-
-
-def _check_state(obj: OpenObject) -> list[Cause]:
-    """Check that a CRD's stored versions and annotations agree with its spec."""
-    spec, status = obj.extra.get("spec") or {}, obj.status or {}
-    return [
-        *validate_stored_versions(status.get("storedVersions") or (), spec.get("versions") or ()),
-        *validate_approval(spec.get("group") or "", obj.metadata.annotations),
-    ]
-
-
-def _validate_update(new: OpenObject, old: OpenObject) -> list[Cause]:
-    spec, was = new.extra["spec"], old.extra["spec"]
-    if json_equal(spec, was):  # validating a large schema takes long
-        return _check_state(new)
-    causes = validate_crd_spec(spec, "spec", internal_paths=True)
-    # Upstream lets the scope and kind change until the CRD is established, and here a kind is
-    # served from the start.
-    causes += immutable(spec.get("scope", ""), was["scope"], "spec.scope")
-    causes += immutable(spec["names"].get("kind", ""), was["names"]["kind"], "spec.names.kind")
-    causes += immutable(spec.get("group", ""), was["group"], "spec.group")
-    plural = spec["names"].get("plural", "")
-    causes += immutable(plural, was["names"]["plural"], "spec.names.plural")
-    if not causes:
-        _warn_about_formats(spec, was)
-    return causes + _check_state(new)
-
-
-def _validate_status_update(new: OpenObject, old: OpenObject) -> list[Cause]:
-    names = (new.status or {}).get("acceptedNames") or {}
-    return list(validate_names(names, "status.acceptedNames"))
-
-
-def _prepare_for_create(obj: OpenObject) -> OpenObject:
-    fresh = replace(obj, metadata=replace(obj.metadata, generation=1), status=None)
-    return default_definition(fresh)
-
-
-def _prepare_for_update(new: OpenObject, old: OpenObject) -> OpenObject:
-    """Preserve the status, but add a new storage version to ``storedVersions``."""
-    status = old.status or {}
-    storage = _storage_name(new.extra["spec"])
-    stored = list(dict.fromkeys([*(status.get("storedVersions") or ()), *storage]))
-    new = replace(new, status={**status, "storedVersions": stored})
-    return raise_generation(new, old, ("extra",))
-
-
-def rules_of(
-    check: Callable[[OpenObject], list[Cause]], *, namespaced: bool, **more: Any
-) -> Rules[OpenObject]:
-    """Return rules that apply the metadata validation used for custom resources.
-
-    That validation does not restrict finalizers to the standard names.
-    """
-
-    def validate(obj: OpenObject) -> list[Cause]:
-        return validate_generic_meta(obj.metadata, namespaced, is_dns1123_subdomain) + check(obj)
-
-    return Rules(validate=validate, validate_update=lambda new, old: check(new), **more)
-
-
-DEFINITION = replace(
-    rules_of(check_definition, namespaced=False, default=default_definition),
-    prepare_for_create=_prepare_for_create,
-    prepare_for_update=_prepare_for_update,
-    validate_update=_validate_update,
-    validate_status_update=_validate_status_update,
-    unconditional_update=False,
-)
 
 
 def stored_version(spec: JSON) -> JSON:
@@ -200,6 +132,8 @@ def resource_of_definition(spec: JSON) -> Resource:
 
 def _in_version(base: Resource, version: JSON, *, unconditional_update: bool) -> Resource:
     """Give a resource the schema, subresources and selectable fields of a version."""
+    from kcm_lite.api._custom.rules import VersionRules  # most clusters have no custom resources
+
     parts = version.get("subresources") or {}
     scaling = None
     if scale := parts.get("scale"):

@@ -21,9 +21,10 @@ from kcm_lite.api._custom.tree import (
     item_key,
     join,
 )
+from kcm_lite.api._custom.values import validate_value
+from kcm_lite.api._rules.formats import validate_kind
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import ObjectMeta, replace
-from kcm_lite.api.validation._names import validate_kind
 from kcm_lite.api.validation.field import duplicate, invalid, required
 from kcm_lite.api.validation.meta import validate_generic_meta
 
@@ -42,11 +43,11 @@ def _validate_unique(items: Any, schema: Schema, at: str, *, keyed: bool) -> Ite
         if not isinstance(item, Mapping | None):
             yield invalid(f"{at}[{i}]", item, "must be an object for an array of list-type map")
             return
-    seen = Counter[str]()
+    counts = Counter[str]()
     for i, item in enumerate(items):
         key = identity(item_key(item, schema) if keyed else item)
-        seen[key] += 1
-        if seen[key] == 2:
+        counts[key] += 1
+        if counts[key] == 2:
             yield duplicate(f"{at}[{i}]", json.loads(key))
 
 
@@ -85,3 +86,10 @@ def _validate_metadata(raw: Any, at: str) -> Iterator[Cause]:
     named = replace(meta, name=meta.name or "unnamed")  # an embedded resource needs no name
     for cause in validate_generic_meta(named, bool(meta.namespace)):
         yield replace(cause, field=join(at, cause.field))
+
+
+def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
+    """Validate a value against a schema, apart from its CEL rules, and yield the errors."""
+    yield from validate_value(value, schema, at)
+    yield from validate_embedded(value, schema, at)
+    yield from validate_lists(value, schema, at)

@@ -10,10 +10,9 @@ import unicodedata
 from calendar import monthrange
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Any
-from urllib.parse import SplitResult, urlsplit
 
+from kcm_lite.api._codec.addresses import parse_cidr, parse_ip, parse_request_uri
 from kcm_lite.api.golang import parse_duration
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 
@@ -73,37 +72,6 @@ def duration_seconds(text: str) -> float | None:
     return sum(spans) if spans else None
 
 
-def parse_ip(text: str, *, leading_zeros: bool = False) -> IPv4Address | IPv6Address | None:
-    """Parse an IP address without a zone, or return None."""
-    if leading_zeros:
-        text = re.sub(r"(?<![0-9a-fA-F])0+(?=\d)", "", text)
-    with suppress(ValueError):
-        return None if "%" in text else ip_address(text)
-    return None
-
-
-def _is_cidr(text: str) -> bool:
-    host, _, bits = text.partition("/")
-    address = parse_ip(host, leading_zeros=True)
-    return bool(address and _pattern(r"\d{1,9}")(bits) and int(bits) <= address.max_prefixlen)
-
-
-def parse_request_uri(text: str) -> SplitResult | None:
-    """Parse an absolute URL or path as Go's ``url.ParseRequestURI`` does, or return None."""
-    if re.search(r"[\x00-\x1f\x7f]|^ ", text):
-        return None
-    try:
-        url = urlsplit(text)
-    except ValueError:
-        return None
-    if not (url.scheme or text.startswith("/") or text == "*"):
-        return None
-    host = re.fullmatch(r"(\[.*\]|[^ \"\\^`{|}]*?)(:\d*)?", url.netloc.rpartition("@")[2], re.ASCII)
-    if host is None or (":" in host[1] and not host[1].startswith("[")):
-        return None
-    return None if re.search(f"%(?!{_HEX}{{2}})", url.netloc + url.path) else url
-
-
 def _is_hostname(text: str) -> bool:
     if len(text.encode(errors="replace")) > 255:
         return False
@@ -145,7 +113,7 @@ def _is_credit_card(text: str) -> bool:
 FORMATS: Mapping[str, Check] = {
     "bsonobjectid": _pattern(f"{_HEX}{{24}}"),
     "byte": _pattern(r"(?=.)([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"),
-    "cidr": _is_cidr,
+    "cidr": lambda text: parse_cidr(text, sloppy=True),
     "creditcard": _is_credit_card,
     "date": _is_date,
     "datetime": _is_date_time,
@@ -153,7 +121,7 @@ FORMATS: Mapping[str, Check] = {
     "email": _pattern(rf"\s*{_ADDRESS}\s*(\(.*\))?|[^<>@]*<{_ADDRESS}>\s*"),
     "hexcolor": _pattern(f"#?({_HEX}{{3}}){{1,2}}"),
     "hostname": _is_hostname,
-    "ipv4": lambda text: "." in text and parse_ip(text, leading_zeros=True),
+    "ipv4": lambda text: "." in text and parse_ip(text, sloppy=True),
     "ipv6": lambda text: ":" in text and parse_ip(text),
     "isbn": lambda text: _is_isbn10(text) or _is_isbn13(text),
     "isbn10": _is_isbn10,

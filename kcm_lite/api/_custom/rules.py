@@ -15,6 +15,7 @@ from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
 from kcm_lite.api._custom.schemas import defaulted, pruned
 from kcm_lite.api._custom.tree import EMBEDDED, NO_PATH, Previous, Schema, has_rules, properties
 from kcm_lite.api._custom.values import validate_value
+from kcm_lite.api._custom.versions import content, with_content
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import Rules, Scaling
@@ -32,19 +33,6 @@ _BLOCK_RULES = frozenset(
     for name in ("NotSupported", "Required", "TooLong", "TooMany", "TypeInvalid")
 )
 """The errors that stop CEL rules from running, because rules rely on types and size limits."""
-
-
-def content(obj: OpenObject) -> dict[str, Any]:
-    """Return the fields of a custom resource, without its type and metadata."""
-    return {**obj.extra, **({} if obj.status is None else {"status": obj.status})}
-
-
-def with_content(obj: OpenObject, fields: Mapping[str, Any]) -> OpenObject:
-    """Replace the `content` of a custom resource. Return the same object if nothing changes."""
-    extra = {key: value for key, value in fields.items() if key != "status"}
-    # Unlike ==, the text tells 1 from 1.0.
-    same = repr(dict(fields)) == repr(content(obj))
-    return obj if same else replace(obj, extra=extra, status=fields.get("status"))
 
 
 @dataclass(frozen=True)

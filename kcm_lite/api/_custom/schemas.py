@@ -1,4 +1,4 @@
-"""Apply OpenAPI schemas to custom resources: defaulting, pruning and validation.
+"""Apply OpenAPI schemas to custom resources: defaulting and pruning.
 
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema``.
 """
@@ -10,11 +10,9 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import Reading, type_checker
 from kcm_lite.api._codec.fieldtable import canonical
+from kcm_lite.api._codec.scalars import UNKNOWN_FIELD
 from kcm_lite.api._custom import tree
-from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
 from kcm_lite.api._custom.tree import EMBEDDED, PRESERVE, field_schema, inner_schema, join
-from kcm_lite.api._custom.values import validate_value
-from kcm_lite.api.errors import Cause
 
 Schema = Mapping[str, Any]
 
@@ -79,7 +77,7 @@ class _Pruner:
     def _metadata(self, raw: Any, at: str) -> Any:
         raw = {} if raw is None else raw
         errors = type_checker(_METADATA, Reading(strict=True))(raw)
-        paths = [join(at, e.path) for e in errors if e.problem.startswith("unknown field")]
+        paths = [join(at, e.path) for e in errors if e.cause == UNKNOWN_FIELD]
         self.in_metadata += paths
         # Validation reports malformed metadata, and decoding normalizes the object's own.
         if len(paths) < len(errors) or (at == "metadata" and not paths):
@@ -107,10 +105,3 @@ def defaulted(value: Any, schema: Schema) -> Any:
     if isinstance(value, float) and schema.get("type") == "integer" and value.is_integer():
         return int(value)  # Go clients cannot decode 1.0 into an integer
     return value
-
-
-def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
-    """Validate a value against a schema, apart from its CEL rules, and yield the errors."""
-    yield from validate_value(value, schema, at)
-    yield from validate_embedded(value, schema, at)
-    yield from validate_lists(value, schema, at)

@@ -7,14 +7,28 @@ See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
 from __future__ import annotations
 
 import re
-from typing import TypeVar, cast
+from collections.abc import Mapping
+from typing import Any, TypeVar, cast
 
-from kcm_lite.api._custom.rules import content, with_content
 from kcm_lite.api._custom.schemas import defaulted, pruned
-from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.errors import Cause
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import Resource
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def content(obj: OpenObject) -> dict[str, Any]:
+    """Return the fields of a custom resource, without its type and metadata."""
+    return {**obj.extra, **({} if obj.status is None else {"status": obj.status})}
+
+
+def with_content(obj: OpenObject, fields: Mapping[str, Any]) -> OpenObject:
+    """Replace the `content` of a custom resource. Return the same object if nothing changes."""
+    extra = {key: value for key, value in fields.items() if key != "status"}
+    # Unlike ==, the text tells 1 from 1.0.
+    same = repr(dict(fields)) == repr(content(obj))
+    return obj if same else replace(obj, extra=extra, status=fields.get("status"))
 
 
 def in_version(resource: Resource, api_version: str) -> Resource:
@@ -30,6 +44,15 @@ def as_stored(resource: Resource, obj: O) -> O:
     if not resource._conversion_webhook:  # it would move the fields, so dropping them loses data
         fields = pruned(fields, resource.schema)
     return cast(O, with_content(obj, defaulted(fields, resource.schema)))
+
+
+def null_errors(resource: Resource, obj: Object) -> list[Cause]:
+    """Return an error for each null that defaulting would drop. Server-side apply keeps them."""
+    if not resource.schema or not isinstance(obj, OpenObject):
+        return []
+    from kcm_lite.api._custom.values import validate_nulls  # most clusters have no custom resources
+
+    return list(validate_nulls(content(obj), resource.schema))
 
 
 def version_priority(name: str) -> tuple[int, int, int, str]:

@@ -8,38 +8,27 @@ from __future__ import annotations
 import weakref
 from collections.abc import Iterator
 from functools import cache
-from typing import Any, ClassVar, NamedTuple, cast
+from typing import ClassVar, NamedTuple, cast
 
-from kcm_lite.api._codec.fieldcheck import Reading, check_fields
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import convert, encode
 from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
-from kcm_lite.api._kinds.defaults import default_untyped, with_pending_phase
-from kcm_lite.api._scheduling.priority import validate_priority_class_update
-from kcm_lite.api.core import PodTemplateSpec
-from kcm_lite.api.errors import Cause, StatusError
+from kcm_lite.api._rules.untyped import untyped_rules
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.scheme import (
     BY_KIND,
     BY_NAME,
     RESOURCES,
     Resource,
-    Rules,
     Signal,
     define,
     tell_of_new_kinds,
 )
-from kcm_lite.api.validation._immutable import (
-    validate_immutable_fields,
-    validate_service_cidr_update,
-)
-from kcm_lite.api.validation._storage import validate_storage_class_update, validate_volume_update
-from kcm_lite.api.validation.field import forbidden, invalid
-from kcm_lite.api.validation.meta import new, updated
-from kcm_lite.api.validation.pod import validate_pod_template
-from kcm_lite.api.validation.stored import name_rule, validate_rest
 
 _BY_PLURAL = {(entry.api_version, entry.plural): entry for entry in BUILT_IN.values()}
+_OWN_RULES = {
+    "CustomResourceDefinition": "kcm_lite.api._rules.apiextensions:DEFINITION",
+    "PodTemplate": "kcm_lite.api._rules.core.pods:POD_TEMPLATE",
+}
 
 
 class PartialObject(Object, frozen=True, kw_only=True):
@@ -238,63 +227,5 @@ def _untyped(entry: APIResource) -> Resource:
         has_status="status" in entry.subresources,
         short_names=entry.short_names,
         fields=entry.selectable_fields,
-        rules=_rules(entry),
+        rules=_OWN_RULES.get(entry.kind) or untyped_rules(entry),
     )
-
-
-def _rules(entry: APIResource) -> Rules[Any] | str:
-    kind = entry.kind
-    if kind == "CustomResourceDefinition":
-        return "kcm_lite.api._custom.definition:DEFINITION"
-
-    def check(obj: OpenObject) -> list[Cause]:
-        raw = encode(obj)
-        if kind == "PodTemplate":
-            return validate_pod_template(convert(raw.get("template"), PodTemplateSpec), "template")
-        missing = [_cause(error) for error in check_fields(raw, Reading(complete=True))]
-        return missing or validate_rest(raw, obj.metadata)
-
-    rule = name_rule(entry.api_version, kind)
-    return Rules(
-        default=default_untyped,
-        prepare_for_create=with_pending_phase if kind == "PersistentVolume" else None,
-        validate=new(check, namespaced=entry.namespaced, rule=rule),
-        validate_update=updated(check, validate_immutable_fields, *_UPDATE_RULES.get(kind, ())),
-    )
-
-
-def _cause(error: DecodeError) -> Cause:
-    """Convert an error from the field table into a validation cause."""
-    unsupported = error.problem.startswith("Unsupported value")
-    reason = "FieldValueNotSupported" if unsupported else "FieldValueRequired"
-    return Cause(reason=reason, message=error.problem, field=error.path)
-
-
-def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
-    """Reject a change to a Secret's type, or to the data or flag of an immutable Secret."""
-    causes = []
-    if new.extra.get("type") != old.extra.get("type"):
-        causes.append(invalid("type", new.extra.get("type"), "field is immutable"))
-    if old.extra.get("immutable"):
-        for field in ("immutable", "data"):
-            if new.extra.get(field) != old.extra.get(field):
-                causes.append(forbidden(field, "field is immutable when `immutable` is set"))
-    return causes
-
-
-def _validate_binding_update(new: OpenObject, old: OpenObject) -> list[Cause]:
-    ref = new.extra.get("roleRef")
-    if ref == old.extra.get("roleRef"):
-        return []
-    return [invalid("roleRef", ref, "cannot change roleRef")]
-
-
-_UPDATE_RULES = {
-    "ClusterRoleBinding": (_validate_binding_update,),
-    "PersistentVolume": (validate_volume_update,),
-    "PriorityClass": (validate_priority_class_update,),
-    "RoleBinding": (_validate_binding_update,),
-    "Secret": (_validate_secret_update,),
-    "ServiceCIDR": (validate_service_cidr_update,),
-    "StorageClass": (validate_storage_class_update,),
-}

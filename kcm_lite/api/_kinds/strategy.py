@@ -368,3 +368,18 @@ def prepare_daemon_set_for_update(new: DaemonSet, old: DaemonSet) -> DaemonSet:
     if new.spec.template != old.spec.template:
         template += 1
     return _with_generations(new, template, generation + (new.spec != old.spec))
+
+
+_MANAGED = {
+    "endpoints.kubernetes.io/managed-by": "endpoint-controller",
+    "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+}.items()
+
+
+def is_managed(new: Object, old: Object) -> bool:
+    """Whether a built-in controller manages an object both before and after an update.
+
+    Such an update skips the addresses, because checking them whenever a pod changes would double
+    the cost of a rollout. An admission plugin checks them for all other clients.
+    """
+    return not any(_MANAGED.isdisjoint(obj.metadata.labels.items()) for obj in (new, old))

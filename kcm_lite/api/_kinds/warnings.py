@@ -11,16 +11,16 @@ from typing import Any
 from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._rules.core.placement import REQUIRED
+from kcm_lite.api._rules.core.security import APPARMOR, SECCOMP
+from kcm_lite.api._rules.core.services import TOPOLOGY_HINTS
+from kcm_lite.api._rules.networking import INGRESS_CLASS
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.api.validation._security import APPARMOR, SECCOMP
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
-from kcm_lite.api.validation.placement import REQUIRED
-from kcm_lite.api.validation.service import _TOPOLOGY_HINTS
-from kcm_lite.api.validation.stored import INGRESS_CLASS
 
 JSON = Mapping[str, Any]
 
@@ -249,9 +249,9 @@ def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
 
 def _about_service(service: JSON, is_new: bool) -> Iterator[str]:
     spec = service["spec"]
-    if _TOPOLOGY_HINTS in service["metadata"].get("annotations", ()):
+    if TOPOLOGY_HINTS in service["metadata"].get("annotations", ()):
         mode = "service.kubernetes.io/topology-mode"
-        yield f"annotation {_TOPOLOGY_HINTS} is deprecated, please use {mode} instead"
+        yield f"annotation {TOPOLOGY_HINTS} is deprecated, please use {mode} instead"
     if spec.get("clusterIP") == "None":
         for field in ("loadBalancerIP", "externalIPs"):
             if field in spec:

@@ -6,13 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
+from kcm_lite.api._rules.core.nodes import pod_cidrs
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import NotFound, StatusError
-from kcm_lite.api.validation.core import _pod_cidrs
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers._nodeipam.cidrset import EXHAUSTED, CIDRSet, Network, parse_cidr
+from kcm_lite.controllers._nodeipam.cidrset import EXHAUSTED, CIDRSet, Network, parse_network
 from kcm_lite.controllers._nodeipam.flags import parse_ranges
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
@@ -38,9 +38,9 @@ class RangeAllocator:
 def observe(ra: RangeAllocator, node: Node) -> None:
     """Mark a node's pod CIDRs as allocated, even if another allocator assigned them."""
     networks: list[Network] = []
-    for text in _pod_cidrs(node):
+    for text in pod_cidrs(node):
         with suppress(ValueError):  # the node's sync reports it
-            networks.append(parse_cidr(text))
+            networks.append(parse_network(text))
     if networks and networks != ra.held.get(node.metadata.uid):
         release(ra, node)
         ra.held[node.metadata.uid] = networks
@@ -66,7 +66,7 @@ async def sync_node(ra: RangeAllocator, name: str) -> None:
     node = ra.nodes.indexer.get(name)
     if node is None or node.metadata.deletion_timestamp:
         return
-    if _pod_cidrs(node):
+    if pod_cidrs(node):
         _check_existing(ra, node)
         return
     uid = node.metadata.uid
@@ -93,7 +93,7 @@ async def sync_node(ra: RangeAllocator, name: str) -> None:
 
 def _check_existing(ra: RangeAllocator, node: Node) -> None:
     name = node.metadata.name
-    for i, network in enumerate(map(parse_cidr, _pod_cidrs(node))):
+    for i, network in enumerate(map(parse_network, pod_cidrs(node))):
         if i >= len(ra.sets):
             problem = f"node:{name} has an allocated cidr: {network} at index:{i}"
             raise ValueError(f"{problem} that does not exist in cluster cidrs configuration")

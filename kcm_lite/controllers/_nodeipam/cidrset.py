@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from ipaddress import IPv4Network, IPv6Network, ip_network
+from ipaddress import IPv4Network, IPv6Network
 
+from kcm_lite.api._codec.addresses import parse_cidr
 from kcm_lite.client.metrics import Registry, exponential_buckets
 
 Network = IPv4Network | IPv6Network
@@ -13,16 +14,15 @@ EXHAUSTED = (
 )
 
 
-def parse_cidr(text: str) -> Network:
-    """Parse a CIDR, ignoring any host bits.
+def parse_network(text: str) -> Network:
+    """Parse a CIDR, ignoring any host bits and leading zeros.
 
     Raises:
         ValueError: The text is not an address with a prefix length.
     """
-    try:
-        return ip_network(text if text.partition("/")[2].isdigit() else "", strict=False)
-    except ValueError:
-        raise ValueError(f"invalid CIDR address: {text}") from None
+    if (cidr := parse_cidr(text, sloppy=True)) is None:
+        raise ValueError(f"invalid CIDR address: {text}")
+    return cidr.network
 
 
 class CIDRSet:

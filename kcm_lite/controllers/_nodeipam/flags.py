@@ -6,7 +6,7 @@ import logging
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.controllers._nodeipam.cidrset import Network, parse_cidr
+from kcm_lite.controllers._nodeipam.cidrset import Network, parse_network
 from kcm_lite.reconcile._flags import InvalidFlag
 
 CLUSTER, SERVICES, MASK = "cluster-cidr", "service-cluster-ip-range", "node-cidr-mask-size"
@@ -58,7 +58,7 @@ def _cluster_cidrs(text: str) -> list[Network]:
     networks: list[Network] = []
     for i, part in enumerate(text.strip().split(",")):
         try:
-            networks.append(parse_cidr(part))
+            networks.append(parse_network(part))
         except ValueError as error:
             raise InvalidFlag(f"invalid CIDR[{i}]: <nil> ({error})", CLUSTER) from None
     count = len(networks)
@@ -74,7 +74,7 @@ def _service_cidrs(text: str) -> list[Network]:
     networks: list[Network] = []
     for part in filter(str.strip, text.split(",")):
         try:
-            networks.append(parse_cidr(part))
+            networks.append(parse_network(part))
         except ValueError as error:  # upstream starts anyway
             _log.warning("--%s: %s; nodes may get addresses of Services", SERVICES, error)
     if len(networks) > len({network.version for network in networks}):

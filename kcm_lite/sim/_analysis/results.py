@@ -7,7 +7,7 @@ from math import inf
 from typing import Any
 
 from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._custom.crdvalidation import skipped_checks
+from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.sim._analysis.assumptions import (

@@ -8,12 +8,9 @@ from contextvars import ContextVar
 from typing import Any, cast
 
 from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._custom.definition import (
-    check_definition,
-    default_definition,
-    resource_of_definition,
-)
+from kcm_lite.api._custom.definition import default_definition, resource_of_definition
 from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.extensions import DEFINITIONS
@@ -49,7 +46,7 @@ def custom_kinds(manifests: Iterable[Mapping[str, Any]]) -> Iterator[None]:
             except BadInput:
                 continue
             definition = default_definition(cast(OpenObject, decode(raw, DEFINITIONS.type)))
-            if not check_definition(definition):
+            if not STRATEGIES[DEFINITIONS.type].validate(definition):
                 found.append(resource_of_definition(definition.extra["spec"]))
     token = _defined.set((*_defined.get(), *found))
     try:

@@ -9,7 +9,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldcheck import Reading, check_fields
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.yaml import RENDER
-from kcm_lite.api.validation.stored import validate_stored
+from kcm_lite.api._rules.untyped import validate_stored
 from kcm_lite.manager.featuregates import parse_release
 from kcm_lite.sim.input.check import Problem, nearest, show
 

@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._printers import cells
-from kcm_lite.api._printers.columns import columns_of
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 
@@ -64,6 +62,9 @@ def table(
         wide: Whether to include the ``-o wide`` columns.
         printer_columns: For a custom resource, its version's ``additionalPrinterColumns``.
     """
+    from kcm_lite.api._printers import cells  # a simulation that prints no table starts faster
+    from kcm_lite.api._printers.columns import columns_of
+
     columns = [c for c in columns_of(resource, printer_columns) if wide or not c.priority]
     registered = dict(resource.columns)  # these headings keep their case, as keys of each row
     headings = tuple(c.name if c.name in registered else c.name.upper() for c in columns)

@@ -10,17 +10,24 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
-from ipaddress import IPv4Address, IPv4Interface, IPv6Address, IPv6Interface, ip_interface
 from itertools import pairwise
 from typing import Any
 from urllib.parse import SplitResult, parse_qs, urlsplit
 from urllib.parse import quote as percent_encode
 
-from kcm_lite.api._custom.formats import has_format, parse_ip, parse_request_uri
+from kcm_lite.api._codec.addresses import (
+    CIDR,
+    Address,
+    is_ipv4_mapped,
+    parse_cidr,
+    parse_ip,
+    parse_request_uri,
+)
+from kcm_lite.api._custom.formats import has_format
 from kcm_lite.api._custom.patterns import find_all
+from kcm_lite.api._rules.formats import is_dns1035_label
 from kcm_lite.api.golang import quote
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.validation._names import is_dns1035_label
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
@@ -64,12 +71,12 @@ def _extreme(choose: Callable[[list[Any]], Any]) -> Callable[[list[Any]], Any]:
     return extreme
 
 
-def _index(items: list[Any], wanted: Any) -> int:
-    return items.index(wanted) if wanted in items else -1
+def _index(items: list[Any], value: Any) -> int:
+    return items.index(value) if value in items else -1
 
 
-def _last_index(items: list[Any], wanted: Any) -> int:
-    return max((i for i, item in enumerate(items) if item == wanted), default=-1)
+def _last_index(items: list[Any], value: Any) -> int:
+    return max((i for i, item in enumerate(items) if item == value), default=-1)
 
 
 def _by_value(items: list[Any]) -> dict[str, Any]:
@@ -107,21 +114,22 @@ def _hostname_and_port(url: Value) -> tuple[str, str]:
 # ---- IP addresses
 
 
-def _address(value: Value | str) -> IPv4Address | IPv6Address:
+def _address(value: Value | str) -> Address:
     text = value if isinstance(value, str) else value["ip"]
     if (address := parse_ip(text)) is None:
         raise ValueError(f"IP Address {quote(text)} parse error during conversion from string")
-    if getattr(address, "ipv4_mapped", None):
+    if is_ipv4_mapped(address):
         raise ValueError(f"IPv4-mapped IPv6 address {quote(text)} is not allowed")
     return address
 
 
-def _network(value: Value | str) -> IPv4Interface | IPv6Interface:
+def _network(value: Value | str) -> CIDR:
     text = value if isinstance(value, str) else value["cidr"]
-    host, _, bits = text.partition("/")
-    if not re.fullmatch(_NUMBER, bits) or int(bits) > _address(host).max_prefixlen:
+    if (cidr := parse_cidr(text)) is None:
         raise ValueError(f"network address {quote(text)} parse error during conversion from string")
-    return ip_interface(text)
+    if is_ipv4_mapped(cidr):
+        raise ValueError(f"IPv4-mapped IPv6 address {quote(text)} is not allowed")
+    return cidr
 
 
 def _is_link_local_multicast(ip: Value) -> bool:
@@ -243,7 +251,7 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "string.find(string) string": lambda text, pattern: "".join(find_all(pattern, text)[:1]),
     "string.findAll(string) list": lambda text, pattern: find_all(pattern, text),
     "string.findAll(string,int) list": (
-        lambda text, pattern, most: find_all(pattern, text)[: most if most >= 0 else None]
+        lambda text, pattern, limit: find_all(pattern, text)[: limit if limit >= 0 else None]
     ),
     "url(string) map": _url,
     "isURL(string) bool": _accepts(_url),

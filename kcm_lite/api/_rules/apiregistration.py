@@ -1,0 +1,36 @@
+"""APIServices. See: k8s.io/kube-aggregator ``pkg/apis/apiregistration/validation``."""
+
+from __future__ import annotations
+
+from kcm_lite.api._rules.formats import is_dns1035_label
+from kcm_lite.api._rules.notation import ANY, SUBDOMAIN, Checks, Errors, Raw, Rule, between
+from kcm_lite.api.validation.field import invalid, required
+from kcm_lite.api.validation.meta import all_invalid
+
+_PORT = between(1, 65535, "port is not valid: must be between 1 and 65535, inclusive")
+
+
+def _api_service(raw: Raw, path: str) -> Errors:
+    spec, name = raw.get("spec", {}), raw.get("metadata", {}).get("name", "")
+    version, group = spec.get("version", ""), spec.get("group", "")
+    if name != (expected := f"{version}.{group}"):
+        yield invalid("metadata.name", name, f'must be `spec.version+"."+spec.group`: "{expected}"')
+    if not group and version != "v1":
+        yield required("spec.group", "only v1 may have an empty group and it better be legacy kube")
+    yield from all_invalid("spec.version", version, is_dns1035_label(version))
+    if spec.get("insecureSkipTLSVerify"):
+        at = "spec.insecureSkipTLSVerify"
+        if "service" not in spec:
+            yield invalid(at, True, "local APIServices may not have insecureSkipTLSVerify")
+        elif spec.get("caBundle"):
+            yield invalid(at, True, "may not be true if caBundle is present")
+
+
+_SPEC: Rule = {
+    "group": SUBDOMAIN,
+    "groupPriorityMinimum": between(1, 20_000, "must be positive and less than 20000"),
+    "service": {"namespace!": ANY, "name!": ANY, "port": _PORT},
+    "versionPriority": between(1, 1000, "must be positive and less than 1000"),
+}
+
+KINDS = {"APIService": Checks((_api_service, {"spec": _SPEC}))}

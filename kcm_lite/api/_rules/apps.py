@@ -1,0 +1,621 @@
+"""Workloads that keep pods running, including the ReplicationControllers of the core group.
+
+See: kubernetes ``pkg/apis/apps/validation``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from kcm_lite.api._kinds import defaults, strategy
+from kcm_lite.api._kinds.strategy import (
+    prepare_daemon_set_for_create,
+    prepare_daemon_set_for_update,
+)
+from kcm_lite.api._rules.core.persistentvolumes import check_claim_spec
+from kcm_lite.api._rules.core.pods import validate_pod_annotations, validate_pod_template
+from kcm_lite.api._rules.core.podspecdiff import show_internal
+from kcm_lite.api.apps import (
+    RECREATE,
+    ROLLBACK_TO,
+    ROLLING_UPDATE,
+    TEMPLATE_GENERATION,
+    ControllerRevision,
+    DaemonSet,
+    DaemonSetUpdateStrategy,
+    Deployment,
+    DeploymentStatus,
+    DeploymentStrategy,
+    ReplicaSet,
+    ReplicaSetStatus,
+    RollingUpdateDaemonSet,
+    RollingUpdateDeployment,
+    RollingUpdateStatefulSet,
+    StatefulSet,
+    StatefulSetSpec,
+    template_generation,
+)
+from kcm_lite.api.core import PodTemplateSpec, ReplicationController, ReplicationControllerStatus
+from kcm_lite.api.golang import parse_int
+from kcm_lite.api.intstr import IntOrString
+from kcm_lite.api.meta import LabelSelector, replace
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.selectors import (
+    Selector,
+    SelectorError,
+    label_selector_as_selector,
+    selector_from_set,
+)
+from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_valid_percent
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
+from kcm_lite.api.validation.meta import (
+    NEGATIVE,
+    all_invalid,
+    immutable,
+    new,
+    nonnegative,
+    updated,
+    validate_annotations,
+    validate_label_selector,
+    validate_labels,
+    validate_meta,
+    validate_meta_update,
+)
+
+# --- shared rules --------------------------------------------------------------------------------
+
+
+def same_selector(new: Any, old: Any) -> Causes:
+    """Check that a ReplicaSet or Deployment update does not change the selector."""
+    return immutable(new.spec.selector, old.spec.selector, "spec.selector")
+
+
+def validate_selector_and_template(
+    wanted: LabelSelector | None, template: PodTemplateSpec
+) -> Causes:
+    """Check the selector and pod template of a ReplicaSet or Deployment."""
+    causes: Causes = []
+    if wanted is None:
+        causes.append(required("spec.selector"))
+    else:
+        causes += validate_label_selector(wanted, "spec.selector")
+        if not wanted.match_labels and not wanted.match_expressions:
+            # upstream uses this message for ReplicaSets too
+            detail = "empty selector is invalid for deployment"
+            causes.append(invalid("spec.selector", wanted, detail))
+    try:
+        selector = label_selector_as_selector(wanted)
+    except SelectorError:
+        causes.append(invalid("spec.selector", wanted, "invalid label selector"))
+        return causes
+    return causes + validate_template_of(template, selector, "spec.template", "ReplicaSet")
+
+
+def validate_template_of(
+    template: PodTemplateSpec, selector: Selector, path: str, kind: str
+) -> Causes:
+    """Check the pod template of a long-running workload."""
+    causes: Causes = []
+    labels = template.metadata.labels
+    if not selector.empty and not selector.matches(labels):
+        detail = "`selector` does not match template `labels`"
+        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
+    causes += validate_pod_template(template, path)
+    policy = template.spec.restart_policy
+    if policy != "Always":
+        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
+    if template.spec.active_deadline_seconds is not None:
+        detail = f"activeDeadlineSeconds in {kind} is not Supported"
+        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
+    return causes
+
+
+def validate_counts(
+    status: ReplicaSetStatus | ReplicationControllerStatus | DeploymentStatus,
+    parts: Mapping[str, int],
+    rest: Mapping[str, int | None],
+) -> Causes:
+    """Check that no count is negative and that no subtotal exceeds ``status.replicas``.
+
+    Args:
+        status: Provides the total, ready and available replica counts.
+        parts: Other subtotals of ``replicas``, keyed by status field name.
+        rest: Values that only need to be non-negative, keyed by status field name.
+    """
+    total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
+    parts = {**parts, "readyReplicas": ready, "availableReplicas": available}
+    every = {"replicas": total, **parts, **rest}
+    causes = [invalid(f"status.{k}", v, NEGATIVE) for k, v in every.items() if (v or 0) < 0]
+    detail = "cannot be greater than status.replicas"
+    causes += [invalid(f"status.{k}", v, detail) for k, v in parts.items() if v > total]
+    if available > ready:
+        detail = "cannot be greater than readyReplicas"
+        causes.append(invalid("status.availableReplicas", available, detail))
+    return causes
+
+
+def not_decremented(now: int | None, before: int | None) -> Causes:
+    """Check that ``collisionCount`` does not decrease."""
+    if before is None or (now or 0) >= before:
+        return []
+    return [invalid("status.collisionCount", now or 0, "cannot be decremented")]
+
+
+def validate_positive_int_or_percent(value: IntOrString, path: str) -> Causes:
+    """Check that a value is a non-negative integer or a percentage."""
+    if isinstance(value, int):
+        return nonnegative(value, path)
+    return all_invalid(path, value, is_valid_percent(value))
+
+
+def validate_not_more_than_100_percent(value: IntOrString, path: str) -> Causes:
+    """Check that a percentage is at most 100%. Integers have no upper limit."""
+    if isinstance(value, int) or is_valid_percent(value):
+        return []
+    digits = value[:-1].lstrip("0")
+    too_much = len(digits) > 3 or int(digits or "0") > 100
+    return [invalid(path, value, "must not be greater than 100%")] if too_much else []
+
+
+def number_of(value: IntOrString) -> int:
+    """Return the numeric part of an integer or percentage, or 0 if it is malformed."""
+    if isinstance(value, int):
+        return value
+    try:
+        return parse_int(value.removesuffix("%"))
+    except ValueError:
+        return 0
+
+
+# --- ReplicaSets and ReplicationControllers ------------------------------------------------------
+
+
+def check_replica_set(rs: ReplicaSet) -> Causes:
+    """Check the spec of a ReplicaSet."""
+    causes = nonnegative(rs.spec.replicas, "spec.replicas")
+    causes += nonnegative(rs.spec.min_ready_seconds, "spec.minReadySeconds")
+    return causes + validate_selector_and_template(rs.spec.selector, rs.spec.template)
+
+
+def check_replica_counts(obj: ReplicaSet | ReplicationController) -> Causes:
+    """Check the replica counts in a ReplicaSet or ReplicationController status."""
+    status = obj.status
+    parts = {"fullyLabeledReplicas": status.fully_labeled_replicas}
+    rest: dict[str, int | None] = {"observedGeneration": status.observed_generation}
+    if isinstance(status, ReplicaSetStatus):
+        rest["terminatingReplicas"] = status.terminating_replicas
+    return validate_counts(status, parts, rest)
+
+
+def is_long_name(name: str) -> list[str]:
+    """Check a DNS subdomain name, reporting the length limit in bytes instead of characters."""
+    return is_dns1123_subdomain(name, "bytes")
+
+
+def check_replication_controller(rc: ReplicationController) -> Causes:
+    """Check the spec of a ReplicationController; unlike a ReplicaSet's, its selector may change."""
+    spec = rc.spec
+    causes = nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
+    if not spec.selector:
+        causes.append(required("spec.selector"))
+    if spec.replicas is None:
+        causes.append(required("spec.replicas"))
+    causes += nonnegative(spec.replicas, "spec.replicas")
+    if spec.template is None:
+        return [*causes, required("spec.template")]
+    selector = selector_from_set(spec.selector)
+    return causes + validate_template_of(
+        spec.template, selector, "spec.template", "ReplicationController"
+    )
+
+
+REPLICA_SET = Rules[ReplicaSet](
+    default=defaults.default_replica_set,
+    check=check_replica_set,
+    validate_update=updated(check_replica_set, same_selector),
+    validate_status_update=updated(check_replica_counts),
+)
+REPLICATION_CONTROLLER = Rules[ReplicationController](
+    default=defaults.default_replication_controller,
+    check=check_replication_controller,
+    validate=new(check_replication_controller, rule=is_long_name),
+    validate_status_update=updated(check_replica_counts),
+    orphan_dependents=True,
+)
+
+
+# --- Deployments ---------------------------------------------------------------------------------
+
+
+def check_deployment(d: Deployment) -> Causes:
+    """Check a Deployment's spec and rollback annotation."""
+    spec = d.spec
+    causes = nonnegative(spec.replicas, "spec.replicas")
+    causes += validate_selector_and_template(spec.selector, spec.template)
+    causes += validate_strategy(spec.strategy, "spec.strategy")
+    causes += nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
+    causes += nonnegative(spec.revision_history_limit, "spec.revisionHistoryLimit")
+    causes += _validate_rollback(d.metadata.annotations.get(ROLLBACK_TO, ""))
+    deadline = spec.progress_deadline_seconds
+    causes += nonnegative(deadline, "spec.progressDeadlineSeconds")
+    if deadline is not None and deadline <= spec.min_ready_seconds:
+        detail = "must be greater than minReadySeconds"
+        causes.append(invalid("spec.progressDeadlineSeconds", deadline, detail))
+    return causes
+
+
+def _validate_rollback(revision: str) -> Causes:
+    """Check the rollback annotation, which upstream converts to an internal spec field."""
+    try:
+        return nonnegative(parse_int(revision), "spec.rollback.version") if revision else []
+    except ValueError as error:
+        return [invalid(f"metadata.annotations[{ROLLBACK_TO}]", revision, str(error))]
+
+
+def validate_strategy(strategy: DeploymentStrategy, path: str) -> Causes:
+    """Check the strategy type, and that ``rollingUpdate`` is set only for rolling updates."""
+    rolling = strategy.rolling_update
+    if strategy.type == RECREATE:
+        if rolling is None:
+            return []
+        detail = f"may not be specified when strategy `type` is '{RECREATE}'"
+        return [forbidden(f"{path}.rollingUpdate", detail)]
+    if strategy.type == ROLLING_UPDATE:
+        if rolling is None:
+            detail = "this should be defaulted and never be nil"
+            return [required(f"{path}.rollingUpdate", detail)]
+        return _validate_rolling_update(rolling, f"{path}.rollingUpdate")
+    shown = show_internal(strategy, "DeploymentStrategy")
+    return [not_supported(path, shown, (RECREATE, ROLLING_UPDATE))]
+
+
+def _validate_rolling_update(rolling: RollingUpdateDeployment, path: str) -> Causes:
+    unavailable, surge = rolling.max_unavailable or 0, rolling.max_surge or 0
+    causes = validate_positive_int_or_percent(unavailable, f"{path}.maxUnavailable")
+    causes += validate_positive_int_or_percent(surge, f"{path}.maxSurge")
+    if not number_of(unavailable) and not number_of(surge):
+        detail = "may not be 0 when `maxSurge` is 0"
+        causes.append(invalid(f"{path}.maxUnavailable", unavailable, detail))
+    return causes + validate_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
+
+
+def validate_deployment_status_update(new: Deployment, old: Deployment) -> Causes:
+    """Check that status counts are consistent and ``collisionCount`` does not decrease."""
+    causes = validate_meta_update(new.metadata, old.metadata) + _validate_status(new.status)
+    count, before = new.status.collision_count, old.status.collision_count
+    if before is not None and (count or 0) < before:
+        causes.append(invalid("status.collisionCount", count or 0, "cannot be decremented"))
+    return causes
+
+
+def _validate_status(status: DeploymentStatus) -> Causes:
+    causes = nonnegative(status.observed_generation, "status.observedGeneration")
+    rest = {
+        "unavailableReplicas": status.unavailable_replicas,
+        "terminatingReplicas": status.terminating_replicas,
+        "collisionCount": status.collision_count,
+    }
+    return causes + validate_counts(status, {"updatedReplicas": status.updated_replicas}, rest)
+
+
+DEPLOYMENT = Rules[Deployment](
+    default=defaults.default_deployment,
+    prepare_for_update=strategy.prepare_deployment_for_update,
+    prepare_for_status_update=strategy.prepare_deployment_for_status_update,
+    check=check_deployment,
+    validate_update=updated(check_deployment, same_selector),
+    validate_status_update=validate_deployment_status_update,
+)
+
+
+# --- StatefulSets --------------------------------------------------------------------------------
+
+
+ORDERED_READY, PARALLEL = "OrderedReady", "Parallel"
+ON_DELETE = "OnDelete"
+RETAIN, DELETE = "Retain", "Delete"
+
+CHANGEABLE = (
+    "replicas",
+    "template",
+    "update_strategy",
+    "min_ready_seconds",
+    "ordinals",
+    "revision_history_limit",
+    "persistent_volume_claim_retention_policy",
+)
+"""The fields of the spec that an update may change."""
+
+
+def validate_stateful_set(sts: StatefulSet) -> Causes:
+    """Check a new StatefulSet. Its name is used in pod hostnames, so it cannot contain dots."""
+    spec = sts.spec
+    causes = validate_meta(sts.metadata, rule=is_dns1123_label) + _check_policies(spec)
+    for i, claim in enumerate(spec.volume_claim_templates):
+        causes += check_claim_spec(claim.spec, f"spec.volumeClaimTemplates[{i}].spec")
+    causes += _check_numbers(spec)
+    if spec.service_name:
+        causes += all_invalid(
+            "spec.serviceName", spec.service_name, is_dns1123_label(spec.service_name)
+        )
+    return causes + _check_pods(spec, whole=True)
+
+
+def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
+    """Check a StatefulSet update. Fields that determine pod identity and storage are immutable.
+
+    Full template validation is skipped if the stored spec was already invalid.
+    """
+    causes = validate_meta_update(new.metadata, old.metadata)
+    whole = not _check_spec(old.spec, whole=True)
+    causes += _check_spec(new.spec, whole=whole)
+    kept = {name: getattr(old.spec, name) for name in CHANGEABLE}
+    if replace(new.spec, **kept) != old.spec:
+        detail = (
+            "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template',"
+            " 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy'"
+            " and 'minReadySeconds' are forbidden"
+        )
+        causes.append(forbidden("spec", detail))
+    return causes
+
+
+def _check_spec(spec: StatefulSetSpec, *, whole: bool) -> Causes:
+    return _check_policies(spec) + _check_numbers(spec) + _check_pods(spec, whole=whole)
+
+
+def _check_policies(spec: StatefulSetSpec) -> Causes:
+    causes: Causes = []
+    order, strategy = spec.pod_management_policy, spec.update_strategy
+    if order not in (ORDERED_READY, PARALLEL):
+        detail = f"must be '{ORDERED_READY}' or '{PARALLEL}'"
+        causes.append(invalid("spec.podManagementPolicy", order, detail))
+    rolling, path = strategy.rolling_update, "spec.updateStrategy"
+    if strategy.type not in (ROLLING_UPDATE, ON_DELETE):
+        shown = show_internal(strategy, "StatefulSetUpdateStrategy")
+        causes.append(invalid(path, shown, f"must be '{ROLLING_UPDATE}' or '{ON_DELETE}'"))
+    elif rolling is not None and strategy.type == ON_DELETE:
+        shown = show_internal(rolling, "RollingUpdateStatefulSetStrategy")
+        detail = f"only allowed for updateStrategy '{ROLLING_UPDATE}'"
+        causes.append(invalid(f"{path}.rollingUpdate", shown, detail))
+    elif rolling is not None:
+        causes += _check_rolling_update(rolling, f"{path}.rollingUpdate")
+    if (policy := spec.persistent_volume_claim_retention_policy) is not None:
+        path = "spec.persistentVolumeClaimRetentionPolicy"
+        for value, field in (
+            (policy.when_deleted, "whenDeleted"),
+            (policy.when_scaled, "whenScaled"),
+        ):
+            if value not in (RETAIN, DELETE):
+                causes.append(not_supported(f"{path}.{field}", value, (RETAIN, DELETE)))
+    return causes
+
+
+def _check_rolling_update(rolling: RollingUpdateStatefulSet, path: str) -> Causes:
+    causes = nonnegative(rolling.partition, f"{path}.partition")
+    if (away := rolling.max_unavailable) is None:
+        return causes
+    causes += validate_positive_int_or_percent(away, f"{path}.maxUnavailable")
+    if number_of(away) == 0:
+        causes.append(invalid(f"{path}.maxUnavailable", away, "cannot be 0"))
+    return causes + validate_not_more_than_100_percent(away, f"{path}.maxUnavailable")
+
+
+def _check_numbers(spec: StatefulSetSpec) -> Causes:
+    causes = nonnegative(spec.replicas, "spec.replicas")
+    causes += nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
+    first = None if spec.ordinals is None else spec.ordinals.start
+    return causes + nonnegative(first, "spec.ordinals.start")
+
+
+def _check_pods(spec: StatefulSetSpec, *, whole: bool) -> Causes:
+    """Check the selector and template. ``whole`` enables full validation of the pod spec."""
+    causes: Causes = []
+    wanted, template, path = spec.selector, spec.template, "spec.template"
+    if wanted is None:
+        causes.append(required("spec.selector"))
+    else:
+        causes += validate_label_selector(wanted, "spec.selector")
+        if not wanted.match_labels and not wanted.match_expressions:
+            detail = "empty selector is invalid for statefulset"
+            causes.append(invalid("spec.selector", wanted, detail))
+    try:
+        selector = label_selector_as_selector(wanted)
+    except SelectorError:
+        causes.append(invalid("spec.selector", wanted))
+    else:
+        causes += _check_template(_as_made(spec), selector, path, whole=whole)
+    policy = template.spec.restart_policy
+    if policy != "Always":
+        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
+    if template.spec.active_deadline_seconds is not None:
+        detail = "activeDeadlineSeconds in StatefulSet is not Supported"
+        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
+    return causes
+
+
+def _as_made(spec: StatefulSetSpec) -> PodTemplateSpec:
+    """Return the effective pod template, in which claim templates override same-named volumes."""
+    claims: dict[str, Any] = {c.metadata.name: c for c in spec.volume_claim_templates}
+    claimed = [{"name": n, "persistentVolumeClaim": {"claimName": n}} for n in claims]
+    pod = spec.template.spec
+    if not (claims or pod.hostname or pod.subdomain):
+        return spec.template
+    others = [volume for volume in pod.volumes if volume.get("name") not in claims]
+    pod = replace(pod, hostname="", subdomain="", volumes=(*claimed, *others))
+    return replace(spec.template, spec=pod)
+
+
+def _check_template(
+    template: PodTemplateSpec, selector: Selector, path: str, *, whole: bool
+) -> Causes:
+    """Check a pod template. Metadata errors are reported twice, as they are upstream."""
+    causes: Causes = []
+    labels, annotations = template.metadata.labels, template.metadata.annotations
+    if not selector.empty and not selector.matches(labels):
+        detail = "`selector` does not match template `labels`"
+        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
+    if whole:
+        causes += validate_pod_template(template, path)
+    causes += validate_labels(labels, f"{path}.labels")
+    causes += validate_annotations(annotations, f"{path}.annotations")
+    return causes + validate_pod_annotations(annotations, template.spec, f"{path}.annotations")
+
+
+def validate_stateful_set_status_update(new: StatefulSet, old: StatefulSet) -> Causes:
+    """Check that status counts are consistent and ``collisionCount`` does not decrease."""
+    status = new.status
+    total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
+    parts = {
+        "readyReplicas": ready,
+        "currentReplicas": status.current_replicas,
+        "updatedReplicas": status.updated_replicas,
+        "availableReplicas": available,
+    }
+    rest = {
+        "observedGeneration": status.observed_generation,
+        "collisionCount": status.collision_count or 0,
+    }
+    every = {"replicas": total, **parts, **rest}
+    causes = [invalid(f"status.{k}", v, NEGATIVE) for k, v in every.items() if v < 0]
+    detail = "cannot be greater than status.replicas"
+    causes += [invalid(f"status.{k}", v, detail) for k, v in parts.items() if v > total]
+    if available > ready:
+        detail = "cannot be greater than status.readyReplicas"
+        causes.append(invalid("status.availableReplicas", available, detail))
+    causes += validate_meta_update(new.metadata, old.metadata)
+    return causes + not_decremented(status.collision_count, old.status.collision_count)
+
+
+STATEFUL_SET = Rules[StatefulSet](
+    default=defaults.default_stateful_set,
+    validate=validate_stateful_set,
+    validate_update=validate_stateful_set_update,
+    validate_status_update=validate_stateful_set_status_update,
+)
+
+
+# --- DaemonSets ----------------------------------------------------------------------------------
+
+
+def validate_daemon_set_update(new: DaemonSet, old: DaemonSet) -> Causes:
+    """Check a DaemonSet update. The selector is immutable."""
+    causes = validate_meta_update(new.metadata, old.metadata)
+    return causes + same_selector(new, old) + check_daemon_set(new)
+
+
+def check_daemon_set(ds: DaemonSet) -> Causes:
+    """Check the spec of a DaemonSet."""
+    spec, path = ds.spec, "spec.template"
+    wanted, labels = spec.selector, spec.template.metadata.labels
+    causes = validate_label_selector(wanted, "spec.selector")
+    try:
+        matches = label_selector_as_selector(wanted).matches(labels)
+    except SelectorError:
+        matches = True  # the invalid selector was reported above
+    if not matches:
+        detail = "`selector` does not match template `labels`"
+        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
+    if wanted is not None and not wanted.match_labels and not wanted.match_expressions:
+        detail = "empty selector is invalid for daemonset"
+        causes.append(invalid("spec.selector", wanted, detail))
+    causes += validate_pod_template(spec.template, path)
+    policy = spec.template.spec.restart_policy
+    if policy != "Always":
+        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
+    if spec.template.spec.active_deadline_seconds is not None:
+        detail = "activeDeadlineSeconds in DaemonSet is not Supported"
+        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
+    causes += nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
+    if template_generation(ds) is None:
+        text = ds.metadata.annotations[TEMPLATE_GENERATION]
+        where = f"metadata.annotations[{TEMPLATE_GENERATION}]"
+        causes.append(invalid(where, text, "must be a number"))
+    causes += _check_strategy(spec.update_strategy, "spec.updateStrategy")
+    return causes + nonnegative(spec.revision_history_limit, "spec.revisionHistoryLimit")
+
+
+def _check_strategy(strategy: DaemonSetUpdateStrategy, path: str) -> Causes:
+    if strategy.type == ON_DELETE:
+        return []
+    if strategy.type != ROLLING_UPDATE:
+        shown = show_internal(strategy, "DaemonSetUpdateStrategy")
+        return [not_supported(path, shown, (ROLLING_UPDATE, ON_DELETE))]
+    if strategy.rolling_update is None:
+        return [required(f"{path}.rollingUpdate")]
+    return _check_daemon_rolling_update(strategy.rolling_update, f"{path}.rollingUpdate")
+
+
+def _check_daemon_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
+    """Check ``maxUnavailable`` and ``maxSurge``. Exactly one of them must be nonzero."""
+    away, twice = rolling.max_unavailable or 0, rolling.max_surge or 0
+    limits = ((away, f"{path}.maxUnavailable"), (twice, f"{path}.maxSurge"))
+    causes: Causes = []
+    for rule in (validate_positive_int_or_percent, validate_not_more_than_100_percent):
+        for value, where in limits:
+            causes += rule(value, where)
+    if number_of(away) and number_of(twice):
+        detail = "may not be set when maxUnavailable is non-zero"
+        causes.append(invalid(f"{path}.maxSurge", twice, detail))
+    elif not number_of(away) and not number_of(twice):
+        causes.append(required(f"{path}.maxUnavailable", "cannot be 0 when maxSurge is 0"))
+    return causes
+
+
+def validate_daemon_set_status_update(new: DaemonSet, old: DaemonSet) -> Causes:
+    """Check that status counts are non-negative and ``collisionCount`` does not decrease."""
+    status = new.status
+    numbers = {
+        "currentNumberScheduled": status.current_number_scheduled,
+        "numberMisscheduled": status.number_misscheduled,
+        "desiredNumberScheduled": status.desired_number_scheduled,
+        "numberReady": status.number_ready,
+        "observedGeneration": status.observed_generation,
+        "updatedNumberScheduled": status.updated_number_scheduled,
+        "numberAvailable": status.number_available,
+        "numberUnavailable": status.number_unavailable,
+        "collisionCount": status.collision_count or 0,
+    }
+    causes = validate_meta_update(new.metadata, old.metadata)
+    causes += [invalid(f"status.{k}", v, NEGATIVE) for k, v in numbers.items() if v < 0]
+    return causes + not_decremented(status.collision_count, old.status.collision_count)
+
+
+DAEMON_SET = Rules[DaemonSet](
+    default=defaults.default_daemon_set,
+    prepare_for_create=prepare_daemon_set_for_create,
+    prepare_for_update=prepare_daemon_set_for_update,
+    check=check_daemon_set,
+    validate_update=validate_daemon_set_update,
+    validate_status_update=validate_daemon_set_status_update,
+)
+
+
+# --- ControllerRevisions -------------------------------------------------------------------------
+
+
+def _validate_revision(revision: ControllerRevision) -> Causes:
+    return validate_meta(revision.metadata) + nonnegative(revision.revision, "revision")
+
+
+def validate_controller_revision(revision: ControllerRevision) -> Causes:
+    """Check a new ControllerRevision, which must have ``data``."""
+    causes = _validate_revision(revision)
+    if revision.data is None:
+        causes.append(required("data", "data is mandatory"))
+    elif not isinstance(revision.data, Mapping):
+        causes.append(required("data", "data must be a valid JSON object"))
+    return causes
+
+
+def validate_controller_revision_update(new: ControllerRevision, old: ControllerRevision) -> Causes:
+    """Check a ControllerRevision update. ``revision`` can change, but ``data`` is immutable."""
+    causes = validate_meta_update(new.metadata, old.metadata) + _validate_revision(new)
+    return causes + immutable(new.data, old.data, "data")
+
+
+CONTROLLER_REVISION = Rules[ControllerRevision](
+    validate=validate_controller_revision,
+    validate_update=validate_controller_revision_update,
+)

@@ -1,0 +1,117 @@
+"""ConfigMaps, Secrets and ServiceAccounts. See: kubernetes ``pkg/apis/core/validation``."""
+
+from __future__ import annotations
+
+from base64 import b64decode
+from typing import Any
+
+from kcm_lite.api._codec.strictjson import loads
+from kcm_lite.api._rules.notation import Checks, Raw
+from kcm_lite.api.core import ConfigMap
+from kcm_lite.api.errors import Cause
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.services import ServiceAccount
+from kcm_lite.api.validation.content import is_config_map_key
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, required, too_long
+from kcm_lite.api.validation.meta import all_invalid, validate_meta, validate_meta_update
+
+MAX_DATA = 1 << 20
+
+
+def validate_config_map(config: ConfigMap) -> Causes:
+    """Check a new ConfigMap."""
+    causes = validate_meta(config.metadata)
+    for key in sorted(config.data):
+        causes += all_invalid(f"data[{key}]", key, is_config_map_key(key))
+        if key in config.binary_data:
+            detail = "duplicate of key present in binaryData"
+            causes.append(invalid(f"data[{key}]", key, detail))
+    for key in sorted(config.binary_data):
+        causes += all_invalid(f"binaryData[{key}]", key, is_config_map_key(key))
+    values = (*config.data.values(), *config.binary_data.values())
+    if sum(len(value.encode()) for value in values) > MAX_DATA:
+        causes.append(too_long("[]", MAX_DATA))  # upstream's field path for the whole object
+    return causes
+
+
+def validate_config_map_update(new: ConfigMap, old: ConfigMap) -> Causes:
+    """Check a ConfigMap update. An immutable ConfigMap's data cannot change."""
+    causes = validate_meta_update(new.metadata, old.metadata)
+    if old.immutable:
+        detail = "field is immutable when `immutable` is set"
+        if not new.immutable:
+            causes.append(forbidden("immutable", detail))
+        if new.data != old.data:
+            causes.append(forbidden("data", detail))
+        if new.binary_data != old.binary_data:
+            causes.append(forbidden("binaryData", detail))
+    return causes + validate_config_map(new)
+
+
+CONFIG_MAP = Rules[ConfigMap](
+    validate=validate_config_map,
+    validate_update=validate_config_map_update,
+)
+
+SECRET_KEYS: dict[str, tuple[str, ...]] = {
+    "kubernetes.io/dockercfg": (".dockercfg",),
+    "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
+    "kubernetes.io/ssh-auth": ("ssh-privatekey",),
+    "kubernetes.io/tls": ("tls.crt", "tls.key"),
+}
+"""The required data keys for each Secret type."""
+
+_ACCOUNT_NAME = "kubernetes.io/service-account.name"
+
+
+def _validate_secret(raw: Raw, path: str) -> Causes:
+    data = {**(raw.get("data") or {}), **(raw.get("stringData") or {})}
+    causes = [c for key in data for c in all_invalid(f"data[{key}]", key, is_config_map_key(key))]
+    if sum(map(_decoded_size, data.values())) > MAX_DATA:
+        causes.append(too_long("data", MAX_DATA))
+    kind = raw.get("type") or ""
+    needed = SECRET_KEYS.get(kind, ())
+    if kind == "kubernetes.io/basic-auth" and not data.keys() & {"username", "password"}:
+        needed = ("username", "password")
+    for key in needed:
+        if key not in data or (key == "ssh-privatekey" and not data[key]):
+            causes.append(required(f"data[{key}]"))
+        elif key.startswith(".docker") and not _is_json_object(raw, key):
+            detail = "must be a JSON object"
+            causes.append(invalid(f"data[{key}]", "<secret contents redacted>", detail))
+    annotations = raw["metadata"].get("annotations", {})
+    if kind == "kubernetes.io/service-account-token" and not annotations.get(_ACCOUNT_NAME):
+        causes.append(required(f"metadata.annotations[{_ACCOUNT_NAME}]"))
+    return causes
+
+
+def _is_json_object(secret: Raw, key: str) -> bool:
+    text = (secret.get("stringData") or {}).get(key)
+    try:
+        content = b64decode(secret["data"][key] or "") if text is None else text.encode()
+        return isinstance(loads(content), dict | None)
+    except (KeyError, ValueError):
+        return False
+
+
+def _decoded_size(text: Any) -> int:
+    """Return the decoded size of a base64 string in bytes."""
+    return len(str(text)) * 3 // 4 - str(text)[-2:].count("=")
+
+
+def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
+    """Reject a change to a Secret's type, or to the data or flag of an immutable Secret."""
+    causes = []
+    if new.extra.get("type") != old.extra.get("type"):
+        causes.append(invalid("type", new.extra.get("type"), "field is immutable"))
+    if old.extra.get("immutable"):
+        for field in ("immutable", "data"):
+            if new.extra.get(field) != old.extra.get(field):
+                causes.append(forbidden(field, "field is immutable when `immutable` is set"))
+    return causes
+
+
+KINDS = {"Secret": Checks(_validate_secret, _validate_secret_update)}
+
+SERVICE_ACCOUNT = Rules[ServiceAccount]()

@@ -1,0 +1,195 @@
+"""Validate environment variables and their value sources.
+
+See: kubernetes ``pkg/apis/core/validation`` (``ValidateEnv``, ``ValidateEnvFrom``).
+"""
+
+from __future__ import annotations
+
+import re
+
+from kcm_lite.api._rules.formats import no_steps_back
+from kcm_lite.api._rules.notation import Errors, Raw
+from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, FileRef, KeyRef, ResourceRef
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.validation.content import (
+    is_config_map_key,
+    is_dns1123_label,
+    is_dns1123_subdomain,
+    is_qualified_name,
+)
+from kcm_lite.api.validation.field import Causes, each, invalid, not_supported, required
+from kcm_lite.api.validation.meta import all_invalid
+
+_SUBSCRIPT = re.compile(r"(.+?)\['(.*)'\]", re.DOTALL)
+_NAME_MESSAGE = (
+    "a valid environment variable name must consist only of printable ASCII characters other"
+    " than '='"
+)
+
+ENV_FIELDS = (
+    "metadata.name",
+    "metadata.namespace",
+    "metadata.uid",
+    "spec.nodeName",
+    "spec.serviceAccountName",
+    "status.hostIP",
+    "status.hostIPs",
+    "status.podIP",
+    "status.podIPs",
+)
+"""The pod fields that the downward API can expose as environment variables."""
+
+_OTHER_FIELDS = (
+    "metadata.annotations",
+    "metadata.labels",
+    "spec.restartPolicy",
+    "spec.schedulerName",
+    "status.phase",
+    "spec.host",
+)
+_AMOUNTS = tuple(
+    f"{kind}.{name}"
+    for kind in ("limits", "requests")
+    for name in ("cpu", "ephemeral-storage", "memory")
+)
+
+
+def is_env_name(name: str) -> list[str]:
+    """Check an environment variable name, which can use any printable ASCII except ``=``."""
+    return [] if re.fullmatch(r"[ -<>-~]*", name) else [_NAME_MESSAGE]
+
+
+def validate_env(variable: EnvVar, path: str) -> Causes:
+    """Check an environment variable. Duplicate names are allowed, and the last one wins."""
+    causes: Causes = []
+    if not variable.name:
+        causes.append(required(f"{path}.name"))
+    causes += all_invalid(f"{path}.name", variable.name, is_env_name(variable.name))
+    if variable.value_from is not None:
+        causes += _validate_source(variable.value_from, variable.value, f"{path}.valueFrom")
+    return causes
+
+
+def _validate_source(source: EnvSource, value: str, path: str) -> Causes:
+    causes: Causes = []
+    found = 0
+    if source.field_ref is not None:
+        found += 1
+        causes += validate_field_ref(source.field_ref, f"{path}.fieldRef")
+    if source.resource_field_ref is not None:
+        found += 1
+        causes += validate_resource_ref(source.resource_field_ref, f"{path}.resourceFieldRef")
+    for ref, field in (
+        (source.config_map_key_ref, "configMapKeyRef"),
+        (source.secret_key_ref, "secretKeyRef"),
+    ):
+        if ref is not None:
+            found += 1
+            causes += _validate_key(ref, f"{path}.{field}")
+    if source.file_key_ref is not None:
+        found += 1
+        causes += _validate_file(source.file_key_ref, f"{path}.fileKeyRef")
+    if not found:
+        detail = (
+            "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`,"
+            " `secretKeyRef` or `fileKeyRef`"
+        )
+        causes.append(invalid(path, "", detail))
+    elif value:
+        causes.append(invalid(path, "", "may not be specified when `value` is not empty"))
+    elif found > 1:
+        causes.append(invalid(path, "", "may not have more than one field specified at a time"))
+    return causes
+
+
+def validate_field_ref(ref: FieldRef, path: str, fields: tuple[str, ...] = ENV_FIELDS) -> Causes:
+    """Check a downward API field path, such as ``metadata.labels['app']``."""
+    if not ref.field_path:
+        return [required(f"{path}.fieldPath")]
+    match = _SUBSCRIPT.fullmatch(ref.field_path)
+    if match is not None and match[1] in ("metadata.annotations", "metadata.labels"):
+        key = match[2].lower() if match[1] == "metadata.annotations" else match[2]
+        return all_invalid(path, key, is_qualified_name(key))
+    problem = ""
+    if ref.api_version != "v1":
+        problem = f"unsupported pod version: {ref.api_version}"
+    elif match is not None:
+        problem = f"field label does not support subscript: {ref.field_path}"
+    elif ref.field_path not in (*ENV_FIELDS, *_OTHER_FIELDS):
+        problem = f"field label not supported: {ref.field_path}"
+    if problem:
+        detail = f"error converting fieldPath: {problem}"
+        return [invalid(f"{path}.fieldPath", ref.field_path, detail)]
+    name = "spec.nodeName" if ref.field_path == "spec.host" else ref.field_path
+    return [] if name in fields else [not_supported(f"{path}.fieldPath", name, fields)]
+
+
+def validate_resource_ref(ref: ResourceRef, path: str) -> Causes:
+    """Check a reference to one of a container's requests or limits."""
+    if not ref.resource:
+        return [required(f"{path}.resource")]
+    if ref.resource in _AMOUNTS or ref.resource.startswith(
+        ("limits.hugepages-", "requests.hugepages-")
+    ):
+        return []
+    return [not_supported(f"{path}.resource", ref.resource, _AMOUNTS)]
+
+
+def _validate_key(ref: KeyRef, path: str) -> Causes:
+    causes = all_invalid(f"{path}.name", ref.name, is_dns1123_subdomain(ref.name))
+    if not ref.key:
+        return [*causes, required(f"{path}.key")]
+    return causes + all_invalid(f"{path}.key", ref.key, is_config_map_key(ref.key))
+
+
+def _validate_file(ref: FileRef, path: str) -> Causes:
+    causes: Causes = []
+    for value, field, rule in (
+        (ref.key, "key", is_env_name),
+        (ref.volume_name, "volumeName", is_dns1123_label),
+    ):
+        if value:
+            causes += all_invalid(f"{path}.{field}", value, rule(value))
+        else:
+            causes.append(required(f"{path}.{field}"))
+    if not ref.path:
+        return [*causes, required(f"{path}.path")]
+    return causes + no_steps_back(ref.path, f"{path}.path")
+
+
+def validate_env_from(sources: tuple[EnvFrom, ...], path: str) -> Causes:
+    """Check a container's ``envFrom`` sources."""
+
+    def check(source: EnvFrom, at: str) -> Causes:
+        causes = all_invalid(f"{at}.prefix", source.prefix, is_env_name(source.prefix))
+        refs = ((source.config_map_ref, "configMapRef"), (source.secret_ref, "secretRef"))
+        found = [(ref, field) for ref, field in refs if ref is not None]
+        for ref, field in found:
+            where = f"{at}.{field}.name"
+            if ref.name:
+                causes += all_invalid(where, ref.name, is_dns1123_subdomain(ref.name))
+            else:
+                causes.append(required(where))
+        if not found:
+            causes.append(invalid(path, "", "must specify one of: `configMapRef` or `secretRef`"))
+        elif len(found) > 1:
+            detail = "may not have more than one field specified at a time"
+            causes.append(invalid(path, "", detail))
+        return causes
+
+    return each(sources, check, path)
+
+
+_BYTE_UNITS = ("1", *(f"1{unit}" for unit in "kMGTPE"), *(f"1{unit}i" for unit in "KMGTPE"))
+
+
+def validate_divisor(ref: Raw, path: str) -> Errors:
+    """Check the unit in which the downward API reports a request or limit."""
+    divisor = str(parse_quantity(ref.get("divisor") or 0))
+    name = ref.get("resource", "").partition(".")[2]
+    allowed, shown = (
+        (("1m", "1"), "1m and 1") if name == "cpu" else (_BYTE_UNITS, ", ".join(_BYTE_UNITS))
+    )
+    if name and divisor not in ("0", *allowed):
+        detail = f"only divisor's values {shown} are supported with the {name} resource"
+        yield invalid(f"{path}.divisor", ref["resource"], detail)

@@ -1,0 +1,405 @@
+"""Services, Endpoints and the EndpointSlices of discovery.k8s.io.
+
+See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from operator import attrgetter
+from typing import Any
+
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._kinds import defaults
+from kcm_lite.api._kinds.strategy import is_managed
+from kcm_lite.api._rules.formats import (
+    PROTOCOLS,
+    is_endpoint_address,
+    validate_address,
+    validate_network,
+    validate_port,
+)
+from kcm_lite.api._rules.notation import (
+    LABEL,
+    QUALIFIED,
+    SUBDOMAIN,
+    Checks,
+    Errors,
+    Raw,
+    Rule,
+    between,
+    check,
+    enum,
+    in_spec,
+    must,
+    never,
+    text,
+    unique,
+    when,
+)
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.services import (
+    NODE_PORTS,
+    OUTSIDE,
+    Endpoints,
+    EndpointSlice,
+    EndpointSubset,
+    Service,
+    default_service,
+    prepare_service_for_update,
+    prepare_slice_for_update,
+)
+from kcm_lite.api.validation.content import (
+    is_dns1123_label,
+    is_dns1123_subdomain,
+    is_label_value,
+    is_valid_port_num,
+)
+from kcm_lite.api.validation.field import (
+    Causes,
+    duplicate,
+    each,
+    forbidden,
+    invalid,
+    one_of,
+    required,
+    too_many,
+)
+from kcm_lite.api.validation.meta import (
+    IMMUTABLE,
+    all_invalid,
+    immutable,
+    new,
+    updated,
+    validate_labels,
+    validate_meta_update,
+)
+
+# --- Services ------------------------------------------------------------------------------------
+
+
+AFFINITIES = ("ClientIP", "None")
+DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
+POLICIES = ("Cluster", "Local")
+SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
+TOPOLOGY_HINTS = "service.kubernetes.io/topology-aware-hints"
+
+
+def check_service(service: Service) -> Causes:
+    """Check a Service."""
+    causes = validate_service_spec(encode(service).get("spec") or {}, "spec")
+    notes = service.metadata.annotations
+    ranges, mode = (
+        "service.beta.kubernetes.io/load-balancer-source-ranges",
+        "service.kubernetes.io/topology-mode",
+    )
+    if ranges in notes and not service.spec.extra.get("loadBalancerSourceRanges"):
+        at = f"metadata.annotations[{ranges}]"
+        if service.spec.type != "LoadBalancer":
+            causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
+        for cidr in notes[ranges].split(",") if notes[ranges].strip() else ():
+            causes += validate_network(cidr.strip(), at)
+    if mode in notes and notes.get(TOPOLOGY_HINTS, notes[mode]) != notes[mode]:
+        detail = f"must match annotations[{TOPOLOGY_HINTS}] when both are specified"
+        causes.append(invalid(f"metadata.annotations[{mode}]", notes[mode], detail))
+    return causes
+
+
+def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
+    """Check a Service spec in wire format."""
+    kind, ports = spec.get("type") or "ClusterIP", spec.get("ports") or ()
+    causes: Causes = []
+    if not ports and spec.get("clusterIP") != "None" and kind != "ExternalName":
+        causes.append(required(f"{path}.ports"))
+    if kind == "ExternalName":
+        name = (spec.get("externalName") or "").removesuffix(".")
+        at = f"{path}.externalName"
+        causes += all_invalid(at, name, is_dns1123_subdomain(name)) if name else [required(at)]
+    if kind in OUTSIDE and spec.get("clusterIP") == "None":
+        detail = f"may not be set to 'None' for {kind} services"
+        causes.append(invalid(f"{path}.clusterIPs[0]", "None", detail))
+    causes += _validate_ports(ports, f"{path}.ports", kind)
+    causes += validate_labels(spec.get("selector") or {}, f"{path}.selector")
+    causes += one_of(spec.get("sessionAffinity") or "None", AFFINITIES, f"{path}.sessionAffinity")
+    address = spec.get("clusterIP")
+    if address and address != "None" and kind != "ExternalName":
+        causes += validate_address(address, f"{path}.clusterIPs[0]")
+    for i, ip in enumerate(spec.get("externalIPs") or ()):
+        causes += all_invalid(f"{path}.externalIPs[{i}]", ip, is_endpoint_address(ip or ""))
+    if spec.get("loadBalancerClass") is not None and kind != "LoadBalancer":
+        detail = "may only be used when `type` is 'LoadBalancer'"
+        causes.append(forbidden(f"{path}.loadBalancerClass", detail))
+    causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
+    causes += check(SERVICE_SPEC, spec, path)
+    return causes + _validate_traffic(spec, path, kind)
+
+
+def _validate_ports(ports: Sequence[Mapping[str, Any]], path: str, kind: str) -> Causes:
+    """Check each Service port, and reject duplicates."""
+    causes: Causes = []
+    names: set[str] = set()
+    taken: set[tuple[str, int]] = set()
+    on_nodes: set[tuple[str, int]] = set()
+    for i, port in enumerate(ports):
+        at, name = f"{path}[{i}]", port.get("name") or ""
+        number, protocol = port.get("port") or 0, port.get("protocol") or "TCP"
+        if name:
+            causes += all_invalid(f"{at}.name", name, is_dns1123_label(name))
+        elif len(ports) > 1:
+            causes.append(required(f"{at}.name"))
+        if name and name in names:
+            causes.append(duplicate(f"{at}.name", name))
+        causes += validate_port(number, f"{at}.port")
+        causes += one_of(protocol, PROTOCOLS, f"{at}.protocol")
+        if port.get("targetPort") is not None:
+            causes += validate_port(port["targetPort"], f"{at}.targetPort")
+        if node_port := port.get("nodePort"):
+            causes += _validate_node_port(node_port, f"{at}.nodePort", kind)
+            if (protocol, node_port) in on_nodes:
+                causes.append(duplicate(f"{at}.nodePort", node_port))
+            on_nodes.add((protocol, node_port))
+        if (protocol, number) in taken:
+            causes.append(duplicate(at, {"port": number, "protocol": protocol}))
+        names.add(name)
+        taken.add((protocol, number))
+    return causes
+
+
+def _validate_node_port(port: int, path: str, kind: str) -> Causes:
+    if kind == "ClusterIP":
+        return [forbidden(path, "may not be used when `type` is 'ClusterIP'")]
+    if port in NODE_PORTS:
+        return []
+    valid = f"{NODE_PORTS.start}-{NODE_PORTS.stop - 1}"
+    detail = f"provided port is not in the valid range. The range of valid ports is {valid}"
+    return [invalid(path, port, detail)]
+
+
+def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
+    """Check the load balancer source ranges, traffic policies and traffic distribution."""
+    causes: Causes = []
+    if ranges := spec.get("loadBalancerSourceRanges"):
+        at = f"{path}.LoadBalancerSourceRanges"  # capitalized as in upstream's message
+        if kind != "LoadBalancer":
+            causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
+        causes += each(map(str.strip, ranges), validate_network, at)
+    if outside := spec.get("externalTrafficPolicy"):
+        at = f"{path}.externalTrafficPolicy"
+        if kind in OUTSIDE or spec.get("externalIPs"):
+            causes += one_of(outside, POLICIES, at)
+        else:
+            detail = "may only be set for externally-accessible services"
+            causes.append(invalid(at, outside, detail))
+    if inside := spec.get("internalTrafficPolicy"):
+        causes += one_of(inside, POLICIES, f"{path}.internalTrafficPolicy")
+    if nearby := spec.get("trafficDistribution"):
+        causes += one_of(nearby, DISTRIBUTIONS, f"{path}.trafficDistribution")
+    return causes
+
+
+def _cluster_ips(spec: Raw, path: str) -> Errors:
+    every = spec.get("clusterIPs")
+    if every and every[0] != spec.get("clusterIP"):
+        yield invalid(f"{path}.clusterIPs", every, "first value must match `clusterIP`")
+    if len(spec.get("ipFamilies", ())) > 1 and spec.get("ipFamilyPolicy") == "SingleStack":
+        detail = (
+            "must be 'RequireDualStack' or 'PreferDualStack'"
+            " when multiple IP families are specified"
+        )
+        yield invalid(f"{path}.ipFamilyPolicy", "SingleStack", detail)
+
+
+_NO_ADDRESS = when(bool, never("may not be set for ExternalName services"))
+_APP_PROTOCOLS: Rule = [{"appProtocol": QUALIFIED}]
+SERVICE_SPEC: Rule = (
+    {
+        "ports": _APP_PROTOCOLS,
+        "sessionAffinityConfig": {
+            "clientIP": {
+                "timeoutSeconds": between(1, 86_400, "must be greater than 0 and less than 86400")
+            }
+        },
+    },
+    when(
+        lambda spec: spec.get("type") == "ExternalName",
+        dict.fromkeys(("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"), _NO_ADDRESS),
+        (
+            _cluster_ips,
+            {
+                "ipFamilies": (unique(), [enum("IPv4", "IPv6")]),
+                "ipFamilyPolicy": enum("PreferDualStack", "RequireDualStack", "SingleStack"),
+            },
+        ),
+    ),
+    when(
+        lambda spec: spec.get("type") == "LoadBalancer",
+        {"loadBalancerClass": QUALIFIED},
+        {"allocateLoadBalancerNodePorts": never("may only be used when `type` is 'LoadBalancer'")},
+    ),
+    when(
+        lambda spec: (
+            (spec.get("type"), spec.get("externalTrafficPolicy")) != ("LoadBalancer", "Local")
+        ),
+        {
+            "healthCheckNodePort": must(
+                lambda port: not port,
+                "may only be set when `type` is 'LoadBalancer'"
+                " and `externalTrafficPolicy` is 'Local'",
+            )
+        },
+        {"healthCheckNodePort": between(0, 65535, "must be between 1 and 65535, inclusive")},
+    ),
+)
+
+
+def _same_balancer_class(new: Service, old: Service) -> Causes:
+    """Check that a Service that remains a LoadBalancer keeps its ``loadBalancerClass``."""
+    now, was = (service.spec.extra.get("loadBalancerClass") for service in (new, old))
+    if now == was or not new.spec.type == old.spec.type == "LoadBalancer":
+        return []
+    return [invalid("spec.loadBalancerClass", now, "may not change once set")]
+
+
+def _same_health_check(new: Service, old: Service) -> Causes:
+    """Check that a Service keeps its ``healthCheckNodePort`` for as long as it needs one."""
+    now, was = (service.spec.extra.get("healthCheckNodePort") for service in (new, old))
+    return [forbidden("spec.healthCheckNodePort", IMMUTABLE)] if now and was and now != was else []
+
+
+SERVICE = Rules[Service](
+    default=default_service,
+    prepare_for_update=prepare_service_for_update,
+    validate=new(check_service, rule=is_dns1123_label),
+    validate_update=updated(check_service, _same_balancer_class, _same_health_check),
+)
+
+
+# --- Endpoints and EndpointSlices ----------------------------------------------------------------
+
+
+MAX_ENDPOINTS, MAX_PORTS = 1000, 20_000
+"""The maximum numbers of endpoints and ports in an EndpointSlice."""
+
+_IP = attrgetter("ip")
+
+
+def check_endpoints(endpoints: Endpoints) -> Causes:
+    """Check an Endpoints object."""
+    return each(endpoints.subsets, _validate_subset, "subsets")
+
+
+def validate_endpoints_update(new: Endpoints, old: Endpoints) -> Causes:
+    """Check an updated Endpoints object."""
+    causes = validate_meta_update(new.metadata, old.metadata)
+    return causes if is_managed(new, old) else causes + check_endpoints(new)
+
+
+def _validate_subset(subset: EndpointSubset, path: str) -> Causes:
+    causes: Causes = []
+    groups = {"addresses": subset.addresses, "notReadyAddresses": subset.not_ready_addresses}
+    if not any(groups.values()):
+        causes.append(required(path, "must specify `addresses` or `notReadyAddresses`"))
+    for field, addresses in groups.items():
+        if any(map(is_endpoint_address, map(_IP, addresses))):
+            for i, ip in enumerate(map(_IP, addresses)):
+                causes += all_invalid(f"{path}.{field}[{i}].ip", ip, is_endpoint_address(ip))
+    for i, port in enumerate(subset.ports):
+        at = f"{path}.ports[{i}]"
+        if port.name:
+            causes += all_invalid(f"{at}.name", port.name, is_dns1123_label(port.name))
+        elif len(subset.ports) > 1:
+            causes.append(required(f"{at}.name"))
+        causes += all_invalid(f"{at}.port", port.port, is_valid_port_num(port.port))
+        causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
+    return causes
+
+
+def check_slice(found: EndpointSlice) -> Causes:
+    """Check an EndpointSlice."""
+    return _check_slice_size(found) or validate_slice_addresses(found) + validate_slice_ports(found)
+
+
+def _validate_slice_update(new: EndpointSlice, old: EndpointSlice) -> Causes:
+    """Check an updated EndpointSlice."""
+    rule = _check_slice_size if is_managed(new, old) else check_slice
+    return validate_meta_update(new.metadata, old.metadata) + rule(new) + same_type(new, old)
+
+
+def _check_slice_size(found: EndpointSlice) -> Causes:
+    causes = one_of(found.address_type, ("FQDN", "IPv4", "IPv6"), "addressType")
+    if len(found.endpoints) > MAX_ENDPOINTS:
+        causes.append(too_many("endpoints", len(found.endpoints), MAX_ENDPOINTS))
+    for i, endpoint in enumerate(found.endpoints):
+        if not endpoint.addresses:
+            causes.append(required(f"endpoints[{i}].addresses", "must contain at least 1 address"))
+    if len(found.ports) > MAX_PORTS:
+        causes.append(too_many("ports", len(found.ports), MAX_PORTS))
+    return causes
+
+
+def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
+    """Check that an EndpointSlice's ``addressType`` has not changed."""
+    return immutable(new.address_type, old.address_type, "addressType")
+
+
+def validate_slice_addresses(found: EndpointSlice) -> Causes:
+    """Check that an EndpointSlice's addresses are valid and match its ``addressType``."""
+    causes: Causes = []
+    kind = found.address_type
+    for i, endpoint in enumerate(found.endpoints):
+        for address in endpoint.addresses:
+            if kind == "FQDN":
+                messages = is_dns1123_subdomain(address.removesuffix("."))
+            elif not (messages := is_endpoint_address(address)) and (":" in address) != (
+                kind == "IPv6"
+            ):
+                detail = f"must be an {kind} address"
+                causes.append(invalid(f"endpoints[{i}].addresses", address, detail))
+            if messages:
+                at = f"endpoints[{i}].addresses[{endpoint.addresses.index(address)}]"
+                causes += all_invalid(at, address, messages)
+    return causes
+
+
+def validate_slice_ports(found: EndpointSlice) -> Causes:
+    """Check the names and protocols of an EndpointSlice's ports."""
+    causes: Causes = []
+    names: set[str] = set()
+    for i, port in enumerate(found.ports):
+        at, name = f"ports[{i}]", port.name or ""
+        if name:
+            causes += all_invalid(f"{at}.name", name, is_dns1123_label(name))
+        if name in names:
+            causes.append(duplicate(f"{at}.name", name))
+        names.add(name)
+        causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
+    return causes
+
+
+ENDPOINTS = Rules[Endpoints](
+    default=defaults._default_endpoints,
+    check=check_endpoints,
+    validate_update=validate_endpoints_update,
+)
+ENDPOINT_SLICE = Rules[EndpointSlice](
+    default=defaults._default_slice,
+    prepare_for_update=prepare_slice_for_update,
+    check=check_slice,
+    validate_update=_validate_slice_update,
+)
+
+
+_HOSTS: Rule = [{"hostname": LABEL, "nodeName": SUBDOMAIN}]
+
+
+_HINTS: Rule = {
+    "forNodes": (unique("name"), [{"name!": SUBDOMAIN}]),
+    "forZones": (unique("name"), [{"name": text(is_label_value)}]),
+}
+_SUBSET: Rule = {"addresses": _HOSTS, "notReadyAddresses": _HOSTS, "ports": _APP_PROTOCOLS}
+
+KINDS = {
+    "Endpoints": Checks({"subsets": [_SUBSET]}),
+    "EndpointSlice": Checks({"endpoints": (_HOSTS, [{"hints": _HINTS}]), "ports": _APP_PROTOCOLS}),
+    "Service": Checks(in_spec(validate_service_spec), name=is_dns1123_label),
+}

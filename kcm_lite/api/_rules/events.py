@@ -1,0 +1,85 @@
+"""Events, in the core group and in events.k8s.io, which is stricter.
+
+See: kubernetes ``pkg/apis/core/validation/events.go``.
+"""
+
+from __future__ import annotations
+
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.core import Event
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name
+from kcm_lite.api.validation.field import Causes, invalid, required
+from kcm_lite.api.validation.meta import all_invalid, immutable, validate_generic_meta
+
+
+def validate_new_event(event: Event) -> Causes:
+    """Check a new event; its name need not be a DNS name."""
+    return check_event(event) or validate_generic_meta(event.metadata, True)
+
+
+def check_event(event: Event) -> Causes:
+    """Run the Event checks that apply to both creates and updates."""
+    causes: Causes = []
+    involved, namespace = event.involved_object.namespace, event.metadata.namespace
+    path = "involvedObject.namespace"
+    if event.event_time is None:
+        if namespace != involved and not (not involved and namespace == "default"):
+            causes.append(invalid(path, involved, "does not match event.namespace"))
+    else:
+        if not involved and namespace not in ("default", "kube-system"):
+            causes.append(invalid(path, involved, "does not match event.namespace"))
+        causes += _validate_new_style(event)
+    return causes + all_invalid("namespace", namespace, is_dns1123_subdomain(namespace))
+
+
+def _validate_new_style(event: Event) -> Causes:
+    causes: Causes = []
+    component = event.reporting_component
+    if not component:
+        causes.append(required("reportingComponent"))
+    causes += all_invalid("reportingComponent", component, is_qualified_name(component))
+    for path, text in (
+        ("reportingInstance", event.reporting_instance),
+        ("action", event.action),
+        ("reason", event.reason),
+    ):
+        if not text:
+            causes.append(required(path))
+        if len(text.encode()) > 128:
+            causes.append(invalid(path, "", "can have at most 128 characters"))
+    if len(event.message.encode()) > 1024:
+        causes.append(invalid("message", "", "can have at most 1024 characters"))
+    return causes
+
+
+def validate_strictly(event: Event, old: Event | None) -> Causes:
+    """Check a new Event, or that an update changes only an Event's series."""
+    causes: Causes = []
+    raw = encode(event)
+    if (series := event.series) and (old is None or series != old.series):
+        if series.count < 2:
+            causes.append(invalid("series.count", "", "should be at least 2"))
+        if series.last_observed_time is None:
+            causes.append(required("series.lastObservedTime"))
+    if old is not None:
+        was = encode(old)
+        for field in sorted({*raw, *was} - {"metadata", "series"}):
+            causes += immutable(raw.get(field) or None, was.get(field) or None, field)
+        return causes
+    if name := event.metadata.name:
+        causes += all_invalid("metadata.name", name, is_dns1123_subdomain(name))
+    if event.event_time is None:
+        causes.append(required("eventTime"))
+    if event.type not in ("Normal", "Warning"):
+        causes.append(invalid("type", "", f"has invalid value: {event.type}"))
+    deprecated = ("firstTimestamp", "lastTimestamp", "count", "source")
+    return causes + [invalid(f, "", "needs to be unset") for f in deprecated if raw.get(f)]
+
+
+EVENT = Rules[Event](
+    validate=validate_new_event,
+    validate_update=lambda new, old: check_event(new),
+    orphan_dependents=None,
+    create_on_update=True,
+)

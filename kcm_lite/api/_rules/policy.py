@@ -1,0 +1,49 @@
+"""Validate PodDisruptionBudgets (PDBs). See: kubernetes ``pkg/apis/policy/validation``."""
+
+from __future__ import annotations
+
+from kcm_lite.api._rules.apps import (
+    validate_not_more_than_100_percent,
+    validate_positive_int_or_percent,
+)
+from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.content import is_path_segment
+from kcm_lite.api.validation.field import Causes, invalid, not_supported
+from kcm_lite.api.validation.meta import new, nonnegative, updated, validate_label_selector
+
+
+def check_budget(pdb: PodDisruptionBudget) -> Causes:
+    """Check a PDB's spec. ``minAvailable`` and ``maxUnavailable`` are mutually exclusive."""
+    spec, causes = pdb.spec, Causes()
+    limits = {"minAvailable": spec.min_available, "maxUnavailable": spec.max_unavailable}
+    if None not in limits.values():
+        causes.append(invalid("spec", spec, "minAvailable and maxUnavailable cannot be both set"))
+    for name, value in limits.items():
+        if value is not None:
+            causes += validate_positive_int_or_percent(value, f"spec.{name}")
+            causes += validate_not_more_than_100_percent(value, f"spec.{name}")
+    if spec.selector is not None:
+        causes += validate_label_selector(spec.selector, "spec.selector")
+    policy, known = spec.unhealthy_pod_eviction_policy, (ALWAYS_ALLOW, IF_HEALTHY_BUDGET)
+    if policy is not None and policy not in known:
+        causes.append(not_supported("spec.unhealthyPodEvictionPolicy", policy, known))
+    return causes
+
+
+def check_budget_status(pdb: PodDisruptionBudget) -> Causes:
+    """Check that the counts in a PDB's status are non-negative."""
+    status = pdb.status
+    return (
+        nonnegative(status.disruptions_allowed, "status.disruptionsAllowed")
+        + nonnegative(status.current_healthy, "status.currentHealthy")
+        + nonnegative(status.desired_healthy, "status.desiredHealthy")
+        + nonnegative(status.expected_pods, "status.expectedPods")
+    )
+
+
+POD_DISRUPTION_BUDGET = Rules[PodDisruptionBudget](
+    validate=new(check_budget, rule=is_path_segment),
+    validate_update=updated(check_budget),
+    validate_status_update=updated(check_budget_status),
+)

@@ -1,0 +1,40 @@
+"""PriorityClasses. See: kubernetes ``pkg/apis/scheduling/validation``."""
+
+from __future__ import annotations
+
+from kcm_lite.api._rules.notation import Checks, Raw
+from kcm_lite.api._scheduling.priority import HIGHEST, SYSTEM_CLASSES
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.validation.field import Causes, forbidden, invalid
+from kcm_lite.api.validation.meta import IMMUTABLE
+
+
+def _validate_class(raw: Raw, path: str) -> Causes:
+    """Reserve the ``system-`` prefix and the highest values for the built-in classes."""
+    name, value = raw["metadata"].get("name", ""), raw.get("value") or 0
+    if not name.startswith("system-"):
+        limit = f"maximum allowed value of a user defined priority is {HIGHEST}"
+        return [forbidden("value", limit)] if value > HIGHEST else []
+    if name not in SYSTEM_CLASSES:
+        wrong = f"{name} is not a known system priority class"
+    elif value != SYSTEM_CLASSES[name]:
+        wrong = f"value of {name} PriorityClass must be {SYSTEM_CLASSES[name]}"
+    elif raw.get("globalDefault"):
+        wrong = f"globalDefault of {name} PriorityClass must be false"
+    else:
+        return []
+    rule = "priority class names with 'system-' prefix are reserved for system use only"
+    return [forbidden("metadata.name", f"{rule}. error: {wrong}")]
+
+
+def _validate_class_update(new: OpenObject, old: OpenObject) -> Causes:
+    """Reject a change to the fields that were copied into existing pods."""
+    causes = []
+    if (new.extra.get("value") or 0) != (old.extra.get("value") or 0):
+        causes.append(forbidden("value", "may not be changed in an update."))
+    if (policy := new.extra.get("preemptionPolicy")) != old.extra.get("preemptionPolicy"):
+        causes.append(invalid("preemptionPolicy", policy, IMMUTABLE))
+    return causes
+
+
+KINDS = {"PriorityClass": Checks(_validate_class, _validate_class_update)}
