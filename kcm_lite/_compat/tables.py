@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.registry import REGISTERED
-from kcm_lite.sim.report.explain import _workers
 from kcm_lite.sim.scenario.filters import agents, controller_agents
 
 
@@ -19,5 +18,12 @@ def __getattr__(name: str) -> object:
         case "SHORT":
             return {short: r.plural for r in RESOURCES for short in r.short_names}
         case "WORKERS":
-            return {r.kind: _workers(r) for r in RESOURCES if _workers(r)[1]}
+            by_kind = {
+                r.kind: [c for c in REGISTERED.values() if c.kind is r.type] for r in RESOURCES
+            }
+            return {
+                kind: (next((c.queue for c in found if c.queue), ""), tuple(c.agent for c in found))
+                for kind, found in by_kind.items()
+                if found
+            }
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}", name=name)

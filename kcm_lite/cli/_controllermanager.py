@@ -38,6 +38,7 @@ from kcm_lite.sim.input.durations import parse_duration
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manager.cluster import ManagedCluster, ManagerExit
 from kcm_lite.sim.manager.realtime import live
+from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.expect import evaluate
 from kcm_lite.sim.scenario.parse import RELEASES, Scenario
 from kcm_lite.sim.scenario.run import Run, play
@@ -207,7 +208,7 @@ def command(
             *(_with_flag_value(problem, said.config) for problem in error.problems)
         ) from None
     except (CommandError, StatusError) as error:
-        raise Refused(f"--cluster={own.cluster}: {error}") from None
+        raise Refused(f"{location_of(error) or f'--cluster={own.cluster}'}: {error}") from None
     lines = report(done, every_line=own.all)
     done.cluster.close()
     if own.all:

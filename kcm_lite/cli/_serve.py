@@ -31,7 +31,9 @@ from kcm_lite.sim._loader.whatif import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from kcm_lite.sim.faults._plans import STARTUP_PLAN, read_plan
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
 from kcm_lite.sim.input.releases import api_note
+from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
+from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import DEFAULT, VERSION, Scenario
 
 EXTRA = "kcm-lite serve needs the serve extra"
@@ -121,6 +123,6 @@ def main(args: argparse.Namespace) -> int:
         serve(args, print_line)
     except BadInput as error:
         return print_error(*error.lines())
-    except (ManifestError, StatusError) as error:
-        return print_error(str(error))
+    except (CommandError, ManifestError, StatusError) as error:
+        return print_error(": ".join(filter(None, (location_of(error), str(error)))))
     return 0

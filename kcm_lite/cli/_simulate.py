@@ -34,6 +34,7 @@ from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.explain import in_short
+from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 
@@ -65,15 +66,15 @@ def main(args: argparse.Namespace) -> int:
     except OSError as error:
         return print_error(f"{error.filename}: {error.strerror}")
     out = sys.stderr if "-" in targets.values() else sys.stdout
-    look = detect_style(out, os.environ)
-    print("\n".join(report(run, every_line=args.all, look=look)), file=out)
+    style = detect_style(out, os.environ)
+    print("\n".join(report(run, every_line=args.all, look=style)), file=out)
     if args.explain is not None:
         ref, namespace = args.explain
-        told = run.cluster.explain(ref, namespace=namespace)
-        if told.home and not namespace:
-            told = run.cluster.explain(ref, namespace=told.home)
-        lines = str(told).splitlines() if args.all else in_short(told, MAX_LINES)
-        print("", *(part for line in lines for part in look.wrapped(line, 12)), sep="\n", file=out)
+        explanation = run.cluster.explain(ref, namespace=namespace)
+        if explanation.home and not namespace:
+            explanation = run.cluster.explain(ref, namespace=explanation.home)
+        lines = str(explanation).splitlines() if args.all else in_short(explanation, MAX_LINES)
+        print("", *(part for line in lines for part in style.wrapped(line, 12)), sep="\n", file=out)
     try:
         write_outputs(run, targets, page)
     except OSError as error:
@@ -119,9 +120,7 @@ def simulate(scenario: Scenario) -> Run:
     try:
         return run_scenario(scenario, progress=meter)
     except (CommandError, StatusError) as error:
-        named = [where for name, where in scenario.places if f'"{name}"' in str(error)]
-        place = named[-1] if named else scenario.source  # with duplicates, the last one fails
-        raise BadInput([Problem(place, str(error))]) from error
+        raise BadInput([Problem(location_of(error) or scenario.source, str(error))]) from error
     finally:
         if meter is not None:
             meter.clear()

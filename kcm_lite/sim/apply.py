@@ -29,8 +29,8 @@ from kcm_lite.api.validation.meta import TOTAL_ANNOTATION_SIZE
 from kcm_lite.apiserver.patch import identity, merge_key
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.reading import Inert
-from kcm_lite.sim.kubectl import CommandError, said
+from kcm_lite.sim._manifests.reading import SIMULATED_KINDS, Loaded, key_of
+from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.trace import ApiWrite, Note, Record
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
@@ -69,17 +69,19 @@ class Applied(list[Object]):
     __repr__ = __str__
 
 
-def outcome(obj: Object | Inert, stored: Object | None, records: Iterable[Record]) -> str:
+def outcome(obj: Loaded, stored: Object | None, records: Iterable[Record]) -> str:
     """Report a stored object as created, configured or unchanged, based on the recorded writes."""
-    if stored is None:
+    api_version, kind, _, name = key_of(stored or obj)
+    if stored is None and kind not in SIMULATED_KINDS:
         return f"{obj} stored, not simulated"
-    resource, meta, what = resource_of(stored), stored.metadata, "unchanged"
+    what = "unchanged"
     for write in records:
-        if not isinstance(write, ApiWrite) or write.old is write.new:
+        if not isinstance(write, ApiWrite) or write.old is write.new or write.new is None:
             continue
-        if (write.resource, write.name) == (resource.plural, meta.name):
+        if (write.new.KIND, write.name) == (kind, name):
             what = "created" if write.old is None else "configured"
-    return said((resource, meta.namespace, meta.name), what)
+    group = api_version.rpartition("/")[0]
+    return f"{kind.lower()}{'.' if group else ''}{group}/{name} {what}"
 
 
 def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
@@ -139,15 +141,15 @@ def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
 
 def configuration(obj: Object, manifest: JSON) -> dict[str, Any]:
     """Return the user-specified fields of an object, which `apply` compares and records."""
-    said = _spelled_out(encode(obj), manifest)
+    fields = _spelled_out(encode(obj), manifest)
     if resource_of(obj).has_status or not isinstance(obj, OpenObject):
-        said.pop("status", None)
-    meta = {key: value for key, value in said["metadata"].items() if key not in SERVERS_OWN}
+        fields.pop("status", None)
+    meta = {key: value for key, value in fields["metadata"].items() if key not in SERVERS_OWN}
     if not obj.metadata.namespace:  # cluster-scoped, even if the manifest sets a namespace
         meta.pop("namespace", None)
     if LAST_APPLIED in (given := meta.get("annotations") or {}):  # it comes from an export
         meta["annotations"] = {key: given[key] for key in given if key != LAST_APPLIED}
-    return {**said, "metadata": meta}
+    return {**fields, "metadata": meta}
 
 
 def _spelled_out(wire: Any, manifest: Any) -> Any:
@@ -209,29 +211,29 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
     parent, _, field = path.rpartition(".")
     meta = patch_meta(parent, field)
     key = meta.merge_key or ""
-    known, wanted, there = (_numbered(items, key) for items in (last, new, live))
-    gone = [name for name in known if name not in wanted]
+    known, desired, current = (_numbered(items, key) for items in (last, new, live))
+    gone = [name for name in known if name not in desired]
     patch: dict[str, Any] = {}
     if key:
         items = []
-        for name, item in wanted.items():
-            if name not in there or not isinstance(item, Mapping):
+        for name, item in desired.items():
+            if name not in current or not isinstance(item, Mapping):
                 items.append(item)
                 continue
-            changes = three_way(known.get(name, {}), item, there[name], meta.type)
+            changes = three_way(known.get(name, {}), item, current[name], meta.type)
             if meta.retain_keys:
-                _retain(changes, item, there[name])
+                _retain(changes, item, current[name])
             if changes:
                 items.append(changes | {key: name[0]})
         items += [{key: name, "$patch": "delete"} for name, _ in gone]
-        order = [{key: name} for name, _ in wanted]
+        order = [{key: name} for name, _ in desired]
     else:
-        items, order = [name for name, _ in wanted if (name, 0) not in there], list(new)
+        items, order = [name for name, _ in desired if (name, 0) not in current], list(new)
         if gone:
             patch[f"$deleteFromPrimitiveList/{field}"] = [name for name, _ in gone]
     if items:
         patch[field] = items
-    if order and (patch or [*wanted] != [*there]):
+    if order and (patch or [*desired] != [*current]):
         patch[f"$setElementOrder/{field}"] = order
     return patch
 
@@ -239,9 +241,9 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
 def _numbered(items: Sequence[Any], key: str) -> dict[tuple[Any, int], Any]:
     """Index items by merge key and occurrence, since keys such as port numbers can repeat."""
     out: dict[tuple[Any, int], Any] = {}
-    seen: Counter[Any] = Counter()
+    counts: Counter[Any] = Counter()
     for item in items:
         name = identity(item, key)
-        out[name, seen[name]] = item
-        seen[name] += 1
+        out[name, counts[name]] = item
+        counts[name] += 1
     return out

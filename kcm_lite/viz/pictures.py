@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from kcm_lite.sim.report.deployments import _all_courses
+from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.viz import figures, rows
 from kcm_lite.viz.figures import Figure
@@ -55,7 +55,7 @@ def _axis_start(run: Run) -> float:
 
 def _availability(run: Run) -> list[dict[str, Any]]:
     """Return the pod counts of each workload, those with the most recent rollout first."""
-    found = _all_courses(run.cluster.trace, run.scenario.until)
+    found = courses(run.cluster.trace, run.scenario.until, all_kinds=True)
     homes = Counter((c.last.KIND, c.last.metadata.name) for c in found)
     out = []
     for course in sorted(found, key=lambda c: -c.changed):  # the figure has only a few panels

@@ -504,3 +504,16 @@ def test_an_encoding_that_lacks_a_character(tmp_path: Path) -> None:
     assert told.decode("cp1252").startswith("x: ???? ? é  (")
     data = subprocess.run([*command, "--json", "-"], env=env, capture_output=True, check=True)
     assert json.loads(data.stdout.decode("utf-8"))["title"] == "план ✅ é"
+
+
+@pytest.mark.parametrize("level", ["privileged", "restricted"])
+def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys, level):
+    labels = {"pod-security.kubernetes.io/enforce": level}
+    namespace = {
+        "apiVersion": "v1",
+        "kind": "Namespace",
+        "metadata": {"name": "default", "labels": labels},
+    }
+    _, out, _ = call(capsys, write(tmp_path / "all.yaml", namespace, deployment()), "--fail-on=any")
+    note = f"ignored: the Pod Security level {level} that namespace default enforces"
+    assert (note in out) == (level == "restricted")

@@ -333,3 +333,45 @@ def test_of_a_custom_kind_lists_are_replaced_as_a_whole() -> None:
         assert fleet.size == {"max": 4, "theirs": 3}
     finally:
         unregister(Fleet)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"), [(1, True), (False, 0), ([1], [True]), ({"y": 0}, {"y": False})]
+)
+def test_a_change_between_a_number_and_a_boolean_is_applied(old, new):
+    cluster = Cluster(controllers=[])
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
+    names = {"plural": "widgets", "kind": "Widget"}
+    cluster.apply(
+        {
+            "apiVersion": "apiextensions.k8s.io/v1",
+            "kind": "CustomResourceDefinition",
+            "metadata": {"name": "widgets.example.com"},
+            "spec": {
+                "group": "example.com",
+                "scope": "Namespaced",
+                "names": names,
+                "versions": [version],
+            },
+        }
+    )
+    widget = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "w"}}
+    for value in (old, new):
+        cluster.apply(widget | {"spec": {"x": value}})
+    assert json.dumps(cluster.object("widget/w").extra["spec"]["x"]) == json.dumps(new)
+
+
+def test_a_kind_without_a_class_is_reported_as_kubectl_does_if_the_simulator_acts_on_it():
+    cluster = Cluster(controllers=[])
+    storage_class = {
+        "apiVersion": "storage.k8s.io/v1",
+        "kind": "StorageClass",
+        "metadata": {"name": "fast"},
+        "provisioner": "disk.example.com",
+    }
+    changed = storage_class | {"allowVolumeExpansion": True}
+    assert [str(cluster.apply(m)) for m in (storage_class, storage_class, changed)] == [
+        f"storageclass.storage.k8s.io/fast {what}"
+        for what in ("created", "unchanged", "configured")
+    ]

@@ -59,8 +59,8 @@ def _run(checker: Checker, function: Answer) -> Feedback:
     try:
         feedback = checker(_recording_errors(function, errors))
     except Exception as error:
-        return _explain(errors[0] if errors else error, raised_by_answer=bool(errors))
-    return _explain(errors[0], raised_by_answer=True) if errors else feedback
+        return explain_error(errors[0] if errors else error, raised_by_answer=bool(errors))
+    return explain_error(errors[0], raised_by_answer=True) if errors else feedback
 
 
 def _recording_errors(function: Answer, errors: list[Exception]) -> Answer:
@@ -93,7 +93,8 @@ def _recording_errors(function: Answer, errors: list[Exception]) -> Answer:
     return functools.wraps(function)(call_async if inspect.iscoroutinefunction(function) else call)
 
 
-def _explain(error: Exception, *, raised_by_answer: bool) -> Feedback:
+def explain_error(error: Exception, *, raised_by_answer: bool) -> Feedback:
+    """Describe an exception, with a traceback that shows only the reader's code."""
     if isinstance(error, NotImplementedError):
         return Feedback(False, "replace `raise NotImplementedError` with your code.")
     if isinstance(error, _TooManyCalls):

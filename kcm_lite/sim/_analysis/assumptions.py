@@ -15,7 +15,7 @@ from kcm_lite.api._scheduling.interpodaffinity import pod_terms
 from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
 from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
-from kcm_lite.api.core import PersistentVolumeClaim, Pod
+from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, replace
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
@@ -43,6 +43,8 @@ ADMISSION_REFERENCES = {
 }
 """Objects that must exist for a pod to be admitted, as (kind, built-in names) pairs."""
 
+ENFORCE_LABEL = "pod-security.kubernetes.io/enforce"
+
 CLUSTER_SCOPED = {"PriorityClass"}
 """The cluster-scoped kinds in `ADMISSION_REFERENCES`."""
 
@@ -67,6 +69,11 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         for obj in cluster.objects(resource.type, namespace="")
     }
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
+    enforced = {
+        ns.metadata.name: level
+        for ns in cluster.objects(Namespace)
+        if (level := ns.metadata.labels.get(ENFORCE_LABEL, "privileged")) != "privileged"
+    }
     storage = cluster._storage
     for pod in _one_pod_per_owner(cluster):
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
@@ -76,6 +83,8 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
             if assumed:
                 granted[BOUND] = None
                 (granted if assumed in (BOUND, DEFAULT) else missing)[assumed] = None
+        if policy := enforced.get(namespace):
+            ignored[f"the Pod Security level {policy} that namespace {namespace} enforces"] = None
         scheduler = spec.get("schedulerName", "default-scheduler")
         if scheduler != "default-scheduler":
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None

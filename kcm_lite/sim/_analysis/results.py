@@ -32,6 +32,7 @@ from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.volumes import attachment_lines
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._manifests.reading import SIMULATED_KINDS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
@@ -57,9 +58,6 @@ FINAL_STATE_KINDS = (
     "Node",
 )
 """The kinds shown in the final state. Nodes appear only if one is unready, cordoned or tainted."""
-
-STORAGE_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver")
-"""The kinds that are simulated although they have no class."""
 
 MAX_LINES = 40
 """Maximum number of table rows or timeline lines to print before truncating."""
@@ -115,7 +113,7 @@ def notes(run: Run) -> list[Sequence[str]]:
 
 def not_simulated(cluster: Cluster) -> list[str]:
     """List the applied objects that no controller acts on, and those that could not be stored."""
-    idle = (i for i in cluster.inert if i.kind not in STORAGE_KINDS)
+    idle = (i for i in cluster.inert if i.kind not in SIMULATED_KINDS)
     stored = dict.fromkeys(str(i) for i in idle if cluster._serves(i))
     skipped = dict.fromkeys(str(i) for i in cluster.inert if not cluster._serves(i))
     groups = {"stored, not simulated": stored, "skipped, because the CRD is missing": skipped}

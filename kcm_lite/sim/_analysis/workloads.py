@@ -37,7 +37,7 @@ from kcm_lite.sim._analysis.blockers import (
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report.deployments import Course, Point, _all_courses
+from kcm_lite.sim.report.deployments import Course, Point, courses
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -85,7 +85,8 @@ def workload_outcomes(
         settled: Whether the cluster was idle at that time.
     """
     out, scene, upgrade = [], FinalState(cluster), upgrade_time(cluster)
-    courses = {c.last.metadata.uid: c for c in _all_courses(cluster.trace, end, upgrade)}
+    histories = courses(cluster.trace, end, all_kinds=True, upgrade=upgrade)
+    by_uid = {course.last.metadata.uid: course for course in histories}
     for resource in RESOURCES:
         for obj in cluster.objects(resource.type, namespace=""):
             verdict = verdict_of(obj)
@@ -95,10 +96,10 @@ def workload_outcomes(
                 and not _owned_by_deployment(obj)
             ):
                 outcome = _replicated_outcome(scene, obj, verdict, settled)
-                if (course := courses.get(obj.metadata.uid)) is not None:
+                if (course := by_uid.get(obj.metadata.uid)) is not None:
                     outcome = _with_course(outcome, course, end, upgrade)
                 out.append(_with_restarts(outcome, scene, obj))
-    for course in courses.values():
+    for course in histories:
         if isinstance(course.last, Deployment):
             outcome = _deployment_outcome(scene, course, end, settled, upgrade)
             out.append(_with_restarts(outcome, scene, course.last))

@@ -13,12 +13,11 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._plugins.limitranger import with_defaults
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import milli
-from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.nodes.load import Load
 
 
 def assumed_load(
-    objects: Iterable[Object | Inert], given: Sequence[Load]
+    objects: Iterable[object], given: Sequence[Load]
 ) -> tuple[tuple[Load, ...], tuple[str, ...]]:
     """Return default loads for HPAs that have none, and notes that describe them.
 
@@ -26,7 +25,7 @@ def assumed_load(
     to scale.
     """
     known = {(load.metric, load.target or load.object, load.namespace) for load in given}
-    every = [o for o in objects if not isinstance(o, Inert)]
+    every = [o for o in objects if isinstance(o, Object)]
     targets = {
         (o.metadata.namespace, o.KIND, o.metadata.name): o
         for o in every

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict, deque
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from kcm_lite.api._codec.yaml import read_path
+from kcm_lite.api._codec.yaml import Document, read_path
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
@@ -16,7 +18,7 @@ from kcm_lite.sim._loader.whatif import NO_WHAT_IF, WhatIf, apply_what_if, valid
 from kcm_lite.sim._manifests.exported import adapted
 from kcm_lite.sim._manifests.files import read_files, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import Inert, read_documents
+from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.shape import NodeShape
@@ -117,15 +119,16 @@ def read_input(options: Options) -> Scenario:
     if late := expected_too_late(scenario.expect, scenario.until):
         raise BadInput(late)
     manifests = read_documents(plain, scenario.namespace, release=scenario.release)
-    described: list[Object | Inert] = [obj for obj in manifests if isinstance(obj, Node)]
-    named: list[Object | Inert] = []
+    typed = [obj for obj in manifests if isinstance(obj, Object)]
+    described = [obj for obj in typed if isinstance(obj, Node)]
+    named: list[Node] = []
     if not scenarios and options.nodes is None:
         if not described:
             least, where = scenario.nodes, scenario.namespace
-            named += nodes_of_pods(manifests, least=least, namespace=where, shape=scenario.node)
+            named += nodes_of_pods(typed, least=least, namespace=where, shape=scenario.node)
         if described or named:
             scenario = replace(scenario, nodes=0)  # use only the nodes from the manifests
-    machines = {obj.metadata.name for obj in (*described, *named) if isinstance(obj, Node)}
+    machines = {obj.metadata.name for obj in (*described, *named)}
     nodes = machines | {node_name(n) for n in range(1, scenario.nodes + 1)}
     objects, lines = adapted([*named, *manifests], nodes)
     if not scenarios:
@@ -133,24 +136,24 @@ def read_input(options: Options) -> Scenario:
         paths = tuple(map(_resolve_example, options.apply))
         upgrade = read_upgrade(paths, manifests, scenario) if paths else None
         with custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
+            targets = [obj for obj in objects if isinstance(obj, Object)]
             scenario = apply_what_if(
-                scenario, objects, options.questions, ends=ends, upgrade=upgrade
+                scenario, targets, options.questions, ends=ends, upgrade=upgrade
             )
-        broken, told = broken_pods(manifests)
-        asked_for = options.questions
-        if (asked_for.exit_code, asked_for.fail, asked_for.duration) == (None, None, None):
-            ends_badly, more = failing_jobs(manifests)
-            broken, told = broken + ends_badly, told + more
-        behaviour = scenario.profile
-        behaviour = changed(behaviour, overrides=(*behaviour.overrides, *broken))
-        scenario = replace(scenario, profile=behaviour)
-        lines += told
+        broken, failure_notes = broken_pods(typed)
+        what_if = options.questions
+        if (what_if.exit_code, what_if.fail, what_if.duration) == (None, None, None):
+            ends_badly, more = failing_jobs(typed)
+            broken, failure_notes = broken + ends_badly, failure_notes + more
+        profile = changed(scenario.profile, overrides=(*scenario.profile.overrides, *broken))
+        scenario = replace(scenario, profile=profile)
+        lines += failure_notes
     loads, assumed = assumed_load((*objects, *scenario.objects), scenario.load)
     releases = [step.args["release"] for step in scenario.actions if "release" in step.args]
     for release in releases:  # it may add an autoscaler
         every = (*objects, *scenario.objects, *release.objects)
-        added, told_too = assumed_load(every, (*scenario.load, *loads))
-        loads, assumed = loads + added, (*assumed, *told_too, *release.notes)
+        added, more_notes = assumed_load(every, (*scenario.load, *loads))
+        loads, assumed = loads + added, (*assumed, *more_notes, *release.notes)
     return replace(
         scenario,
         objects=(*objects, *scenario.objects),
@@ -158,8 +161,8 @@ def read_input(options: Options) -> Scenario:
         notes=(*passed, *lines, *scenario.notes, *assumed),
         _last_applied=last_applied(manifests, plain) if releases else (),
         _warnings=() if options.apply else duplicate_warnings(manifests, plain),
-        places=tuple((_name(m), d.where) for m, d in zip(manifests, plain, strict=True)),
-        live=any(not isinstance(m, Inert) and m.metadata.uid for m in manifests),
+        places=_locations(objects, manifests, plain),
+        live=any(obj.metadata.uid for obj in typed),
     )
 
 
@@ -174,5 +177,12 @@ def _node_shape(shape: NodeShape, options: Options) -> NodeShape:
     )
 
 
-def _name(obj: Object | Inert) -> str:
-    return obj.name if isinstance(obj, Inert) else obj.metadata.name
+def _locations(
+    objects: Iterable[Loaded], manifests: Iterable[Loaded], documents: Iterable[Document]
+) -> tuple[tuple[str, str], ...]:
+    """Return the name and location of each object, after `adapted` has reordered the manifests."""
+    by_key: dict[Key, deque[str]] = defaultdict(deque)
+    for manifest, document in zip(manifests, documents, strict=True):
+        by_key[key_of(manifest)].append(document.where)
+    keys = map(key_of, objects)
+    return tuple((key[3], by_key[key].popleft() if by_key[key] else "") for key in keys)

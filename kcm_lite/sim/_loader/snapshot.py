@@ -14,14 +14,13 @@ from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.containers import CRASH_LOOP, STARTING_REASONS
-from kcm_lite.sim._manifests.reading import Inert
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
 from kcm_lite.sim.nodes.shape import NodeShape
 
 
-def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list[str]]:
+def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     """Return overrides that apply each pod's failure to its whole template, with notes.
 
     Args:
@@ -51,7 +50,7 @@ def broken_pods(objects: Iterable[Object | Inert]) -> tuple[list[Override], list
     return overrides, lines
 
 
-def _missing_pod_notes(every: Iterable[Object | Inert], late: set[tuple[str, str]]) -> list[str]:
+def _missing_pod_notes(every: Iterable[Object], late: set[tuple[str, str]]) -> list[str]:
     """Return a note for each timed-out Deployment that was exported without its pods."""
     owners = [
         (obj.metadata.namespace, ref.name.rpartition("-")[0])
@@ -65,7 +64,7 @@ def _missing_pod_notes(every: Iterable[Object | Inert], late: set[tuple[str, str
     ]
 
 
-def failing_jobs(objects: Iterable[Object | Inert]) -> tuple[list[Override], list[str]]:
+def failing_jobs(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     """Return overrides and notes for exported Jobs whose finished pods have all failed."""
     ended: dict[tuple[str, str], list[Pod]] = {}
     for pod in objects:
@@ -131,7 +130,7 @@ def _same_template(pod: Pod) -> Match:
 
 
 def nodes_of_pods(
-    objects: Iterable[Object | Inert], *, least: int, namespace: str, shape: NodeShape
+    objects: Iterable[Object], *, least: int, namespace: str, shape: NodeShape
 ) -> list[Node]:
     """Return a Node for each node name that the exported pods refer to.
 

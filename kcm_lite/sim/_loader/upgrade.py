@@ -8,8 +8,8 @@ from dataclasses import replace
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
-from kcm_lite.sim._manifests.exported import Key, key_of, owners_of
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim._manifests.exported import owners_of
+from kcm_lite.sim._manifests.reading import Inert, Key, Loaded, key_of
 from kcm_lite.sim.scenario._actions.release import Release, read_release
 from kcm_lite.sim.scenario.parse import Scenario
 
@@ -17,9 +17,7 @@ NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""
 
 
-def read_upgrade(
-    paths: Sequence[str], running: Sequence[Object | Inert], scenario: Scenario
-) -> Release:
+def read_upgrade(paths: Sequence[str], running: Sequence[Loaded], scenario: Scenario) -> Release:
     """Read the manifests of ``--apply``.
 
     An export names its namespace, but the manifests that it came from often do not. If all running
@@ -29,7 +27,7 @@ def read_upgrade(
         ManifestError: A file cannot be read.
         BadInput: A manifest is invalid, or there is none.
     """
-    homes = {o.metadata.namespace for o in running if not isinstance(o, Inert)} - {""}
+    homes = {o.metadata.namespace for o in running if isinstance(o, Object)} - {""}
     home = homes.pop() if len(homes) == 1 else scenario.namespace
     release = read_release(paths, "--apply", namespace=home, release=scenario.release)
     notes = release.notes
@@ -43,7 +41,7 @@ def read_upgrade(
     return replace(release, notes=notes, omitted=tuple(omitted))
 
 
-def _identity(obj: Object | Inert) -> Key:
+def _identity(obj: Loaded) -> Key:
     """Return an object's API group, kind, namespace and name, which every version shares."""
     api_version, kind, namespace, name = key_of(obj)
     if (entry := BUILT_IN.get((api_version, kind))) is not None and not entry.namespaced:
@@ -53,9 +51,7 @@ def _identity(obj: Object | Inert) -> Key:
     return api_version.rpartition("/")[0], kind, namespace, name
 
 
-def duplicate_warnings(
-    objects: Iterable[Object | Inert], documents: Iterable[Document]
-) -> tuple[str, ...]:
+def duplicate_warnings(objects: Iterable[Loaded], documents: Iterable[Document]) -> tuple[str, ...]:
     """Point to ``--apply`` if the input defines an object twice."""
     first: dict[Key, Document] = {}
     repeated: dict[Key, Document] = {}

@@ -23,9 +23,8 @@ from kcm_lite.sim._analysis.workloads import (
     next_runs,
 )
 from kcm_lite.sim._kubelet.containers import command_result, helpers
-from kcm_lite.sim._manifests.exported import Key, key_of
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
@@ -169,7 +168,7 @@ def validate_what_if(questions: WhatIf, *, scenario: bool, upgrade: bool = False
 
 def apply_what_if(
     scenario: Scenario,
-    objects: Sequence[Object | Inert],
+    objects: Sequence[Object],
     questions: WhatIf,
     *,
     ends: bool,
@@ -189,7 +188,8 @@ def apply_what_if(
         BadInput: An option does not apply to the manifests.
     """
     names = options_set(questions)
-    objects = [*objects, *(upgrade.objects if upgrade else ())]
+    if upgrade:
+        objects = [*objects, *(obj for obj in upgrade.objects if isinstance(obj, Object))]
     jobs = [o for o in objects if isinstance(o, Job)]
     cron_jobs = [o for o in objects if isinstance(o, CronJob)]
     overrides = [JOBS_SUCCEED] if jobs or cron_jobs else []
@@ -251,7 +251,7 @@ def apply_what_if(
     return with_fields(scenario, _limit=limit)
 
 
-def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
+def _time_limit(objects: Sequence[Object], questions: WhatIf) -> float:
     """Return the run's time limit, extended for long durations in options or manifests."""
     spans = (questions.start, questions.ready, questions.duration, questions.crash)
     waits = [0]
@@ -266,9 +266,9 @@ def _time_limit(objects: Sequence[Object | Inert], questions: WhatIf) -> float:
     return min(TIME_LIMIT + more, LONGEST_SPAN) if more > TIME_LIMIT / 2 else TIME_LIMIT
 
 
-def _command_seconds(obj: Object | Inert) -> float:
+def _command_seconds(obj: Object) -> float:
     """Return how long the trivial commands take that must end before a workload can finish."""
-    if isinstance(obj, Inert) or (template := pod_template(obj)) is None:
+    if (template := pod_template(obj)) is None:
         return 0.0
     spec = template.spec
     containers = (*spec.init_containers, *(spec.containers if isinstance(obj, BATCH) else ()))
@@ -284,7 +284,7 @@ def _upper_bound(span: Span | None) -> float:
 # ---- target selection
 
 
-def find_target(objects: Sequence[Object | Inert], questions: WhatIf, namespace: str) -> Workload:
+def find_target(objects: Sequence[Object], questions: WhatIf, namespace: str) -> Workload:
     """Return the workload that the what-if options apply to.
 
     Raises:
@@ -345,7 +345,7 @@ def _step(questions: WhatIf, do: str, args: dict[str, Any], where: str) -> Step:
 
 def _upgrade_step(
     upgrade: Release,
-    objects: Sequence[Object | Inert],
+    objects: Sequence[Object],
     questions: WhatIf,
     scenario: Scenario,
     problems: list[Problem],
@@ -390,7 +390,7 @@ def _require_name(target: Workload, where: str) -> list[Problem]:
 
 
 def _do_steps(
-    objects: Sequence[Object | Inert],
+    objects: Sequence[Object],
     questions: WhatIf,
     namespace: str,
     problems: list[Problem],
@@ -415,7 +415,7 @@ def _do_steps(
     return steps
 
 
-def _action_namespace(objects: Sequence[Object | Inert], questions: WhatIf, namespace: str) -> str:
+def _action_namespace(objects: Sequence[Object], questions: WhatIf, namespace: str) -> str:
     """Return an action's default namespace: the target's, or the one that all workloads share."""
     if questions.target is not None:
         return find_target(objects, questions, namespace).metadata.namespace

@@ -15,10 +15,9 @@ from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._manifests.reading import LIVE_UID, Inert
+from kcm_lite.sim._manifests.reading import LIVE_UID, Inert, Key, Loaded, key_of
 
 T = TypeVar("T", bound=Object)
-Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
 FRESH: dict[str, Any] = {
     "uid": "",
     "resource_version": "",
@@ -32,9 +31,7 @@ FRESH: dict[str, Any] = {
 _NO_TOPOLOGY = "the zones of exported volumes are ignored; to simulate them, export the nodes too"
 
 
-def adapted(
-    objects: Iterable[Object | Inert], nodes: Collection[str]
-) -> tuple[list[Object | Inert], list[str]]:
+def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loaded], list[str]]:
     """Strip server-set metadata, and sort namespaces first and owners before dependents.
 
     Args:
@@ -47,7 +44,7 @@ def adapted(
     every = list(objects)
     known = {key_of(o): o for o in every if not isinstance(o, Inert)}
     lines: list[str] = []
-    fresh: list[Object | Inert] = []
+    fresh: list[Loaded] = []
     ended = 0
     has_nodes = any(isinstance(o, Node) and o.metadata.uid for o in every)
     for obj in every:
@@ -68,7 +65,7 @@ def adapted(
     return fresh, lines
 
 
-def _unbound(obj: Object | Inert, lines: list[str], *, has_nodes: bool) -> Object | Inert:
+def _unbound(obj: Loaded, lines: list[str], *, has_nodes: bool) -> Loaded:
     """Make a volume and its PVC refer to each other only by name, so that they are bound again."""
     if isinstance(obj, PersistentVolumeClaim) and BIND_COMPLETED in obj.metadata.annotations:
         return with_annotations(obj, {BIND_COMPLETED: None})
@@ -85,25 +82,19 @@ def _unbound(obj: Object | Inert, lines: list[str], *, has_nodes: bool) -> Objec
     return obj._replace(raw={**obj.raw, "metadata": meta, "spec": spec})
 
 
-def key_of(obj: Object | Inert) -> Key:
-    if isinstance(obj, Inert):
-        return obj[:4]
-    return obj.API_VERSION, obj.KIND, obj.metadata.namespace, obj.metadata.name
-
-
-def owners_of(obj: Object | Inert) -> tuple[OwnerReference, ...]:
+def owners_of(obj: Loaded) -> tuple[OwnerReference, ...]:
     meta = convert(obj.raw["metadata"], ObjectMeta) if isinstance(obj, Inert) else obj.metadata
     return meta.owner_references
 
 
-def _with_owners(obj: Object | Inert, refs: tuple[OwnerReference, ...]) -> Object | Inert:
+def _with_owners(obj: Loaded, refs: tuple[OwnerReference, ...]) -> Loaded:
     if not isinstance(obj, Inert):
         return replace(obj, metadata=replace(obj.metadata, owner_references=refs))
     meta = {**obj.raw["metadata"], "ownerReferences": [to_wire(ref) for ref in refs]}
     return obj._replace(raw={**obj.raw, "metadata": meta})
 
 
-def _owner_key(ref: OwnerReference, obj: Object | Inert, known: Collection[Key]) -> Key | None:
+def _owner_key(ref: OwnerReference, obj: Loaded, known: Collection[Key]) -> Key | None:
     """Return the key of an owner that is among the known objects."""
     for namespace in (key_of(obj)[2], ""):
         key = (ref.api_version, ref.kind, namespace, ref.name)
@@ -113,7 +104,7 @@ def _owner_key(ref: OwnerReference, obj: Object | Inert, known: Collection[Key])
 
 
 def _live_owners(
-    obj: Object | Inert, refs: Iterable[OwnerReference], known: Collection[Key], lines: list[str]
+    obj: Loaded, refs: Iterable[OwnerReference], known: Collection[Key], lines: list[str]
 ) -> tuple[OwnerReference, ...]:
     """Keep the references to known owners, and add a note to ``lines`` for each of the others."""
     _, kind, _, name = key_of(obj)
@@ -133,13 +124,13 @@ def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
     return replace(obj, spec=replace(obj.spec, node_name=""))
 
 
-def _depth(obj: Object | Inert, known: dict[Key, Object], seen: tuple[Key, ...] = ()) -> int:
+def _depth(obj: Loaded, known: dict[Key, Object], visited: tuple[Key, ...] = ()) -> int:
     """Return an object's depth in the ownership graph, stopping at cycles."""
-    if key_of(obj) in seen:
+    if key_of(obj) in visited:
         return 0
     above = 0
     for ref in owners_of(obj):
         key = _owner_key(ref, obj, known)
         if key is not None:
-            above = max(above, 1 + _depth(known[key], known, (*seen, key_of(obj))))
+            above = max(above, 1 + _depth(known[key], known, (*visited, key_of(obj))))
     return above

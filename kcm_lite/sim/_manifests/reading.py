@@ -52,6 +52,20 @@ class Inert(NamedTuple):
         return f"{self.kind}/{self.name}"
 
 
+Loaded = Object | Inert
+Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
+
+SIMULATED_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver", "PriorityClass")
+"""The kinds that have no class, although controllers or the scheduler act on them."""
+
+
+def key_of(obj: Loaded) -> Key:
+    """Return what identifies an object, whether or not it has been decoded."""
+    if isinstance(obj, Inert):
+        return obj[:4]
+    return obj.API_VERSION, obj.KIND, obj.metadata.namespace, obj.metadata.name
+
+
 def decode_inert(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]] | None:
     """Return the object and its manifest in the storage version, or None for an unknown kind.
 
@@ -73,7 +87,7 @@ def _group_kind(inert: Inert) -> tuple[str, str]:
     return inert.api_version.rpartition("/")[0], inert.kind
 
 
-def after_their_crds(objects: Sequence[Object | Inert]) -> list[int]:
+def after_their_crds(objects: Sequence[Loaded]) -> list[int]:
     """Return the indexes in order, but move each custom resource behind the CRD that defines it.
 
     PriorityClasses move before the first pod, because its admission needs them.
@@ -103,7 +117,7 @@ def in_namespace(obj: T, namespace: str) -> T:
 
 def read_manifest(
     raw: Mapping[str, Any], *, namespace: str, where: str = "", release: str = LATEST
-) -> Object | Inert:
+) -> Loaded:
     """Decode a manifest strictly. A kind that is not simulated becomes `Inert`.
 
     Args:
@@ -180,13 +194,13 @@ def misnamed(api_version: str, kind: str, release: str = LATEST) -> str:
 
 def read_documents(
     documents: Iterable[Document], namespace: str, *, release: str = LATEST
-) -> list[Object | Inert]:
+) -> list[Loaded]:
     """Decode and validate all manifests without applying them.
 
     Raises:
         BadInput: A manifest is invalid. Each problem includes the file, document and field.
     """
-    out: list[Object | Inert] = []
+    out: list[Loaded] = []
     errors: list[BadInput] = []
     for document in documents:
         try:

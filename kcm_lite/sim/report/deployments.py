@@ -131,19 +131,17 @@ class _Reader(msgspec.Struct):
     upgrade: float = math.inf
 
 
-def courses(trace: Trace, end: float) -> list[Course]:
-    """Return the history of every Deployment in the trace, up to time ``end``."""
-    return [c for c in _all_courses(trace, end) if isinstance(c.last, Deployment)]
-
-
 _Rolling = Deployment | StatefulSet | DaemonSet
 
 
-def _all_courses(trace: Trace, end: float, upgrade: float | None = None) -> list[Course]:
-    """Return the history of every Deployment, StatefulSet and DaemonSet.
+def courses(
+    trace: Trace, end: float, *, all_kinds: bool = False, upgrade: float | None = None
+) -> list[Course]:
+    """Return the history of every Deployment in the trace, up to time ``end``.
 
-    A rollout that starts at the time ``upgrade`` or later is the subject of the report, so it
-    remains the latest one when an autoscaler scales the workload afterward.
+    With ``all_kinds``, StatefulSets and DaemonSets are included. A rollout that starts at the time
+    ``upgrade`` or later is the subject of the report, so it remains the latest one when an
+    autoscaler scales the workload afterward.
     """
     reader = _Reader(upgrade=math.inf if upgrade is None else upgrade)
     for w in trace.of(ApiWrite):
@@ -164,7 +162,7 @@ def _all_courses(trace: Trace, end: float, upgrade: float | None = None) -> list
             changes[uid] += _changes_for(rs, uid)
     for uid, course in reader.courses.items():
         course.points = _points(reader.limits[uid], changes[uid])
-    return list(reader.courses.values())
+    return [c for c in reader.courses.values() if all_kinds or isinstance(c.last, Deployment)]
 
 
 def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:

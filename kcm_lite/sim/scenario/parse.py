@@ -37,7 +37,6 @@ from typing import Any
 
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api.core import Node
-from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
@@ -48,7 +47,7 @@ from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import Inert, read_manifest
+from kcm_lite.sim._manifests.reading import Inert, Loaded, read_manifest
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -104,7 +103,8 @@ class Scenario:
         notes: Messages for the report about adjustments to the input.
         settle: Whether to end the run before ``until`` once all workloads have converged.
         node: The resources, labels and taints of the nodes.
-        places: The name and source location of each object from a separate manifest.
+        places: The name and source location of the first ``objects``, which have separate
+            manifests.
         load: The metrics for autoscalers.
         heartbeat: The interval between node heartbeats, in seconds.
         settings: The values of the manager flags that controllers read, by flag name.
@@ -124,7 +124,7 @@ class Scenario:
     reference: str = ""
     lesson: str = ""
     profile: Profile = field(default_factory=Profile)
-    objects: tuple[Object | Inert, ...] = ()
+    objects: tuple[Loaded, ...] = ()
     actions: tuple[Step, ...] = ()
     faults: tuple[Fault, ...] = ()
     expect: tuple[Expectation, ...] = ()
@@ -324,7 +324,7 @@ def _list(raw: Mapping[str, Any], key: str) -> list[tuple[int, Any]]:
 
 def _manifest(
     raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str, release: str
-) -> Object | Inert | None:
+) -> Loaded | None:
     try:
         return read_manifest(raw, namespace=namespace, where=path, release=release)
     except BadInput as error:

@@ -18,15 +18,14 @@ from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._manifests.exported import key_of
-from kcm_lite.sim._manifests.reading import after_their_crds
+from kcm_lite.sim._manifests.reading import after_their_crds, key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.release import restore_last_applied
 from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
 from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
-from kcm_lite.sim.scenario._setup.restore import restore
+from kcm_lite.sim.scenario._setup.restore import put_from, restore
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.trace import Refusal
@@ -131,7 +130,11 @@ def run_scenario(
 
 
 def populate(cluster: Cluster, scenario: Scenario) -> None:
-    """Create a scenario's initial objects."""
+    """Create a scenario's initial objects.
+
+    Raises:
+        StatusError: The API server rejects an object. A note gives the location of its manifest.
+    """
     later = [obj for step in scenario.actions for obj in objects_of(step)]
     reserve(cluster.server.registry, [*scenario.objects, *later])
     # What a scenario creates later does not exist yet. The old manifests of an upgrade, in
@@ -140,12 +143,13 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     cluster._priority_classes.expect([*scenario.objects, *planned])
     cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
     cluster._storage.expect(planned)
-    objects = [scenario.objects[i] for i in after_their_crds(scenario.objects)]
+    locations = {i: location for i, (_, location) in enumerate(scenario.places)}
+    order = after_their_crds(scenario.objects)
     if scenario.live:
-        restore(cluster, objects)
+        restore(cluster, [scenario.objects[i] for i in order], [*map(locations.get, order)])
     else:
-        for obj in objects:
-            cluster.put(obj)
+        for i in order:
+            put_from(cluster, scenario.objects[i], locations.get(i))
     restore_last_applied(cluster, scenario._last_applied)
 
 
@@ -307,7 +311,7 @@ def has_converged(
                 return False
     if not _jobs_are_done(cluster, scheduled=_scheduled):
         return False
-    return not any(is_leaving(cluster, seen) for seen in cluster.kubelets.pods.values())
+    return not any(is_leaving(cluster, state) for state in cluster.kubelets.pods.values())
 
 
 def _jobs_are_done(cluster: Cluster, *, scheduled: bool) -> bool:

@@ -8,7 +8,7 @@ from copy import deepcopy
 from random import Random
 from typing import Any, NamedTuple
 
-from kcm_lite.notebook._exercises import Answer, Checker, _explain
+from kcm_lite.notebook._exercises import Answer, Checker, explain_error
 from kcm_lite.notebook._feedback import Feedback
 
 CASES = 300
@@ -66,7 +66,7 @@ def _check(
         try:
             actual = function(*args)
         except NotImplementedError as error:
-            return _explain(error, raised_by_answer=True)
+            return explain_error(error, raised_by_answer=True)
         except Exception as error:
             actual = error
         for name, before, after in zip(names, case.args, args, strict=True):
@@ -85,7 +85,7 @@ def _check(
     lines = [max(diagnoses, key=votes.__getitem__), f"Case: {text}"]
     lines += [f"{label}: {_describe(case.expected, show)}", f"Actual: {_describe(actual, show)}"]
     raised = isinstance(actual, Exception)
-    traceback = _explain(actual, raised_by_answer=True).traceback if raised else ""
+    traceback = explain_error(actual, raised_by_answer=True).traceback if raised else ""
     return Feedback(False, "\n".join(lines), traceback=traceback)
 
 

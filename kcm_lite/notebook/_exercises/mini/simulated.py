@@ -15,7 +15,7 @@ from kcm_lite.mini.leaderelection import LEASE
 from kcm_lite.mini.objects import Object, changed, condition, is_terminating, key_of, parse_time
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Answer, Checker, _explain
+from kcm_lite.notebook._exercises import Answer, Checker, explain_error
 from kcm_lite.notebook._exercises.mini.cases import unwrapped
 from kcm_lite.notebook._exercises.mini.objects import NAMES
 from kcm_lite.notebook._feedback import Feedback
@@ -53,7 +53,7 @@ def _simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
             except RunLimit:
                 return Feedback(False, f"your code is in a busy loop. {BUSY}")
             except Exception as error:
-                return _explain(error, raised_by_answer=True)
+                return explain_error(error, raised_by_answer=True)
             return Feedback(True, success)
 
         return check

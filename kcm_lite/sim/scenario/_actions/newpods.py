@@ -16,7 +16,7 @@ from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
 from kcm_lite.reconcile.revisions import REVISION_LABEL, template_data
-from kcm_lite.sim._manifests.exported import Key
+from kcm_lite.sim._manifests.reading import Key
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.profile import Override
 from kcm_lite.sim.scenario._actions.release import Result

@@ -14,9 +14,8 @@ from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.exported import Key, key_of
 from kcm_lite.sim._manifests.files import is_scenario, read_files, without_test_hooks
-from kcm_lite.sim._manifests.reading import Inert, read_documents
+from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, complaint
@@ -40,12 +39,12 @@ class Release:
 
     source: str
     where: str
-    items: tuple[tuple[Object | Inert, Document], ...]
+    items: tuple[tuple[Loaded, Document], ...]
     notes: tuple[str, ...] = ()
     omitted: tuple[Key, ...] = ()
 
     @property
-    def objects(self) -> list[Object | Inert]:
+    def objects(self) -> list[Loaded]:
         """The objects, in the order of application."""
         return [obj for obj, _ in self.items]
 
@@ -128,7 +127,7 @@ def _is_generated(raw: Mapping[str, Any]) -> bool:
     )
 
 
-def _portable(obj: Object | Inert, document: Document) -> Document:
+def _portable(obj: Loaded, document: Document) -> Document:
     """Drop another cluster's UIDs from an export: its owners, and the selector of a Job."""
     if not _is_export(document.raw):
         return document
@@ -138,7 +137,7 @@ def _portable(obj: Object | Inert, document: Document) -> Document:
 
 
 def last_applied(
-    objects: Iterable[Object | Inert], documents: Iterable[Document]
+    objects: Iterable[Loaded], documents: Iterable[Document]
 ) -> tuple[tuple[Key, str | None], ...]:
     """Return the manifest that kubectl last applied to each exported object, if any."""
     return tuple(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
+from itertools import chain, repeat
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds.defaults import default_pod_template
@@ -21,6 +22,7 @@ from kcm_lite.api.apps import (
 )
 from kcm_lite.api.batch import Job, JobStatus, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
@@ -31,14 +33,32 @@ from kcm_lite.reconcile.revisions import (
     template_data,
     template_of,
 )
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.kubectl import CommandError
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""
 
 
-def restore(cluster: Cluster, objects: Iterable[Object | Inert]) -> None:
+def put_from(cluster: Cluster, obj: Loaded, location: str | None) -> Object | None:
+    """Apply an object. If that fails, add the location of its manifest to the error as a note."""
+    try:
+        return cluster.put(obj)
+    except (CommandError, StatusError) as error:
+        if location:
+            error.add_note(location)
+        raise
+
+
+def location_of(error: Exception) -> str:
+    """Return the location that `put_from` has added to an error, if any."""
+    return "".join(getattr(error, "__notes__", ()))
+
+
+def restore(
+    cluster: Cluster, objects: Iterable[Loaded], locations: Iterable[str | None] = ()
+) -> None:
     """Stop the controller manager, store the objects and restart the manager.
 
     Raises:
@@ -48,13 +68,13 @@ def restore(cluster: Cluster, objects: Iterable[Object | Inert]) -> None:
     every = list(objects)
     pods = [obj for obj in every if isinstance(obj, Pod)]
     sets: dict[tuple[str, str], StatefulSet] = {}  # by namespace and name of their revision
-    for obj in every:
+    for obj, location in zip(every, chain(locations, repeat(None)), strict=False):
         if isinstance(obj, ControllerRevision):
             meta = obj.metadata
             obj = _as_written_here(obj, sets.pop((meta.namespace, meta.name), None))
         if isinstance(obj, DaemonSet):
             obj = _counted(obj, pods)
-        stored = cluster.put(obj)
+        stored = put_from(cluster, obj, location)
         if isinstance(obj, Job) and isinstance(stored, Job) and obj.status != JobStatus():
             _report(cluster, replace(stored, status=_as_of(obj, cluster.clock.timestamp())))
         if isinstance(obj, StatefulSet) and isinstance(stored, StatefulSet):
