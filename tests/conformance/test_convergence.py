@@ -62,8 +62,6 @@ CHOSEN = (
     "rs-release",
 )
 POINTS = 5  # a scenario and kind of fault
-TABLE_POINTS = 40  # the same limit for the book's table
-SLOW = ("case-dep-no-deadline-outside-rollout", "case-wq-bucket")  # POINTS suffice there too
 
 
 def unexplained(points: list[Point]) -> list[str]:
@@ -367,14 +365,12 @@ def table() -> dict[str, Any]:
     return document
 
 
-def test_the_table_of_the_book_has_every_scenario_and_no_failure() -> None:
+def test_the_table_of_the_book_has_every_scenario_and_point_and_no_failure() -> None:
     rows = {row["id"]: row for row in table()["scenarios"]}
-    stale = f"stale: python -m tests.convergence --points {TABLE_POINTS} --table {TABLE} --only ..."
+    stale = f"stale: python -m tests.convergence --table {TABLE} --only ..."
     assert list(rows) == list(SAMPLES), stale
     for name, row in rows.items():
-        least = min(row["writes"], POINTS if name in SLOW else TABLE_POINTS)
-        assert tuple(row["points"]) == DEFAULT_KINDS, name
-        assert min(row["points"].values()) >= least, name
+        assert row["points"] == dict.fromkeys(DEFAULT_KINDS, row["writes"]), name
         assert row["failed"] == 0, name
         if "release" in SAMPLES[name].raw:
             assert not row["explained"], f"{name}: the book counts only anomalies of 1.36"

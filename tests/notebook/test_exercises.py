@@ -48,8 +48,9 @@ def answer_like(name, body):
     return coroutine if is_async else lambda *args, **kwargs: body()
 
 
-def test_the_exercises_run_on_the_site():
-    cells = [cell for chapter in MAIN_CHAPTERS for cell in tagged(read(chapter), "exercise")]
+@pytest.mark.parametrize("chapter", MAIN_CHAPTERS)
+def test_each_chapter_has_an_exercise_that_runs_on_the_site(chapter):
+    cells = tagged(read(chapter), "exercise")
     assert cells and all("live" in cell.metadata.tags for cell in cells)
 
 
