@@ -25,7 +25,8 @@ from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client._log import logger
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import RealClock
-from kcm_lite.controllers.registry import _ALL_BUILDS, agent_of
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.registry import agent_of
 from kcm_lite.eventloop import YOUNG
 from kcm_lite.manager._process import ManagerRunner
 from kcm_lite.manager._startup_report import effective_flags, log_omissions
@@ -105,7 +106,7 @@ def accounts_of(completed: CompletedConfig) -> dict[str, str]:
     if not flags_of(completed.config.component)["use-service-account-credentials"].value:
         return {}
     known = new_controller_descriptors()
-    agents = [agent_of(name) for name in _ALL_BUILDS if not known[name].special_handling]
+    agents = [agent_of(name) for name in ALL_BUILDS if not known[name].special_handling]
     return {agent: agent for agent in agents}
 
 

@@ -41,8 +41,9 @@ from kcm_lite.sim._network.loadbalancers import assign_load_balancers
 from kcm_lite.sim._network.nodeaddresses import NodeAddresses
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario._actions.steps import attempt
+from kcm_lite.sim.scenario._setup.served import ServedCluster
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.sim.scenario.run import cluster_of, populate
+from kcm_lite.sim.scenario.run import populate
 
 HOST = "127.0.0.1"
 
@@ -90,9 +91,9 @@ def begin(
 ) -> Cluster:
     """Create a scenario's cluster, starting at the current time, and schedule its actions."""
     now = datetime.now(UTC).replace(microsecond=0)
-    cluster = cluster_of(
+    cluster = ServedCluster(
         scenario,
-        detail=False,
+        disabled,
         start=now,
         controllers=controllers,
         root_ca=root_ca,
@@ -101,7 +102,6 @@ def begin(
     if _skipped is not None:
         _skipped.observe(cluster.server)
         excuse_generated_secrets(cluster, _skipped._log.add)
-    cluster._serve(disabled)
     create_default_roles(cluster.server)
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)

@@ -235,16 +235,6 @@ class Cluster:
         for fault in faults:
             self.inject(fault)
 
-    def _serve(self, disabled: Collection[str]) -> None:
-        kubelets = self.kubelets
-        kubelets.config.strict = self._storage.strict = True
-        kubelets.binder.enabled = kubelets.events.schedules = "scheduler" not in disabled
-        self._driver.provisions = "provisioner" not in disabled
-        self._driver.attaches = "attacher" not in disabled
-        self.clock.call_soon(self._driver.add_default_class)
-        if "node-lifecycle-controller" not in self._controllers:
-            self.clock.spawn(kubelets.hearts._renew_forever(), name="node-leases")
-
     def client_for(self, agent: str) -> Client:
         """Return a client with the given user agent and its own rate limiter."""
         return self._client(self.transport, self.clock, agent)

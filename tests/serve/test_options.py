@@ -9,7 +9,7 @@ import pytest
 from kcm_lite.api.core import Pod
 from kcm_lite.cli import main, parser
 from kcm_lite.cli._serve import controllers_of, scenario_of
-from kcm_lite.controllers.context import _ALL_BUILDS
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.sim.scenario.run import cluster_of
 
 JOB = """
@@ -21,14 +21,14 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: bus
 
 
 def test_controllers_are_chosen_as_the_manager_does() -> None:
-    assert controllers_of("*,bootstrapsigner,tokencleaner") == list(_ALL_BUILDS)
+    assert controllers_of("*,bootstrapsigner,tokencleaner") == list(ALL_BUILDS)
     off = {"bootstrap-signer-controller", "token-cleaner-controller"}
     assert controllers_of("-*") == []
     assert controllers_of("job, replicaset-controller") == [
         "job-controller",
         "replicaset-controller",
     ]
-    assert {*_ALL_BUILDS} - {*controllers_of("*,-deployment")} == {"deployment-controller", *off}
+    assert {*ALL_BUILDS} - {*controllers_of("*,-deployment")} == {"deployment-controller", *off}
 
 
 @pytest.mark.parametrize(

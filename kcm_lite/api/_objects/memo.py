@@ -59,5 +59,12 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
             found = last = known.get(key) or learn(key, obj, rest)
         return found[2]
 
+    def cache_clear() -> None:
+        nonlocal last
+        known.clear()
+        last = object(), (), None
+
     alone = len(inspect.signature(function).parameters) == 1  # common case: no tuple key needed
-    return wraps(function)(remembered_alone if alone else remembered)  # type: ignore[return-value]
+    wrapper: Any = wraps(function)(remembered_alone if alone else remembered)
+    wrapper.cache_clear = cache_clear  # live cells call this when the result may have changed
+    return wrapper  # type: ignore[no-any-return]

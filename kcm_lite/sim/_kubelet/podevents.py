@@ -60,9 +60,6 @@ class ObservedPod(msgspec.Struct, eq=False):
     restarted: dict[str, float] = {}
 
 
-PodState = ObservedPod
-
-
 class PendingEvent(NamedTuple):
     """An event that has not been written to the API server yet."""
 

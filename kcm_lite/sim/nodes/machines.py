@@ -17,6 +17,7 @@ from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import Condition, Object, ObjectMeta, replace
 from kcm_lite.api.request import Request, WatchEvent
+from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
@@ -248,9 +249,7 @@ def register_new_nodes(server: APIServer, clock: Clock) -> None:
             clock.call_at(clock.time(), complete, node)
 
     server.subscribe(Node, on_node)
-    verbs = frozenset({"create", "update"})
-    server.registry.plugins += (Plugin("NodeTTL", verbs, frozenset({Node}), admit=_with_ttl),)
-    server.registry.chains.clear()
+    enable(server.registry, Plugin("NodeTTL", WRITE, frozenset({Node}), admit=_with_ttl))
 
 
 def _with_ttl(reg: Registry, request: Request, node: Object, old: Object | None) -> Object:
