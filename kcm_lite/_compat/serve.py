@@ -12,10 +12,10 @@ from msgspec.structs import astuple
 from kcm_lite.api._codec.serial import format_time
 from kcm_lite.api._kinds.catalog import ALL_VERBS, BUILT_IN
 from kcm_lite.api._objects.timestamps import add_seconds
+from kcm_lite.api._rules.options import check_options
 from kcm_lite.api.errors import Expired
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
-from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, Manager
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR

@@ -13,12 +13,12 @@ from typing import Any
 from kcm_lite.api._codec.serial import format_time
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._objects.timestamps import add_seconds
+from kcm_lite.api._rules.options import reject_options
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, Preconditions, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
-from kcm_lite.api.validation._options import reject_options
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
 from kcm_lite.apiserver.store import Table, commit, listing

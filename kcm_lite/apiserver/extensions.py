@@ -9,8 +9,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.serial import format_time
-from kcm_lite.api._custom.crdvalidation import approval
-from kcm_lite.api._custom.definition import resource_of_definition
+from kcm_lite.api._custom.definition import approval, resource_of_definition
 from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api._kinds.lookup import plain
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of

@@ -23,12 +23,12 @@ from typing import Any, TypeVar
 
 from kcm_lite.api._certificates.csr import is_request
 from kcm_lite.api._kinds.lookup import Kinds, plain
+from kcm_lite.api._rules.options import check_options
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
-from kcm_lite.api.validation._options import check_options
 from kcm_lite.apiserver._apply.check import check_manifest
 from kcm_lite.apiserver._auth.accessreview import ACCESS_REVIEW, review_access
 from kcm_lite.apiserver._requests.fieldvalidation import validate_fields

@@ -14,6 +14,7 @@ from kcm_lite.api._codec.wire import check_body, check_type_meta, read_object
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._kinds.conversion import to_storage_selector, to_storage_version
 from kcm_lite.api._kinds.lookup import Kinds, entry_of
+from kcm_lite.api._rules.options import check_options, reject_options, validate_initial_events
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Binding
 from kcm_lite.api.errors import BadRequest, MethodNotSupported, NotFound
@@ -23,7 +24,6 @@ from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.selectors import SelectorError, parse_selector
-from kcm_lite.api.validation._options import check_options, reject_options, validate_initial_events
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._auth.reviews import is_review, review
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest

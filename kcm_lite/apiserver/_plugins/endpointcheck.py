@@ -6,12 +6,11 @@ Their strategies skip the slower checks, because they cannot tell a client from 
 from __future__ import annotations
 
 from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._kinds.strategy import STRATEGIES, is_managed
+from kcm_lite.api._rules.untyped import validate_values
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import Endpoints, EndpointSlice
-from kcm_lite.api.validation._endpoints import is_managed
-from kcm_lite.api.validation._kindrules import validate_values
 from kcm_lite.apiserver._plugins.chain import (
     WRITE,
 )

@@ -19,6 +19,7 @@ from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import (
     HEADLESS,
+    NODE_PORTS,
     OUTSIDE,
     Service,
     ServicePort,
@@ -26,7 +27,6 @@ from kcm_lite.api.services import (
     _has_health_check,
 )
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.api.validation.service import NODE_PORTS
 from kcm_lite.apiserver.registry import Registry, invalid
 
 NETWORK = IPv4Network("10.96.0.0/12")

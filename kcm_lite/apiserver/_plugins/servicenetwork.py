@@ -9,6 +9,7 @@ from contextlib import suppress
 from ipaddress import ip_network
 from typing import Any
 
+from kcm_lite.api._codec.addresses import parse_ip
 from kcm_lite.api._codec.serial import convert, format_time
 from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api._objects.paths import value_at
@@ -16,7 +17,6 @@ from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.services import HEADLESS, Endpoints, EndpointSlice, Service
-from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver._plugins.chain import (
     WRITE,
@@ -76,7 +76,7 @@ def _publish_addresses(server: APIServer) -> None:
         if previous := published.pop(key, None):
             with suppress(StatusError):
                 server.delete(IP_ADDRESS, "", previous, agent="kube-apiserver")
-        if address := parse_address(text):
+        if address := parse_ip(text):
             published[key] = text
             labels = {
                 "ipaddress.kubernetes.io/ip-family": f"IPv{address.version}",
@@ -108,7 +108,7 @@ def _check_cluster_ip(reg: Registry, request: Request, obj: Object, old: Object 
     """Reject a new cluster IP that is in no ServiceCIDR, and IPv6, which is not configured."""
     assert isinstance(obj, Service)
     spec, text = obj.spec, obj.spec.cluster_ip
-    address = parse_address(text)
+    address = parse_ip(text)
     if (address and address.version == 4) or (text == HEADLESS and spec.selector):
         if spec.ip_family_policy == "RequireDualStack":
             why = "this cluster is not configured for dual-stack services"

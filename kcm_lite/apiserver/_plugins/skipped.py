@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import normalize, type_of
 from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._custom.crdvalidation import skipped_checks
+from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api._objects.memo import by_identity

@@ -10,12 +10,12 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kcm_lite.api._kinds.warnings import warnings_for
+from kcm_lite.api._rules.events import validate_strictly
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
-from kcm_lite.api.validation._events import validate_strictly
 from kcm_lite.apiserver._plugins.chain import (
     CREATE,
     PODS,
