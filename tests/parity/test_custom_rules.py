@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from kcm_lite.api._custom.cel import compiler
-from kcm_lite.api._custom.crdvalidation import skipped_checks
+from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api._kinds.notices import CheckSkippedWarning
 from kcm_lite.api.errors import Invalid
 from kcm_lite.sim.cluster import Cluster

@@ -7,10 +7,9 @@ See: chapter *Deployment status and the progress deadline*; upstream ``pkg/contr
 
 from __future__ import annotations
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import RECREATE, Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
-from kcm_lite.api.validation.deployment import RECREATE
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, Tombstone, key_of, last_state
 from kcm_lite.controllers.deployment.types import DeploymentController
 from kcm_lite.reconcile._sync.owners import controlling_owner, potential_adopters, resolve_owner

@@ -10,11 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import cmp_to_key
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import ROLLBACK_TO, Deployment, ReplicaSet
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import parse_int, quote
 from kcm_lite.api.meta import replace
-from kcm_lite.api.validation.deployment import ROLLBACK_TO
 from kcm_lite.controllers.deployment.limits import UNLIMITED, age, wanted
 from kcm_lite.controllers.deployment.revisions import NOT_COPIED, last_revision, revision
 from kcm_lite.controllers.deployment.sets import get_all_replica_sets_and_sync_revision

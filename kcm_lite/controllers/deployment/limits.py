@@ -13,9 +13,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 
-from kcm_lite.api.apps import Deployment, DeploymentStatus, ReplicaSet
+from kcm_lite.api.apps import RECREATE, ROLLING_UPDATE, Deployment, DeploymentStatus, ReplicaSet
 from kcm_lite.api.intstr import IntOrString, get_scaled_value_from_int_or_percent
-from kcm_lite.api.validation.deployment import RECREATE, ROLLING_UPDATE
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#59ea5c6b

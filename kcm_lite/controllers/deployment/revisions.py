@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import ROLLBACK_TO, Deployment, ReplicaSet
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.meta import replace
-from kcm_lite.api.validation.deployment import ROLLBACK_TO
 from kcm_lite.controllers.deployment.limits import int32, max_surge, wanted
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#f3bad26e

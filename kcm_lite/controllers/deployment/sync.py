@@ -11,12 +11,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.apps import RECREATE, ROLLING_UPDATE, Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import LabelSelector, controller_of, object_key, replace
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.api.validation.deployment import RECREATE, ROLLING_UPDATE
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, index_by_controller_uid
 from kcm_lite.client.informer import SharedInformer
 from kcm_lite.controllers.deployment import handlers

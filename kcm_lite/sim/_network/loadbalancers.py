@@ -6,11 +6,11 @@ import itertools
 from contextlib import suppress
 from ipaddress import IPv4Network
 
+from kcm_lite.api._codec.addresses import parse_ip
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.services import Service
-from kcm_lite.api.validation._addresses import parse_address
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 
@@ -30,7 +30,7 @@ def assign_load_balancers(server: APIServer, clock: Clock) -> None:
         service = server.store.tables[Service].objects.get(key)
         if not isinstance(service, Service) or not _needs_address(service):
             return
-        requested = parse_address(service.spec.extra.get("loadBalancerIP") or "")
+        requested = parse_ip(service.spec.extra.get("loadBalancerIP") or "")
         address = requested or NETWORK[1 + next(numbers) % (NETWORK.num_addresses - 2)]
         balancer = {"ingress": [{"ip": str(address), "ipMode": "VIP"}]}
         service = replace(service, status=replace(service.status, load_balancer=balancer))
