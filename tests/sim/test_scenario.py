@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import dataclasses
 from typing import Any
 
 import pytest
@@ -564,3 +565,12 @@ def test_a_value_that_a_manager_would_refuse_is_ignored_with_a_note(flag: str) -
     parsed = scenario(managerFlags=[flag], until=1)
     assert not parsed.settings
     assert "--max-endpoints-per-slice is ignored" in parsed.notes[0]
+
+
+@pytest.mark.parametrize(
+    ("settle", "until", "settled"), [(True, 20, True), (True, 0.5, False), (False, 20, False)]
+)
+def test_a_run_has_settled_only_if_it_ended_early(settle, until, settled):
+    given = scenario(objects=[replica_set()], kubelet={"readyAfter": 2})
+    done = run_scenario(dataclasses.replace(given, settle=settle, until=until))
+    assert (done.settled, done.scenario.until < until) == (settled, settled)
