@@ -11,10 +11,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
+from itertools import repeat
 
 from kcm_lite.api._kinds.lookup import DiscoveryFailure, Kinds, NotServed
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod
-from kcm_lite.api.errors import Conflict, MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, Object, replace
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.client.clientset import Client
@@ -28,6 +29,7 @@ from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import NAMESPACE, NamespaceGates
 from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile._sync.retry import retry_on_conflict
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace
@@ -81,19 +83,19 @@ async def sync_namespace(nc: NamespaceController, name: str) -> None:
 async def finalize(nc: NamespaceController, namespace: Namespace) -> None:
     """Remove the controller's finalizer. The namespace is deleted if no others remain."""
     name, uid = namespace.metadata.name, namespace.metadata.uid
-    while namespace.metadata.uid == uid:
-        others = sorted(f for f in set(namespace.spec.finalizers) if f != FINALIZER)
-        emptied = replace(namespace, spec=replace(namespace.spec, finalizers=tuple(others)))
-        try:
-            await nc.client.update(emptied, subresource="finalize")
-        except NotFound:
+
+    async def attempt(retrying: bool) -> None:
+        latest = await nc.client.get(Namespace, "", name) if retrying else namespace
+        if latest.metadata.uid != uid:
             return
-        except Conflict:
-            namespace = await nc.client.get(Namespace, "", name)
-            continue
-        what = f"it is empty; remaining finalizers: {', '.join(others) or 'none'}"
-        record_decision(nc, AGENT, name, "finalizer", what)
-        return
+        others = sorted(set(latest.spec.finalizers) - {FINALIZER})
+        emptied = replace(latest, spec=replace(latest.spec, finalizers=tuple(others)))
+        with suppress(NotFound):
+            await nc.client.update(emptied, subresource="finalize")
+            what = f"it is empty; remaining finalizers: {', '.join(others) or 'none'}"
+            record_decision(nc, AGENT, name, "finalizer", what)
+
+    await retry_on_conflict(nc.clock, repeat(0), attempt)
 
 
 # ---- deleting the contents

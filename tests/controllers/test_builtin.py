@@ -33,8 +33,8 @@ cluster.set_image("deployment/web", {"web": "v2"})
 cluster.run_for(300)
 status = cluster.object("deployment/web").status
 assert (status.observed_generation, status.updated_replicas, status.replicas) == (2, 3, 3)
-modules = {m.__name__: m.__file__ for n, m in sys.modules.items() if n.startswith("kcm_lite")}
-print(json.dumps({name: len(open(file, "rb").readlines()) for name, file in modules.items()}))
+ours = [m for n, m in sys.modules.items() if n.startswith("kcm_lite") and hasattr(m, "__file__")]
+print(json.dumps({m.__name__: len(open(m.__file__, "rb").readlines()) for m in ours}))
 """
 
 
@@ -58,8 +58,9 @@ def test_the_table_has_the_agent_queue_and_flags_of_a_controller(name, monkeypat
     (tmp_path / "cert").write_bytes(CERTIFICATE[: CERTIFICATE.rindex(b"-----BEGIN")])
     (tmp_path / "key").write_bytes(KEY)
     values = {"allocate-node-cidrs": True, "cluster-cidr": "10.244.0.0/16"}
-    for part in "cert", "key":
-        values[f"cluster-signing-kubelet-client-{part}-file"] = str(tmp_path / part)
+    for flag in ALL_REGISTERED[name].flags:
+        if flag.endswith("-file") and flag != "cluster-signing-key-file":  # it overrides the others
+            values[flag] = str(tmp_path / flag.split("-")[-2])
     settings, cluster = _RecordedSettings(values), Cluster(controllers=[])
     context = replace(
         standalone_context(None, cluster.informers, cluster.clock, kinds=cluster.server.kinds),

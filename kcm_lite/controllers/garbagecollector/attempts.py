@@ -7,6 +7,7 @@ See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 
 import asyncio
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -32,6 +33,7 @@ from kcm_lite.controllers.garbagecollector.graph import (
 )
 from kcm_lite.reconcile._startup.monitors import PERIOD, monitored_type, unreliable, wait_for_new
 from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
 from kcm_lite.reconcile.refmanager import release_patch
 from kcm_lite.trace import Trace
 
@@ -321,27 +323,17 @@ async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:
 # %% book/kubernetes/19_garbage_collection.ipynb#9e6ced63
 async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str) -> None:
     """Remove ``finalizer`` from the owner, making up to four attempts if there are conflicts."""
-    delay = 0.01
-    for attempt in range(4):
-        try:
-            live = (await get_live(gc, owner)).metadata
-        except NotFound:
-            return
-        if finalizer not in live.finalizers:
-            return
-        rest = [f for f in live.finalizers if f != finalizer]
-        body = {"metadata": {"resourceVersion": live.resource_version, "finalizers": rest}}
-        kind = gc.kinds.metadata_type(resource_for(owner.api_version, owner.kind, gc.kinds))
-        try:
+
+    async def attempt(retrying: bool) -> None:
+        live = (await get_live(gc, owner)).metadata
+        if finalizer in live.finalizers:
+            rest = [f for f in live.finalizers if f != finalizer]
+            body = {"metadata": {"resourceVersion": live.resource_version, "finalizers": rest}}
+            kind = gc.kinds.metadata_type(resource_for(owner.api_version, owner.kind, gc.kinds))
             await gc.client.patch(kind, owner.namespace, owner.name, body, patch_type="merge")
-            return
-        except NotFound:
-            return
-        except Conflict:
-            if attempt == 3:
-                raise
-            await gc.clock.sleep(delay)
-            delay *= 5
+
+    with suppress(NotFound):
+        await retry_on_conflict(gc.clock, DEFAULT_BACKOFF, attempt)
 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#b83f41a6

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricStatus, Scale
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import Conflict, StatusError
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import get_scale, update_scale
@@ -48,6 +48,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     SyncState,
     decide,
 )
+from kcm_lite.reconcile._sync.retry import retry_on_conflict
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
@@ -170,25 +171,26 @@ async def rescale(
 ) -> None:
     """Update the target's replica count through its scale subresource."""
     scale: Scale = view.scale
-    for left in reversed(range(TRIES)):
-        spec = replace(scale.spec, replicas=wish.replicas)
+
+    async def attempt(retrying: bool) -> None:
+        nonlocal scale
         kind, meta = target_kind(view.hpa, hc.kinds), scale.metadata
-        try:
-            await update_scale(hc.client, kind, replace(scale, spec=spec))
-            break
-        except (StatusError, OSError) as error:
-            if isinstance(error, Conflict) and left:
-                await hc.clock.sleep(PAUSE)
-                with suppress(StatusError, OSError):  # the next attempt reports the error
-                    scale = await get_scale(hc.client, kind, meta.namespace, meta.name)
-                continue
-            text = f"New size: {wish.replicas}; reason: {wish.reason}; error: {error}"
-            hc.recorder.event(view.hpa, "Warning", "FailedRescale", text)
-            message = f"the HPA controller was unable to update the target scale: {error}"
-            set_condition(hc, view, ABLE_TO_SCALE, False, "FailedUpdateScale", message)
-            set_replicas(hc, view, None, wish.metrics)
-            await report_failure(hc, old, view.hpa)
-            raise
+        if retrying:
+            with suppress(StatusError, OSError):  # the update reports the error
+                scale = await get_scale(hc.client, kind, meta.namespace, meta.name)
+        spec = replace(scale.spec, replicas=wish.replicas)
+        await update_scale(hc.client, kind, replace(scale, spec=spec))
+
+    try:
+        await retry_on_conflict(hc.clock, [PAUSE] * (TRIES - 1), attempt)
+    except (StatusError, OSError) as error:
+        text = f"New size: {wish.replicas}; reason: {wish.reason}; error: {error}"
+        hc.recorder.event(view.hpa, "Warning", "FailedRescale", text)
+        message = f"the HPA controller was unable to update the target scale: {error}"
+        set_condition(hc, view, ABLE_TO_SCALE, False, "FailedUpdateScale", message)
+        set_replicas(hc, view, None, wish.metrics)
+        await report_failure(hc, old, view.hpa)
+        raise
     message = f"the HPA controller was able to update the target scale to {wish.replicas}"
     set_condition(hc, view, ABLE_TO_SCALE, True, "SucceededRescale", message)
     text = f"New size: {wish.replicas}; reason: {wish.reason}"

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 
 from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.core import Node, Taint
-from kcm_lite.api.errors import Conflict, StatusError
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.nodelifecycle.types import (
     NOT_READY_TAINT,
@@ -23,6 +23,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
     node_condition,
     zone_of,
 )
+from kcm_lite.reconcile._sync.retry import retry_on_conflict
 
 Taints = tuple[Taint, ...]
 
@@ -187,18 +188,12 @@ async def change_taints(
     Raises:
         Conflict: All five attempts conflicted.
     """
-    for left in reversed(range(TRIES)):
+
+    async def attempt(retrying: bool) -> None:
         node = await nc.client.get(Node, "", name)
-        taints = change(node.spec.taints)
-        if taints == node.spec.taints:
-            return
-        version = {"resourceVersion": node.metadata.resource_version}
-        patch = {"metadata": version, "spec": {"taints": to_wire(taints) or None}}
-        try:
+        if (taints := change(node.spec.taints)) != node.spec.taints:
+            version = {"resourceVersion": node.metadata.resource_version}
+            patch = {"metadata": version, "spec": {"taints": to_wire(taints) or None}}
             await nc.client.patch(Node, "", name, patch)
-        except Conflict:
-            if not left:
-                raise
-            await nc.clock.sleep(PAUSE)
-        else:
-            return
+
+    await retry_on_conflict(nc.clock, [PAUSE] * (TRIES - 1), attempt)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import AlreadyExists, Conflict, NotFound, StatusError
+from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError
 from kcm_lite.api.meta import object_key
 from kcm_lite.controllers.statefulset.claims import create_claims, owners_match, set_owners
 from kcm_lite.controllers.statefulset.identity import (
@@ -17,9 +17,7 @@ from kcm_lite.controllers.statefulset.identity import (
     with_storage,
 )
 from kcm_lite.controllers.statefulset.types import StatefulSetController, wrote
-
-PAUSES = (0.01, 0.05, 0.25)
-"""Seconds to wait before each retry of a conflicting update."""
+from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
 
 
 async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:
@@ -61,27 +59,28 @@ async def update_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
     Raises:
         Exception: The error from the last attempt.
     """
-    for pause in (*PAUSES, None):
-        orderly = pod if identity_matches(sts, pod) else with_identity(pod)
-        if not storage_matches(sts, orderly):
-            orderly = with_storage(sts, orderly)
-            await create_claims(ssc, sts, orderly)
-        same_owners = owners_match(ssc, sts, orderly)
-        if not same_owners:
-            await update_owners(ssc, sts, orderly)
-        if orderly is pod and same_owners:
-            return
-        try:
-            wrote(ssc, sts, "pods", await ssc.client.update(orderly))
-        except (StatusError, OSError) as error:
-            if pause is None or not isinstance(error, Conflict):
-                record_pod_event(ssc, sts, "Update", pod, error)
-                raise
-            await ssc.clock.sleep(pause)
+
+    async def attempt(retrying: bool) -> bool:
+        nonlocal pod
+        if retrying:
             pod = ssc.pods.indexer.get(object_key(pod)) or pod
-        else:
+        repaired = pod if identity_matches(sts, pod) else with_identity(pod)
+        if not storage_matches(sts, repaired):
+            repaired = with_storage(sts, repaired)
+            await create_claims(ssc, sts, repaired)
+        if not owners_match(ssc, sts, repaired):
+            await update_owners(ssc, sts, repaired)
+        elif repaired is pod:
+            return False
+        wrote(ssc, sts, "pods", await ssc.client.update(repaired))
+        return True
+
+    try:
+        if await retry_on_conflict(ssc.clock, DEFAULT_BACKOFF, attempt):
             record_pod_event(ssc, sts, "Update", pod)
-            return
+    except (StatusError, OSError) as error:
+        record_pod_event(ssc, sts, "Update", pod, error)
+        raise
 
 
 async def delete_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:

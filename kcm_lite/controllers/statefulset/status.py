@@ -11,10 +11,10 @@ from typing import Any
 
 from kcm_lite.api.apps import StatefulSet, StatefulSetStatus
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, wrote
+from kcm_lite.reconcile._sync.retry import DEFAULT_RETRY, retry_on_conflict
 from kcm_lite.reconcile.podutil import (
     find_min_next_availability_check,
     is_pod_available,
@@ -27,9 +27,6 @@ COMPARED = (
     *("current_revision", "update_revision"),
 )
 """The fields that trigger a status update when they change."""
-
-PAUSES = (0.01, 0.01, 0.01, 0.01)
-"""Seconds to wait before each retry of a conflicting update."""
 
 
 def is_created(pod: Pod) -> bool:
@@ -91,17 +88,13 @@ async def update_status(
         getattr(status, field) == getattr(before, field) for field in COMPARED
     ):
         return
-    for pause in (*PAUSES, None):
-        try:
-            stored = await ssc.client.update_status(replace(sts, status=status))
-        except (StatusError, OSError) as error:
-            if pause is None or not isinstance(error, Conflict):
-                raise
-            await ssc.clock.sleep(pause)
-            sts = ssc.sets.indexer.get(object_key(sts)) or sts
-        else:
-            wrote(ssc, sts, "statefulsets.apps", stored)
-            return
+
+    async def attempt(retrying: bool) -> None:
+        latest = (ssc.sets.indexer.get(object_key(sts)) if retrying else None) or sts
+        stored = await ssc.client.update_status(replace(latest, status=status))
+        wrote(ssc, latest, "statefulsets.apps", stored)
+
+    await retry_on_conflict(ssc.clock, DEFAULT_RETRY, attempt)
 
 
 def plan_availability_check(
