@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.yaml import read_path
+from kcm_lite.api import read_path
 from kcm_lite.api.apps import Deployment
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.assertions import assert_converges, assert_never_fewer
