@@ -16,7 +16,8 @@ MIRRORED = {
     "daemonset": f"controllers/daemonset/* {CLAIMING} client/cache",
     "disruption": "controllers/disruption client/cache",
     "endpoints": "controllers/endpoints controllers/endpointslice/* reconcile/servicepods"
-    " client/cache",
+    " reconcile/_sync/endpoints client/cache",
+    "job": "controllers/job/claims reconcile/refmanager",
     "replicaset": f"controllers/replicaset/sync {CLAIMING}",
     "statefulset": f"controllers/statefulset/* {CLAIMING} reconcile/slowstart client/cache",
 }

@@ -20,11 +20,6 @@ from kcm_lite.client.cache import Tombstone, key_of, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache, SharedInformerFactory
 from kcm_lite.client.metrics import Registry, queue_metrics
-from kcm_lite.client.ratelimit import (
-    BucketRateLimiter,
-    ItemExponentialFailureRateLimiter,
-    MaxOfRateLimiter,
-)
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers import (
@@ -54,7 +49,7 @@ from kcm_lite.controllers.deployment import sync as deployment
 from kcm_lite.controllers.deployment import types as deployment_types
 from kcm_lite.controllers.endpointslice import handlers as endpointslice
 from kcm_lite.controllers.endpointslice import types as endpointslice_types
-from kcm_lite.controllers.endpointslice.sync import _record_plan, sync_service
+from kcm_lite.controllers.endpointslice.sync import sync_service
 from kcm_lite.controllers.garbagecollector import attempts
 from kcm_lite.controllers.garbagecollector import sync as garbagecollector
 from kcm_lite.controllers.horizontalpodautoscaler import sync as autoscaler
@@ -71,8 +66,15 @@ from kcm_lite.controllers.replicaset import sync as replicaset
 from kcm_lite.controllers.replicaset import types as replicaset_types
 from kcm_lite.controllers.statefulset import sync as statefulset
 from kcm_lite.controllers.statefulset import types as statefulset_types
-from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners
-from kcm_lite.reconcile.loop import ControllerContext, Sign, _sync_or_drop
+from kcm_lite.reconcile._sync.endpoints import record_slices
+from kcm_lite.reconcile._sync.owners import (
+    controlling_owner,
+    enqueue_adopters,
+    enqueue_affected,
+    enqueue_owners,
+)
+from kcm_lite.reconcile._sync.retry import backoff_limiter, sync_or_drop
+from kcm_lite.reconcile.loop import ControllerContext, Sign
 from kcm_lite.reconcile.servicepods import MAX_RETRIES
 from kcm_lite.reconcile.worker import Sync, start_workers
 from kcm_lite.trace import Trace
@@ -346,19 +348,29 @@ def wake_stateful_set(ssc: Any, obj: Object) -> None:
     enqueue_owners(ssc.queue, ssc.sets, obj)
 
 
+def wake_stateful_sets_for_orphan(ssc: Any, pod: Object) -> None:
+    enqueue_adopters(ssc.queue, ssc.sets, pod)
+
+
+def wake_daemon_sets_for_orphan(dsc: Any, obj: Object) -> None:
+    enqueue_adopters(dsc.queue, dsc.sets, obj)
+
+
+def wake_owners(dsc: Any, old: Object, cur: Object) -> Any:
+    return enqueue_affected(dsc.queue, dsc.sets, old, cur)
+
+
 def giving_up(
     sync: Sync[str], queue: RateLimitingQueue[str], clock: Clock, trace: Trace | None, agent: str
 ) -> Sync[str]:
     source = SimpleNamespace(clock=clock, trace=trace)
-    return partial(_sync_or_drop, source, agent, queue, sync, MAX_RETRIES)
+    return partial(sync_or_drop, source, agent, queue, sync, MAX_RETRIES)
 
 
 def patient_queue(
     name: str, longest: float, clock: Clock, trace: Trace | None, metrics: Registry | None
 ) -> RateLimitingQueue[str]:
-    limiter = MaxOfRateLimiter[str](
-        ItemExponentialFailureRateLimiter(1.0, longest), BucketRateLimiter(10, 100, clock)
-    )
+    limiter = backoff_limiter(clock, 1.0, longest)
     measured = queue_metrics(metrics, name, clock)
     return RateLimitingQueue(name, clock=clock, limiter=limiter, trace=trace, metrics=measured)
 
@@ -376,6 +388,5 @@ def told(context: ControllerContext) -> Told:
 
 
 def tell(trace: Trace | None, t: float, agent: str, key: str, plan: Any) -> None:
-    _record_plan(
-        SimpleNamespace(trace=trace, clock=SimpleNamespace(time=lambda: t)), agent, key, plan
-    )
+    source = SimpleNamespace(trace=trace, clock=SimpleNamespace(time=lambda: t))
+    record_slices(source, agent, key, plan.create, plan.update, plan.delete)

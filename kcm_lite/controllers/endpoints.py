@@ -35,6 +35,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import ENDPOINTS, EndpointsGates
 from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
 from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile._sync.endpoints import per_template, stamped
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -42,8 +43,6 @@ from kcm_lite.reconcile.servicepods import (
     MAX_RETRIES,
     PerPod,
     TriggerTimes,
-    _per_template,
-    _stamped,
     addresses_of,
     annotated,
     can_be_reached,
@@ -184,7 +183,7 @@ class _AddressTracker:
         self.service = service
         self._pods = Projection(Feed(pods, NAMESPACE_INDEX, service.metadata.namespace), self._row)
         self._groups = SortedGroups[EndpointAddress]()
-        self._ports = _per_template(lambda pod: tuple(_ports(service, pod)))
+        self._ports = per_template(lambda pod: tuple(_ports(service, pod)))
 
     def _row(self, pod: Pod, rank: int) -> tuple[object, object, EndpointAddress] | None:
         """Return the group, the sort key and the address of a pod that has an address."""
@@ -283,7 +282,7 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
     subsets = truncated(whole)
     if subsets is not whole:
         annotations[OVER_CAPACITY] = "truncated"
-    meta = _stamped(meta, labels_of(service), annotations)
+    meta = stamped(meta, labels_of(service), annotations)
     await write(ec, service, old, Endpoints(metadata=meta, subsets=subsets))
 
 

@@ -29,20 +29,18 @@ from kcm_lite.client.cache import last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache, SharedInformerFactory
-from kcm_lite.client.ratelimit import (
-    BucketRateLimiter,
-    ItemExponentialFailureRateLimiter,
-    MaxOfRateLimiter,
-)
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.endpoints import repacked
 from kcm_lite.controllers.endpointslice.content import Ports, slice_owned_by
 from kcm_lite.controllers.endpointslice.handlers import watch_slices
 from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, reuse
-from kcm_lite.controllers.endpointslice.sync import _record_plan, execute_plan, slices_kept
+from kcm_lite.controllers.endpointslice.sync import execute_plan, slices_kept
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, SERVICE_NAME, Written, service_key
+from kcm_lite.reconcile._sync.endpoints import record_slices
+from kcm_lite.reconcile._sync.retry import backoff_limiter
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 from kcm_lite.trace import Trace
 
@@ -118,10 +116,10 @@ async def write(mc: MirroringController, key: str, plan: Plan, *, create: bool) 
     try:
         await execute_plan(mc.client, mc.written, plan, create=create)
     except Forbidden as error:
-        if "is being terminated" not in error.message:
+        if not is_namespace_terminating(error):
             raise
     else:
-        _record_plan(mc, AGENT, key, plan)
+        record_slices(mc, AGENT, key, plan.create, plan.update, plan.delete)
 
 
 def warn(mc: MirroringController, endpoints: Endpoints, content: Content) -> None:
@@ -313,9 +311,7 @@ PERIOD = "mirroring-endpointslice-updates-batch-period"
 def build(context: ControllerContext) -> Run:
     """Build the mirroring controller."""
     # Retries are slow because every node watches the slices.
-    limiter = MaxOfRateLimiter[str](
-        ItemExponentialFailureRateLimiter(1.0, 100.0), BucketRateLimiter(10, 100, context.clock)
-    )
+    limiter = backoff_limiter(context.clock, 1.0, 100.0)
     source = "endpoint-slice-mirroring-controller"
     loop = ControlLoop(context, AGENT, queue=QUEUE, limiter=limiter, event_source=source)
     mc = MirroringController(

@@ -20,16 +20,11 @@ from kcm_lite.api.meta import Condition, DeleteOptions, Object, replace
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
-from kcm_lite.client.ratelimit import (
-    BucketRateLimiter,
-    ItemExponentialFailureRateLimiter,
-    MaxOfRateLimiter,
-)
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import NAMESPACE, NamespaceGates
 from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.retry import retry_on_conflict
+from kcm_lite.reconcile._sync.retry import backoff_limiter, retry_on_conflict
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace
@@ -308,9 +303,7 @@ def build(context: ControllerContext) -> Run:
     client = Client(
         usual.transport, usual.clock, agent=AGENT, qps=qps, burst=burst, metrics=usual.metrics
     )
-    limiter = MaxOfRateLimiter[str](
-        ItemExponentialFailureRateLimiter(0.005, 60.0), BucketRateLimiter(10, 100, context.clock)
-    )
+    limiter = backoff_limiter(context.clock, 0.005, 60.0)
     loop = ControlLoop(context, AGENT, queue=QUEUE, limiter=limiter, client=client)
     namespaces, gates = loop.informer(Namespace), context.gates.of(NamespaceGates)
     nc = NamespaceController(

@@ -17,6 +17,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Idle, Run
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "root-ca-cert-publisher", "root_ca_cert_publisher"
@@ -64,7 +65,7 @@ async def sync_namespace(publisher: RootCAPublisher, name: str) -> None:
         except NotFound:  # the namespace was deleted
             return
         except Forbidden as error:
-            if "is being terminated" not in error.message:
+            if not is_namespace_terminating(error):
                 raise
     elif old.data != data or not old.metadata.annotations.get(ANNOTATION):
         annotations = {**old.metadata.annotations, ANNOTATION: DESCRIPTION}

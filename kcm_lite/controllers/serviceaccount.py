@@ -17,6 +17,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "service-account-controller", "serviceaccount"
@@ -47,7 +48,7 @@ async def sync_namespace(sc: ServiceAccountController, name: str) -> None:
     except AlreadyExists:
         return
     except Forbidden as error:
-        if "is being terminated" not in error.message:
+        if not is_namespace_terminating(error):
             raise
 
 

@@ -71,18 +71,16 @@ class Response:
     content_type: str = TEXT
 
 
-def handle_get(endpoints: Endpoints, target: str, authorization: str = "") -> Response:
+def handle_get(
+    endpoints: Endpoints, target: str, authorization: str = "", user: User | None = None
+) -> Response:
     """Handle a GET request.
 
     Args:
         target: The request path and query string.
         authorization: The value of the ``Authorization`` header.
+        user: The user that the client certificate names, if there is one.
     """
-    return _handle(endpoints, target, authorization, None)
-
-
-def _handle(endpoints: Endpoints, target: str, authorization: str, user: User | None) -> Response:
-    """Handle a GET request. ``user`` comes from the client certificate, if there is one."""
     url = urlsplit(target)
     try:
         if denial := _deny(endpoints, url.path, authorization, user):
@@ -302,7 +300,7 @@ def _handler(endpoints: Endpoints) -> type[BaseHTTPRequestHandler]:
 
         def do_GET(self) -> None:
             user = user_of(self.connection.getpeercert())
-            found = _handle(endpoints, self.path, self.headers.get("Authorization", ""), user)
+            found = handle_get(endpoints, self.path, self.headers.get("Authorization", ""), user)
             body = found.body.encode()
             self.send_response(found.code)
             self.send_header("Content-Type", found.content_type)

@@ -21,6 +21,7 @@ from typing import Any
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference
 from kcm_lite.client.metrics import Family
+from kcm_lite.reconcile._sync.retry import is_newer
 
 
 # %% book/kubernetes/17_expectations_in_depth.ipynb#98756e21
@@ -39,11 +40,6 @@ class ConsistencyError(Exception):
             f"for group resource {resource}"
         )
         self.read, self.wrote, self.resource = read, wrote, resource
-
-
-def _newer(a: str, b: str) -> bool:
-    """Return whether resource version ``a`` is newer than ``b``; False unless both are numbers."""
-    return a.isdecimal() and b.isdecimal() and int(a) > int(b)
 
 
 # %% book/kubernetes/17_expectations_in_depth.ipynb#368dec3f
@@ -66,7 +62,7 @@ class ConsistencyStore:
         record = self._writes.get(owner)
         if record is None or record[0] != uid:
             record = self._writes[owner] = uid, {}
-        if not _newer(record[1].get(resource, ""), version):
+        if not is_newer(record[1].get(resource, ""), version):
             record[1][resource] = version
 
     def clear(self, owner: str, uid: str = "") -> None:
@@ -83,7 +79,7 @@ class ConsistencyStore:
         _, versions = self._writes.get(owner, ("", {}))
         for resource, wrote in versions.items():
             read = self._caches[resource]() if resource in self._caches else ""
-            if read and _newer(wrote, read):
+            if read and is_newer(wrote, read):
                 raise ConsistencyError(read, wrote, resource)
         self.clear(owner)
 

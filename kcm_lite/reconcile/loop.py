@@ -35,9 +35,10 @@ from kcm_lite.client.ratelimit import RateLimiter
 from kcm_lite.client.resourcemetrics import NO_METRICS, MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import Traced, record_decision
+from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile._sync.owners import enqueue_owners
-from kcm_lite.reconcile.worker import Sync, is_panic, start_workers
+from kcm_lite.reconcile._sync.retry import sync_or_drop
+from kcm_lite.reconcile.worker import Sync, start_workers
 from kcm_lite.trace import Trace
 
 T = TypeVar("T")
@@ -347,7 +348,7 @@ class ControlLoop:
         await self._wait_for_caches()
         for queue, sync, size, name, max_retries in self._pools:
             if max_retries is not None:
-                sync = partial(_sync_or_drop, self, name, queue, sync, max_retries)
+                sync = partial(sync_or_drop, self, name, queue, sync, max_retries)
             start_workers(queue, sync, size, clock=self.clock, trace=self.trace, controller=name)
         for hook in self._start_hooks:
             if isinstance(task := hook(), Coroutine):
@@ -395,16 +396,3 @@ class ControlLoop:
     def _check_callable(self, argument: str, value: object) -> None:
         if not callable(value):
             raise TypeError(f"{self.name}: {argument} must be a function, not {value!r}")
-
-
-async def _sync_or_drop(
-    source: Traced, name: str, queue: RateLimitingQueue[_K], sync: Sync[_K], retries: int, key: _K
-) -> None:
-    """Sync a key. Suppress the error of the last retry, so that the worker does not requeue it."""
-    try:
-        await sync(key)
-    except Exception as error:
-        if is_panic(error) or queue.num_requeues(key) < retries:
-            raise
-        reason = f"failed {retries + 1} times in a row: {error}"
-        record_decision(source, name, str(key), "give up", reason)

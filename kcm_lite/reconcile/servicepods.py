@@ -5,17 +5,15 @@ See: upstream ``k8s.io/endpointslice/util``.
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
-from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import MOST_KNOWN, by_identity
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import ObjectMeta, object_key, replace
+from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client._feed import Feed, group_of
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
@@ -121,21 +119,6 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
             if own.name == port.target_port and own.protocol == port.protocol:
                 return own.container_port
     return None
-
-
-def _per_template(resolve: Callable[[Pod], V]) -> Callable[[Pod], V]:
-    """Cache a function of a pod's containers, which the pods of one template have in common."""
-    recent: deque[tuple[object, V]] = deque(maxlen=2)  # a rollout alternates between two templates
-
-    def cached(pod: Pod) -> V:
-        containers = pod.spec.containers, pod.spec.init_containers
-        for known, result in recent:
-            if known == containers:
-                return result
-        recent.appendleft((containers, resolve(pod)))
-        return recent[0][1]
-
-    return cached
 
 
 # ---- Services that select a pod
@@ -264,26 +247,6 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
 @by_identity  # many pods change within the same second
 def _format_time(when: datetime) -> str:
     return when.isoformat().replace("+00:00", "Z")
-
-
-def _stamped(
-    meta: ObjectMeta, labels: Mapping[str, str], annotations: dict[str, str]
-) -> ObjectMeta:
-    """Return ``meta`` with these labels and annotations, in maps that consecutive writes share.
-
-    The API server does not have to validate or copy a frozen map that it has seen before.
-    """
-    shared = _shared_maps(tuple(labels.items()), tuple(annotations.items()))
-    if shared.labels is meta.labels and shared.annotations is meta.annotations:
-        return meta
-    return replace(meta, labels=shared.labels, annotations=shared.annotations)
-
-
-@lru_cache(maxsize=1024)
-def _shared_maps(
-    labels: tuple[tuple[str, str], ...], annotations: tuple[tuple[str, str], ...]
-) -> ObjectMeta:
-    return frozen(ObjectMeta(labels=dict(labels), annotations=dict(annotations)))
 
 
 # ---- retries

@@ -10,7 +10,7 @@ import zipfile
 import nbformat
 import pytest
 
-from kcm_lite.api.core import Event, PodSpec
+from kcm_lite.api.core import Event, Pod, PodSpec
 from kcm_lite.controllers.daemonset import placement
 from kcm_lite.notebook import export_package
 from kcm_lite.notebook._live import SESSION
@@ -150,6 +150,21 @@ def test_the_pod_tally_does_not_hide_an_edit_to_claim_pods(edit_live):
     cluster.run_for(1)
     cluster.close()
     assert any(event.reason == "SuccessfulDelete" for event in cluster.objects(Event))
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "Job"])
+def test_an_edit_to_the_claiming_rules_applies_when_ownership_does_not_change(edit_live, kind):
+    edit_live(
+        "18_owner_references", "reconcile.refmanager", "return Claim.MINE", "return Claim.NOT_MINE"
+    )
+    owner, cluster = workload(kind, "web"), Cluster()
+    if kind == "Job":
+        owner["apiVersion"], owner["spec"]["manualSelector"] = "batch/v1", True
+        owner["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+    cluster.apply(owner)
+    cluster.run_for(3)
+    cluster.close()
+    assert len(cluster.objects(Pod)) > 1
 
 
 def test_a_memoized_result_does_not_outlive_an_edit(edit_live):

@@ -263,13 +263,28 @@ class DaemonSetHistory(History):
             self._patch_any(Node, {"spec": {"taints": self.rng.choice([[taint], None])}})
 
 
-HISTORIES = [DeploymentHistory, StatefulSetHistory, DaemonSetHistory]
+class JobHistory(History):
+    kind = "Job"
+
+    def _manifests(self):
+        job = workload(self.kind, parallelism=6, backoffLimit=100, manualSelector=True)
+        job["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+        return [job | {"apiVersion": "batch/v1"}]
+
+    def roll_out(self):  # a Job's template is immutable
+        self._patch_spec(self.ref, {"parallelism": self.rng.randrange(9)})
+
+    def change_timing_or_history(self):
+        self._patch_spec(self.ref, {"suspend": True}, {"suspend": False})
+
+
+HISTORIES = [DeploymentHistory, JobHistory, StatefulSetHistory, DaemonSetHistory]
 
 
 @contextmanager
 def tracking_from(min_tracked):
     """Use the trackers from this size on, even if their record is stale. Infinity disables all."""
-    edited = mirrors.MIRRORED["replicaset"] if min_tracked == math.inf else ()
+    edited = ["kcm_lite.reconcile.refmanager"] if min_tracked == math.inf else ()
     with (
         mock.patch.object(_incremental, "MIN_TRACKED", min_tracked),
         mock.patch.object(mirrors, "changed_modules", lambda: frozenset(edited)),

@@ -13,13 +13,11 @@ from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.client.ratelimit import (
-    BucketRateLimiter,
-    ItemExponentialFailureRateLimiter,
-    MaxOfRateLimiter,
     RateLimiter,
 )
 from kcm_lite.clock import Clock
 from kcm_lite.controllers._certificates import AGENT, QUEUE
+from kcm_lite.reconcile._sync.retry import backoff_limiter
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop
 
 CSR = untyped("certificates.k8s.io/v1", "CertificateSigningRequest")
@@ -52,9 +50,7 @@ def with_condition(csr: OpenObject, type: str, reason: str, message: str) -> Ope
 
 def new_limiter(clock: Clock) -> RateLimiter[str]:
     """Return the backoff for retries: from 200 ms to 1,000 s, and at most 10 per second."""
-    return MaxOfRateLimiter(
-        ItemExponentialFailureRateLimiter(0.2, 1000), BucketRateLimiter(10, 100, clock)
-    )
+    return backoff_limiter(clock, 0.2, 1000)
 
 
 def new_loop(context: ControllerContext, handle: Handle) -> ControlLoop:

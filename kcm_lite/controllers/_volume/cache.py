@@ -13,7 +13,7 @@ from typing import Generic, TypeVar
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.cache import IndexFunc
 from kcm_lite.client.informer import Cache
-from kcm_lite.reconcile.consistency import _newer
+from kcm_lite.reconcile._sync.retry import is_newer
 
 _O = TypeVar("_O", bound=Object)
 
@@ -48,6 +48,6 @@ class MutationCache(Generic[_O]):
     def _unobserved(self) -> dict[str, _O]:
         observed = self._indexer.resource_version
         for key, obj in [*self._written.items()]:
-            if not _newer(obj.metadata.resource_version, observed):
+            if not is_newer(obj.metadata.resource_version, observed):
                 del self._written[key]
         return self._written

@@ -15,14 +15,9 @@ from kcm_lite.api.meta import object_key
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX
-from kcm_lite.controllers.daemonset.manage import _EXAMPLES, _counted_node, _manage, sync_nodes
-from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
-from kcm_lite.controllers.daemonset.rolling import (
-    _limits,
-    classify_node_pods,
-    with_surge,
-    without_surge,
-)
+from kcm_lite.controllers.daemonset.manage import manage, surge_count
+from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run, target_node
+from kcm_lite.controllers.daemonset.rolling import rolling_update, unavailable_count
 from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, SyncState
 from kcm_lite.reconcile._incremental import (
     Projection,
@@ -32,8 +27,14 @@ from kcm_lite.reconcile._incremental import (
     owned_pods,
     should_track,
 )
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.reconcile.refmanager import Claim, classify
+
+
+def counted_node(pod: Pod) -> str:
+    """Return the name of the node that a pod counts for, or an empty string if there is none."""
+    gone = is_pod_terminal(pod) and pod.metadata.deletion_timestamp is not None
+    return "" if gone else target_node(pod)
 
 
 class NodeTracker:
@@ -65,7 +66,7 @@ class NodeTracker:
     def _placed(self, pod: Pod, rank: int) -> tuple[str | None, int, Pod]:
         """Return the node that a pod counts for, or None instead if the pod must be released."""
         mine = classify(self._ds, self._selector, pod) is Claim.MINE
-        return _counted_node(pod) if mine else None, rank, pod
+        return counted_node(pod) if mine else None, rank, pod
 
     def is_for(self, ds: DaemonSet, digest: str) -> bool:
         """Whether the tracked results are still valid for this DaemonSet."""
@@ -156,27 +157,15 @@ def track(
 
 async def manage_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
     """Do what `manage` does, without visiting the settled nodes."""
-    examples = tracker.excluded.values[:_EXAMPLES]
+    examples = tracker.excluded.values[:3]  # those that the placement decision names
     fit, unfit = len(tracker.updated) + len(tracker.outdated), len(tracker.excluded) - len(examples)
-    await _manage(dsc, *tracker.unsettled(view, examples), fit, unfit)
+    await manage(dsc, *tracker.unsettled(view, examples), (fit, unfit))
 
 
 async def roll_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
     """Do what `rolling_update` does, visiting only the settled nodes that could be next."""
     tracker.read_pods()
-    max_surge, max_unavailable = _limits(view.ds, tracker.eligible)
-    following = tracker.outdated.values[: max_surge or max_unavailable]
-    view, pods = tracker.unsettled(view, following)
-    nodes = {node.metadata.name: node for node in view.nodes}
-    # Every unsettled node without a pod is eligible.
-    places = [
-        classify_node_pods(name, pods.get(name, ()), view.ds, view.digest)
-        for name in dict.fromkeys([*pods, *nodes])
-    ]
-    if max_surge:
-        skipped = len(tracker.updated) + len(tracker.outdated) - len(following)  # all available
-        wanted = tracker.eligible - skipped
-        to_delete, to_create = with_surge(dsc, view, places, nodes, max_surge, wanted)
-    else:
-        to_delete, to_create = without_surge(dsc, view, places, max_unavailable), []
-    await sync_nodes(dsc, view, to_delete, to_create)
+    limit = surge_count(view.ds, tracker.eligible) or unavailable_count(view.ds, tracker.eligible)
+    following = tracker.outdated.values[: limit or 1]
+    omitted = len(tracker.updated) + len(tracker.outdated) - len(following)
+    await rolling_update(dsc, *tracker.unsettled(view, following), omitted)

@@ -5,20 +5,21 @@ See: upstream ``daemon_controller.go``.
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
 from kcm_lite.api.core import Node, Pod
-from kcm_lite.api.meta import Object, controller_of, object_key
+from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.daemonset.placement import node_should_run
 from kcm_lite.controllers.daemonset.types import DaemonSetController
-from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners, potential_adopters
+from kcm_lite.reconcile._sync.owners import (
+    controlling_owner,
+    enqueue_adopters,
+    enqueue_affected,
+    enqueue_owners,
+)
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 POD_NODE_INDEX = "daemonPodNode"
-
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 def index_by_node(pod: Pod) -> tuple[str, ...]:
@@ -48,34 +49,13 @@ def delete_daemon_set(dsc: DaemonSetController, obj: DaemonSet | Tombstone[Daemo
     dsc.queue.add(key)
 
 
-def _enqueue_adopters(dsc: DaemonSetController, obj: Object) -> None:
-    """Enqueue the DaemonSets that could adopt an orphan."""
-    for ds in potential_adopters(obj, dsc.sets):
-        dsc.queue.add(object_key(ds))
-
-
-def _enqueue_affected_sets(dsc: DaemonSetController, old: O, cur: O) -> DaemonSet | None:
-    """Enqueue an object's current, previous and potential owners; return the current owner."""
-    old_ref, ref = controller_of(old), controller_of(cur)
-    if old_ref != ref and (last := controlling_owner(old, dsc.sets)):
-        dsc.queue.add(object_key(last))
-    if ref is None:
-        if old.metadata.labels != cur.metadata.labels or old_ref is not None:
-            _enqueue_adopters(dsc, cur)
-        return None
-    ds = controlling_owner(cur, dsc.sets)
-    if ds is not None:
-        dsc.queue.add(object_key(ds))
-    return ds
-
-
 # --- revisions ----------------------------------------------------------------------------------
 
 
 def add_revision(dsc: DaemonSetController, obj: ControllerRevision, initial: bool = False) -> None:
     """If a new revision is an orphan, enqueue the DaemonSets that could adopt it."""
     if controller_of(obj) is None:
-        _enqueue_adopters(dsc, obj)
+        enqueue_adopters(dsc.queue, dsc.sets, obj)
 
 
 def update_revision(
@@ -83,7 +63,7 @@ def update_revision(
 ) -> None:
     """Enqueue the DaemonSets that an updated revision affects."""
     if old.metadata.resource_version != cur.metadata.resource_version:
-        _enqueue_affected_sets(dsc, old, cur)
+        enqueue_affected(dsc.queue, dsc.sets, old, cur)
 
 
 def delete_revision(
@@ -102,7 +82,7 @@ def add_pod(dsc: DaemonSetController, pod: Pod, initial: bool = False) -> None:
         delete_pod(dsc, pod)
         return
     if controller_of(pod) is None:
-        _enqueue_adopters(dsc, pod)
+        enqueue_adopters(dsc.queue, dsc.sets, pod)
     elif (ds := controlling_owner(pod, dsc.sets)) is not None:
         key = object_key(ds)
         dsc.expectations.creation_observed(key)
@@ -119,7 +99,7 @@ def update_pod(dsc: DaemonSetController, old: Pod, cur: Pod) -> None:
     if cur.metadata.deletion_timestamp is not None:
         delete_pod(dsc, cur)  # do not wait for the kubelet
         return
-    ds = _enqueue_affected_sets(dsc, old, cur)
+    ds = enqueue_affected(dsc.queue, dsc.sets, old, cur)
     if ds is None or is_pod_ready(old) or not is_pod_ready(cur):
         return
     if (wait := ds.spec.min_ready_seconds) > 0:

@@ -6,6 +6,7 @@ See: upstream ``constructHistory`` and ``cleanupHistory``.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
@@ -44,9 +45,7 @@ async def claim_revisions(
         decide(dsc, ds, what, subject, f"by the selector {selector}")
         await dsc.client.patch(kind, meta.namespace, meta.name, body, patch_type="strategic")
 
-    async def can_adopt() -> None:
-        await recheck_deletion_timestamp(dsc.client, ds)
-
+    can_adopt = partial(recheck_deletion_timestamp, dsc.client, ds)
     manager = ControllerRefManager(ds, selector, can_adopt, patch)
     claimed: list[ControllerRevision] = await claim_objects(
         manager, of_owner(dsc.revisions.indexer, ds)

@@ -19,7 +19,6 @@ from kcm_lite.controllers.daemonset.placement import (
     for_node,
     node_should_run,
     pod_template,
-    target_node,
 )
 from kcm_lite.controllers.daemonset.types import (
     BURST_REPLICAS,
@@ -33,34 +32,22 @@ from kcm_lite.reconcile.podutil import (
     is_pod_active,
     is_pod_available,
     is_pod_ready,
-    is_pod_terminal,
 )
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
-_EXAMPLES = 3
-"""The number of ineligible nodes that a placement decision names."""
 
-
-def _counted_node(pod: Pod) -> str:
-    """Return the name of the node that a pod counts for, or an empty string if there is none."""
-    gone = is_pod_terminal(pod) and pod.metadata.deletion_timestamp is not None
-    return "" if gone else target_node(pod)
-
-
-async def manage(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
+async def manage(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, omitted: tuple[int, int] = (0, 0)
+) -> None:
     """Ensure that every eligible node has a pod, and delete pods that should not be running.
+
+    Args:
+        omitted: The numbers of eligible and ineligible nodes that the tracker has left out.
 
     Raises:
         Exception: A pod could not be created or deleted.
     """
-    await _manage(dsc, view, pods, 0, 0)
-
-
-async def _manage(
-    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, more_fit: int, more_unfit: int
-) -> None:
-    """Manage the nodes in ``view``, which omits this many eligible and ineligible nodes."""
     needing: list[str] = []
     leaving: list[str] = []
     not_fit: dict[str, str] = {}
@@ -80,8 +67,8 @@ async def _manage(
         if not pod.spec.node_name
     ]
     if not_fit:
-        some = "; ".join(f"not {name}: {why}" for name, why in [*not_fit.items()][:_EXAMPLES])
-        eligible, total = len(known) - len(not_fit) + more_fit, len(known) + more_fit + more_unfit
+        some = "; ".join(f"not {name}: {why}" for name, why in [*not_fit.items()][:3])
+        eligible, total = len(known) - len(not_fit) + omitted[0], len(known) + sum(omitted)
         fit = f"{eligible} of {total} nodes should run a pod"
         decide(dsc, view.ds, "place", object_key(view.ds), f"{fit}; {some}")
     await sync_nodes(dsc, view, leaving, needing)

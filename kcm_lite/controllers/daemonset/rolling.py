@@ -141,16 +141,13 @@ def with_surge(
 
 
 # %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-rolling-update
-def _limits(ds: DaemonSet, eligible: int) -> tuple[int, int]:
-    """Resolve ``maxSurge`` and ``maxUnavailable`` for this number of eligible nodes."""
-    max_surge, max_unavailable = surge_count(ds, eligible), unavailable_count(ds, eligible)
-    if eligible and not max_surge and not max_unavailable:
-        max_unavailable = 1  # otherwise the update could never start
-    return max_surge, max_unavailable
-
-
-async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsByNode) -> None:
+async def rolling_update(
+    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, omitted: int = 0
+) -> None:
     """Perform the next step of a rolling update.
+
+    Args:
+        omitted: The number of nodes with an available pod that the tracker has left out.
 
     Raises:
         ValueError: A limit is neither a number nor a percentage.
@@ -158,7 +155,10 @@ async def rolling_update(dsc: DaemonSetController, view: SyncState, pods: PodsBy
     """
     ds, nodes = view.ds, {node.metadata.name: node for node in view.nodes}
     eligible = [name for name, node in nodes.items() if node_should_run(node, ds).run]
-    max_surge, max_unavailable = _limits(ds, len(eligible))
+    total = len(eligible) + omitted
+    max_surge, max_unavailable = surge_count(ds, total), unavailable_count(ds, total)
+    if total and not max_surge and not max_unavailable:
+        max_unavailable = 1  # otherwise the update could never start
     names = dict.fromkeys([*pods, *eligible])
     places = [classify_node_pods(name, pods.get(name, ()), ds, view.digest) for name in names]
     if max_surge:

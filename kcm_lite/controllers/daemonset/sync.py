@@ -17,13 +17,19 @@ from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_se
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.controllers._setup.gates import DaemonSetGates
 from kcm_lite.controllers.daemonset import handlers
-from kcm_lite.controllers.daemonset._tracker import NodeTracker, manage_tracked, roll_tracked, track
+from kcm_lite.controllers.daemonset._tracker import (
+    NodeTracker,
+    counted_node,
+    manage_tracked,
+    roll_tracked,
+    track,
+)
 from kcm_lite.controllers.daemonset.history import (
     claim_revisions,
     cleanup_history,
     construct_history,
 )
-from kcm_lite.controllers.daemonset.manage import _counted_node, manage, seniority
+from kcm_lite.controllers.daemonset.manage import manage, seniority
 from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
 from kcm_lite.controllers.daemonset.rolling import rolling_update
 from kcm_lite.controllers.daemonset.types import (
@@ -93,11 +99,8 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
         except Exception as failure:
             error = failure
     try:
-        if tracker is None:
-            pods = pods_by_node(dsc, ds, selector, view.adopted)
-            await update_status(dsc, view, pods, processed=may_act)
-        else:
-            await _write_status(dsc, ds, _tracked_status(dsc, view, tracker), processed=may_act)
+        pods = pods_by_node(dsc, ds, selector, view.adopted) if tracker is None else {}
+        await update_status(dsc, view, pods, processed=may_act, tracker=tracker)
     except Exception as failure:
         error = error or failure
     if error is not None:
@@ -137,9 +140,7 @@ async def claim_pods(dsc: DaemonSetController, ds: DaemonSet, selector: Selector
         await dsc.pod_control.patch_pod(pod.metadata.namespace, pod.metadata.name, body)
         decide(dsc, ds, what, f"Pod/{object_key(pod)}", f"{why} the selector {selector}")
 
-    async def can_adopt() -> None:
-        await recheck_deletion_timestamp(dsc.client, ds)
-
+    can_adopt = partial(recheck_deletion_timestamp, dsc.client, ds)
     every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=True)
     claimed = await claim_objects(ControllerRefManager(ds, selector, can_adopt, patch), every)
     return [pod for pod in claimed if controller_of(pod) is None]
@@ -158,7 +159,7 @@ def pods_by_node(
     pending = [pod for pod in cached if pod is not None and controller_of(pod) is None]
     found: PodsByNode = {}
     for pod in (*filter_claimed_pods(ds, selector, every), *pending):
-        if node := _counted_node(pod):
+        if node := counted_node(pod):
             found.setdefault(node, []).append(pod)
     return found
 
@@ -212,22 +213,24 @@ def _tracked_status(
 
 
 async def update_status(
-    dsc: DaemonSetController, view: SyncState, pods: PodsByNode, *, processed: bool
+    dsc: DaemonSetController,
+    view: SyncState,
+    pods: PodsByNode,
+    *,
+    processed: bool,
+    tracker: NodeTracker | None = None,
 ) -> None:
     """Write the status if it changed. On failure, reread the DaemonSet and retry once.
 
     Args:
         processed: Whether this sync acted on the current spec.
+        tracker: If given, it supplies the nodes and pods.
 
     Raises:
         StatusError: The fresh read or the second write failed.
     """
-    await _write_status(dsc, view.ds, calculate_status(dsc, view, pods), processed=processed)
-
-
-async def _write_status(
-    dsc: DaemonSetController, ds: DaemonSet, status: DaemonSetStatus, *, processed: bool
-) -> None:
+    ds = view.ds
+    status = _tracked_status(dsc, view, tracker) if tracker else calculate_status(dsc, view, pods)
     generation, seen = ds.metadata.generation, ds.status.observed_generation
     if status != ds.status or seen < generation:
         live = ds

@@ -12,6 +12,7 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
 from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.controllers.endpointslice._slices import is_owned, place, with_endpoints
 from kcm_lite.controllers.endpointslice.content import (
     Ports,
     endpoint_of,
@@ -23,14 +24,12 @@ from kcm_lite.controllers.endpointslice.packing import (
     Identity,
     Plan,
     Wanted,
-    _is_owned,
-    _place,
-    _with_endpoints,
     identity,
     reuse,
 )
 from kcm_lite.reconcile._incremental import Projection
-from kcm_lite.reconcile.servicepods import _per_template, can_be_reached, selects
+from kcm_lite.reconcile._sync.endpoints import per_template
+from kcm_lite.reconcile.servicepods import can_be_reached, selects
 
 
 class _Backend(NamedTuple):
@@ -61,7 +60,7 @@ class SliceTracker:
         self._backends = Projection(feed, self._backend)
         self._node_feed = Feed(nodes, NAMESPACE_INDEX, "")
         self._node_labels: dict[str, object] = {}  # of the nodes that endpoints were built from
-        self._ports_of = _per_template(partial(ports_of, service))
+        self._ports_of = per_template(partial(ports_of, service))
         self._blank = cache(partial(new_slice, service, family=family))
         self._ports = Counter[Ports | None]()
         self._desired: dict[Identity, _Backend] = {}
@@ -90,10 +89,10 @@ class SliceTracker:
             if endpoints is None:
                 unchanged.append(found)
             elif endpoints:
-                changed.append(_with_endpoints(found, endpoints, self.service))
+                changed.append(with_endpoints(found, endpoints, self.service))
             else:
                 plan.delete.append(found)
-        _place(plan, self.service, unchanged, changed, new, self._blank(ports), most)
+        place(plan, self.service, unchanged, changed, new, self._blank(ports), most)
         reuse(plan)
         return plan
 
@@ -169,7 +168,7 @@ class SliceTracker:
             had = frozenset() if old is None else old.members
             lost += had - members
             gained += [(name, endpoint) for endpoint in members - had]
-            usual = _is_owned(found, self.service) and has_labels_of(found, self.service)
+            usual = is_owned(found, self.service) and has_labels_of(found, self.service)
             self._slices[name] = _Contents(
                 found, found.ports if usual and members else None, members
             )

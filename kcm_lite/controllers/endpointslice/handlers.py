@@ -10,11 +10,6 @@ from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
-from kcm_lite.client.ratelimit import (
-    BucketRateLimiter,
-    ItemExponentialFailureRateLimiter,
-    MaxOfRateLimiter,
-)
 from kcm_lite.controllers.endpointslice.sync import sync_service
 from kcm_lite.controllers.endpointslice.types import (
     AGENT,
@@ -24,6 +19,7 @@ from kcm_lite.controllers.endpointslice.types import (
     is_ours,
     service_key,
 )
+from kcm_lite.reconcile._sync.retry import backoff_limiter
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.servicepods import MAX_RETRIES, services_to_update
 
@@ -96,9 +92,7 @@ def build(context: ControllerContext) -> Run:
     if most < 1:
         raise ValueError(f"--{MOST}: got {most}, want a number >= 1")
     # Retries are slow because one sync may write many slices, and every node watches all of them.
-    limiter = MaxOfRateLimiter[str](
-        ItemExponentialFailureRateLimiter(1.0, 1000.0), BucketRateLimiter(10, 100, context.clock)
-    )
+    limiter = backoff_limiter(context.clock, 1.0, 1000.0)
     loop = ControlLoop(
         context, AGENT, queue=QUEUE, limiter=limiter, event_source="endpoint-slice-controller"
     )

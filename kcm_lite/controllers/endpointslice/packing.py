@@ -15,12 +15,8 @@ from dataclasses import dataclass, field
 
 from kcm_lite.api.meta import replace
 from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
-from kcm_lite.controllers.endpointslice.content import (
-    Ports,
-    has_labels_of,
-    labels_of,
-    new_slice,
-)
+from kcm_lite.controllers.endpointslice._slices import is_owned, place, with_endpoints
+from kcm_lite.controllers.endpointslice.content import Ports, has_labels_of, new_slice
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-plan
 Identity = tuple[tuple[str, ...], str | None, str]
@@ -42,21 +38,6 @@ class Plan:
     create: list[EndpointSlice] = field(default_factory=list)
     update: list[EndpointSlice] = field(default_factory=list)
     delete: list[EndpointSlice] = field(default_factory=list)
-
-
-def _pop_endpoints(desired: Wanted, limit: int) -> list[Endpoint]:
-    """Remove and return the first ``limit`` endpoints."""
-    return [desired.pop(key) for key in [*desired][: max(limit, 0)]]
-
-
-def _with_endpoints(
-    endpoint_slice: EndpointSlice, endpoints: Iterable[Endpoint], service: Service | None = None
-) -> EndpointSlice:
-    """Return a slice with these endpoints, and with the labels of its service."""
-    meta = endpoint_slice.metadata
-    if service is not None:
-        meta = replace(meta, labels=labels_of(service))
-    return replace(endpoint_slice, metadata=meta, endpoints=tuple(endpoints))
 
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-pack
@@ -84,38 +65,10 @@ def pack(
         if old.endpoints and not kept:
             plan.delete.append(old)
         elif tuple(kept) != old.endpoints or not has_labels_of(old, service):
-            changed.append(_with_endpoints(old, kept, service))
+            changed.append(with_endpoints(old, kept, service))
         else:
             unchanged.append(old)
-    _place(plan, service, unchanged, changed, wanted, blank, most)
-
-
-def _place(
-    plan: Plan,
-    service: Service,
-    unchanged: list[EndpointSlice],
-    changed: list[EndpointSlice],
-    wanted: Wanted,
-    blank: EndpointSlice,
-    most: int,
-) -> None:
-    """Place the endpoints that are not in a slice yet, and add all updates to the plan."""
-    # 2. Fill the slices that must be written anyway, starting with the fullest.
-    changed.sort(key=lambda s: -len(s.endpoints))
-    for i, old in enumerate(changed):
-        added = _pop_endpoints(wanted, most - len(old.endpoints))
-        changed[i] = _with_endpoints(old, [*old.endpoints, *added])
-    # 3. One new slice is cheaper than several updates, so use an old one only if the rest fit.
-    while wanted:
-        candidates = [s for s in unchanged if len(s.endpoints) + len(wanted) <= most]
-        if candidates and len(wanted) < most:
-            target = max(candidates, key=lambda s: len(s.endpoints))
-            unchanged.remove(target)
-            added = _pop_endpoints(wanted, most)
-            changed.append(_with_endpoints(target, [*target.endpoints, *added], service))
-        else:
-            plan.create.append(_with_endpoints(blank, _pop_endpoints(wanted, most)))
-    plan.update += changed
+    place(plan, service, unchanged, changed, wanted, blank, most)
 
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-reuse
@@ -132,11 +85,6 @@ def reuse(
     while plan.create and plan.delete:
         new, old = plan.create.pop(), plan.delete.pop(0)
         plan.update.append(over(old, new))
-
-
-def _is_owned(endpoint_slice: EndpointSlice, service: Service) -> bool:
-    """Whether this Service owns a slice, rather than an earlier Service with the same name."""
-    return any(ref.uid == service.metadata.uid for ref in endpoint_slice.metadata.owner_references)
 
 
 def _is_placeholder(endpoint_slice: EndpointSlice) -> bool:
@@ -156,7 +104,7 @@ def plan_writes(
     A service without endpoints has one empty slice.
     """
     plan, by_ports = Plan(), dict[frozenset[EndpointPort], list[EndpointSlice]]()
-    owned = [old for old in existing if _is_owned(old, service)]
+    owned = [old for old in existing if is_owned(old, service)]
     for old in owned:
         by_ports.setdefault(frozenset(old.ports), []).append(old)
     for ports, endpoints in wanted.items():
@@ -172,5 +120,5 @@ def plan_writes(
             plan.create.append(placeholder)
     reuse(plan)
     # These are added after `reuse`, because a reused slice would keep its previous owner.
-    plan.delete += [old for old in existing if not _is_owned(old, service)]
+    plan.delete += [old for old in existing if not is_owned(old, service)]
     return plan

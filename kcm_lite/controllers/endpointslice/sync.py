@@ -30,10 +30,9 @@ from kcm_lite.controllers.endpointslice.types import (
     is_ours,
 )
 from kcm_lite.reconcile._incremental import should_track_namespace
-from kcm_lite.reconcile._sync.decisions import Traced, record_decision
+from kcm_lite.reconcile._sync.endpoints import record_slices, stamped
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import (
-    _stamped,
     annotated,
     can_be_reached,
     has_endpoints,
@@ -177,7 +176,7 @@ async def write(
                 return
             why = f"failed to {what} EndpointSlice for Service {object_key(service)}: {error}"
             raise ConnectionError(why) from error
-    _record_plan(ec, AGENT, object_key(service), plan)
+    record_slices(ec, AGENT, object_key(service), plan.create, plan.update, plan.delete)
 
 
 async def execute_plan(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
@@ -204,15 +203,4 @@ async def execute_plan(client: Client, written: Written, plan: Plan, *, create: 
 def _since(found: EndpointSlice, changed: datetime | None) -> EndpointSlice:
     meta = found.metadata
     annotations = annotated(dict(meta.annotations), changed)
-    return replace(found, metadata=_stamped(meta, meta.labels, annotations))
-
-
-def _record_plan(source: Traced, agent: str, key: str, plan: Plan) -> None:
-    """Record in the trace which slices a controller wrote for a Service."""
-    if source.trace is None or not source.trace.detail:
-        return  # counting the endpoints is expensive
-    for what, slices in (("new", plan.create), ("changed", plan.update), ("deleted", plan.delete)):
-        for found in slices:
-            ready = sum(bool(e.conditions.ready) for e in found.endpoints)
-            text = f"{what}: {len(found.endpoints)} endpoints, {ready} ready"
-            record_decision(source, agent, key, "slice", text)
+    return replace(found, metadata=stamped(meta, meta.labels, annotations))

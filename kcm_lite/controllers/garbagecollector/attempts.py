@@ -14,7 +14,6 @@ from typing import Any
 from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._kinds.lookup import Kinds, NotServed
-from kcm_lite.api.core import Event
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, OwnerReference, Preconditions
 from kcm_lite.api.scheme import BY_KIND, Resource
@@ -31,7 +30,13 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_delete,
     remember_absent,
 )
-from kcm_lite.reconcile._startup.monitors import PERIOD, monitored_type, unreliable, wait_for_new
+from kcm_lite.reconcile._startup.monitors import (
+    PERIOD,
+    collected_kinds,
+    monitored_type,
+    unreliable,
+    wait_for_new,
+)
 from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
 from kcm_lite.reconcile.refmanager import release_patch
@@ -337,12 +342,6 @@ async def remove_finalizer(gc: GarbageCollector, owner: Identity, finalizer: str
 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#b83f41a6
-def _collected_kinds(kinds: Kinds) -> list[Resource]:
-    """Return the kinds that the garbage collector watches."""
-    verbs = ("delete", "list", "watch")
-    return [r for r in kinds if r.type is not Event and kinds.supports(r, *verbs)]
-
-
 async def _require_complete_graph(
     gc: GarbageCollector, node: Node, queue: RateLimitingQueue[Node]
 ) -> None:
@@ -355,7 +354,7 @@ async def _require_complete_graph(
         missing += groups if failure.groups else [failure.message]
     if informers is not None:
         possible = (
-            r for r in _collected_kinds(kinds) if r.namespaced or not node.identity.namespace
+            r for r in collected_kinds(kinds) if r.namespaced or not node.identity.namespace
         )
         types = (monitored_type(informers, kinds, resource) for resource in possible)
         needed = [kind for kind in types if kinds.polled or kind in gc.watched]

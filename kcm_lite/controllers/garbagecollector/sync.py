@@ -21,7 +21,6 @@ from kcm_lite.controllers.garbagecollector import dump
 from kcm_lite.controllers.garbagecollector.attempts import (
     NAME,
     GarbageCollector,
-    _collected_kinds,
     attempt_to_delete,
     attempt_to_orphan,
     resource_for,
@@ -38,6 +37,7 @@ from kcm_lite.controllers.garbagecollector.graph import (
 )
 from kcm_lite.reconcile._startup.monitors import (
     MonitoringLoop,
+    collected_kinds,
     follow_kinds,
     monitored_type,
     stop_unserved,
@@ -105,7 +105,7 @@ def watch_kinds(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
     """Watch the kinds that are new, and forget those that are no longer served."""
     for kind in stop_unserved(informers, gc.kinds, gc.watched):
         _forget_kind(gc.graph, kind)
-    for resource in _collected_kinds(gc.kinds):
+    for resource in collected_kinds(gc.kinds):
         kind = monitored_type(informers, gc.kinds, resource)
         if kind not in gc.watched:
             gc.watched.add(kind)

@@ -18,9 +18,8 @@ from kcm_lite.api.autoscaling import (
     ObjectMetricStatus,
     ResourceMetricStatus,
 )
-from kcm_lite.api.meta import LabelSelector
 from kcm_lite.api.quantity import Quantity, parse_quantity
-from kcm_lite.api.selectors import Selector, label_selector_as_selector, selector_text
+from kcm_lite.api.selectors import label_selector_as_selector, selector_text
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import (
     MAX_INT64,
@@ -163,7 +162,7 @@ async def _pods(hc: HorizontalController, view: SyncState, metric: MetricSpec) -
     """Evaluate a custom per-pod metric."""
     source = metric.pods
     assert source is not None
-    name, labels = source.metric.name, _labels(source.metric.selector)
+    name, labels = source.metric.name, label_selector_as_selector(source.metric.selector)
     try:
         found = await hc.metrics.pods(name, view.hpa.metadata.namespace, view.selector, labels)
     except ValueError as error:
@@ -183,7 +182,7 @@ async def _object(hc: HorizontalController, view: SyncState, metric: MetricSpec)
     source = metric.object
     assert source is not None
     name, ref, where = source.metric.name, source.described_object, view.hpa.metadata.namespace
-    labels = _labels(source.metric.selector)
+    labels = label_selector_as_selector(source.metric.selector)
     shared = source.target.type == "AverageValue"
     if _object_target(source.target) is None:
         lack = "neither a value target nor an average value target was set"
@@ -213,7 +212,9 @@ async def _external(hc: HorizontalController, view: SyncState, metric: MetricSpe
     name, where = source.metric.name, view.hpa.metadata.namespace
     selector = selector_text(source.metric.selector)
     try:
-        values = await hc.metrics.external(name, where, _labels(source.metric.selector))
+        values = await hc.metrics.external(
+            name, where, label_selector_as_selector(source.metric.selector)
+        )
     except ValueError as error:
         text = f"unable to get external metric {where}/{name}/{selector}: {error}"
         raise ValueError(text) from error
@@ -258,10 +259,3 @@ SOURCES = {
     "Pods": Source(_pods, lambda m: "pods metric"),
     "Resource": Source(_resource, lambda m: f"{m.resource.name} resource metric"),
 }
-
-
-# ---- selectors
-
-
-def _labels(selector: LabelSelector | None) -> Selector:
-    return label_selector_as_selector(selector)

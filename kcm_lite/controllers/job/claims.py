@@ -25,6 +25,7 @@ from kcm_lite.controllers.job.handlers import resolve_controller_ref
 from kcm_lite.controllers.job.pods import has_tracking_finalizer
 from kcm_lite.controllers.job.tracking import REMOVE_FINALIZER
 from kcm_lite.controllers.job.types import JobController, OrphanKey, decide
+from kcm_lite.reconcile._incremental.mirrors import is_as_tested
 from kcm_lite.reconcile.podutil import filter_pods_by_owner
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
@@ -46,7 +47,7 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
     except SelectorError as error:
         raise ValueError(f"couldn't convert Job selector: {error}") from error
     pods = filter_pods_by_owner(jc.pods.indexer, job, orphans=True)
-    if _all_mine(job, selector, pods):
+    if is_as_tested("job") and _all_mine(job, selector, pods):
         return pods
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:

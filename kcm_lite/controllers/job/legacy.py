@@ -183,17 +183,9 @@ async def write_counts(jc: JobController, view: SyncState, suspended: bool) -> b
         succeeded=max(view.succeeded, before.succeeded),
         failed=max(view.failed, before.failed),
     )
-    counts = (status.active, status.succeeded, status.failed)
-    if (
-        not suspended
-        and end is None
-        and counts
-        == (
-            before.active,
-            before.succeeded,
-            before.failed,
-        )
-    ):
+    counts = status.active, status.succeeded, status.failed
+    unchanged = counts == (before.active, before.succeeded, before.failed)
+    if unchanged and not suspended and end is None:
         return False
     if is_indexed(view.job):
         status = replace(status, completed_indexes=format_indexes(view.indexes))

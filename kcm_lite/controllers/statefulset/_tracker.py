@@ -19,7 +19,6 @@ from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX
 from kcm_lite.controllers.statefulset.claims import has_unexpected_controller, known, owners_match
 from kcm_lite.controllers.statefulset.identity import (
-    _parse_pod_name,
     identity_matches,
     new_pod,
     ordinal,
@@ -28,7 +27,6 @@ from kcm_lite.controllers.statefulset.identity import (
     storage_matches,
 )
 from kcm_lite.controllers.statefulset.replicas import (
-    _LARGE_SCALE_UP,
     is_ordered,
     max_unavailable,
     process_replica,
@@ -38,6 +36,7 @@ from kcm_lite.controllers.statefulset.replicas import (
 from kcm_lite.controllers.statefulset.status import COMPARED, calculate_status, is_running_and_ready
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState
 from kcm_lite.reconcile._incremental import (
+    LARGE_SCALE_UP,
     Projection,
     SortedGroups,
     SortedValues,
@@ -102,8 +101,9 @@ class ReplicaTracker:
         """Unsettle the replicas whose PVCs may have changed. A PVC's name ends in the ordinal."""
         if self.sts.spec.volume_claim_templates:
             keys = self._claims.read()
-            for number in self.replicas if keys is None else [_parse_pod_name(k)[1] for k in keys]:
-                self._unsettle(number)
+            suffixes = (key.rpartition("-")[2] for key in keys or ())
+            for number in self.replicas if keys is None else filter(str.isdecimal, suffixes):
+                self._unsettle(int(number))
 
     def read_clock(self, now: datetime) -> None:
         """Unsettle all replicas if the clock was set back, which can make them unavailable."""
@@ -172,7 +172,7 @@ def track(
         tracker = ssc._trackers[key] = ReplicaTracker(ssc, sts, selector)
     if not tracker.read_pods(ssc.clock.now()):
         return None
-    in_bursts = not is_ordered(sts) and desired - len(tracker.replicas) > _LARGE_SCALE_UP
+    in_bursts = not is_ordered(sts) and desired - len(tracker.replicas) > LARGE_SCALE_UP
     return None if in_bursts else tracker
 
 

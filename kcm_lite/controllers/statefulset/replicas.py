@@ -44,6 +44,7 @@ from kcm_lite.controllers.statefulset.types import (
     decide,
     metric_labels,
 )
+from kcm_lite.reconcile._incremental import LARGE_SCALE_UP
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
@@ -132,8 +133,8 @@ Step = Callable[[Pod], Awaitable[bool]]
 """Processes one pod, and returns whether an ``OrderedReady`` sync must stop there."""
 
 # Upstream builds every missing pod in one sync. Here that would block the API server, which shares
-# the thread, so a scale-up by more than _LARGE_SCALE_UP pods proceeds in syncs of _BURST pods.
-_LARGE_SCALE_UP, _BURST = 5000, 500
+# the thread, so a scale-up by more than LARGE_SCALE_UP pods proceeds in syncs of _BURST pods.
+_BURST = 500
 
 
 async def run_for_all(
@@ -173,7 +174,7 @@ async def manage_replicas(
         return calculate_status(view, pods), None
     by_ordinal = {ordinal(pod): pod for pod in pods}
     missing = len(desired) - sum(number in desired for number in by_ordinal)
-    burst = _BURST if missing > _LARGE_SCALE_UP else missing
+    burst = _BURST if missing > LARGE_SCALE_UP else missing
     creating = 1 if is_ordered(sts) else burst  # OrderedReady creates one pod per sync
     for number in islice((n for n in desired if n not in by_ordinal), creating):
         by_ordinal[number] = new_pod(view, number)

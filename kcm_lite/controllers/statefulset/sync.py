@@ -34,7 +34,11 @@ from kcm_lite.controllers.statefulset.types import (
     decide,
     metric_labels,
 )
-from kcm_lite.reconcile._sync.owners import controlling_owner, enqueue_owners, potential_adopters
+from kcm_lite.reconcile._sync.owners import (
+    enqueue_adopters,
+    enqueue_affected,
+    enqueue_owners,
+)
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl
@@ -130,9 +134,7 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
         )
         decide(ssc, sts, what, pod, why)
 
-    async def can_adopt() -> None:
-        await recheck_deletion_timestamp(ssc.client, sts)
-
+    can_adopt = partial(recheck_deletion_timestamp, ssc.client, sts)
     nothing = label_selector_as_selector(None)  # labels cannot make up for a wrong name
     await claim_objects(ControllerRefManager(sts, nothing, can_adopt, patch), others)
     manager = ControllerRefManager(sts, selector, can_adopt, patch)
@@ -143,18 +145,12 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
 # ---- event handlers and startup
 
 
-def _enqueue_adopters(ssc: StatefulSetController, pod: Pod) -> None:
-    """Enqueue the StatefulSets that could adopt an orphan."""
-    for sts in potential_adopters(pod, ssc.sets):
-        ssc.queue.add(object_key(sts))
-
-
 def add_pod(ssc: StatefulSetController, pod: Pod, initial: bool = False) -> None:
     """Enqueue a new pod's StatefulSet, or the StatefulSets that could adopt the pod."""
     if pod.metadata.deletion_timestamp is not None or controller_of(pod) is not None:
         enqueue_owners(ssc.queue, ssc.sets, pod)
     else:
-        _enqueue_adopters(ssc, pod)
+        enqueue_adopters(ssc.queue, ssc.sets, pod)
 
 
 def delete_pod(ssc: StatefulSetController, obj: Pod | Tombstone[Pod]) -> None:
@@ -167,23 +163,11 @@ def update_pod(ssc: StatefulSetController, old: Pod, cur: Pod) -> None:
 
     If the pod has just become ready, also schedule a sync for the time when it becomes available.
     """
-    before, after = old.metadata, cur.metadata
-    if before.resource_version == after.resource_version:
+    if old.metadata.resource_version == cur.metadata.resource_version:
         return  # a resync, not a change
-    old_ref, ref = controller_of(old), controller_of(cur)
-    if old_ref != ref:
-        enqueue_owners(ssc.queue, ssc.sets, old)
-    if ref is None:
-        if before.labels != after.labels or old_ref is not None:
-            _enqueue_adopters(ssc, cur)
-        return
-    sts = controlling_owner(cur, ssc.sets)
-    if sts is None:
-        return
-    key, wait = object_key(sts), sts.spec.min_ready_seconds
-    ssc.queue.add(key)
-    if wait > 0 and not is_pod_ready(old) and is_pod_ready(cur):
-        ssc.queue.add_after(key, wait)
+    sts = enqueue_affected(ssc.queue, ssc.sets, old, cur)
+    if sts and sts.spec.min_ready_seconds > 0 and not is_pod_ready(old) and is_pod_ready(cur):
+        ssc.queue.add_after(object_key(sts), sts.spec.min_ready_seconds)
 
 
 def build(context: ControllerContext) -> Run:

@@ -31,6 +31,9 @@ V = TypeVar("V")
 MIN_TRACKED = 20
 """The number of pods or nodes below which the plain computation is about as fast."""
 
+LARGE_SCALE_UP = 5000
+"""A StatefulSet that lacks more pods than this creates them in bursts, without its tracker."""
+
 
 def should_track(tracker: str, size: int) -> bool:
     """Whether to use the named tracker for this many pods or nodes.

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds.lookup import Kinds, PartialObject
+from kcm_lite.api.core import Event
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE, Resource, resource_of
 from kcm_lite.client._log import logger
@@ -23,6 +24,12 @@ PERIOD = 30.0
 """The seconds between two discoveries, and the longest wait for the caches at startup."""
 
 NEW_CACHE_SECONDS = 2.0
+
+
+def collected_kinds(kinds: Kinds) -> list[Resource]:
+    """Return the kinds that the garbage collector watches."""
+    verbs = ("delete", "list", "watch")
+    return [r for r in kinds if r.type is not Event and kinds.supports(r, *verbs)]
 
 
 def monitored_type(

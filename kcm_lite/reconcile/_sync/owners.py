@@ -56,3 +56,23 @@ def potential_adopters(orphan: Object, cache: Cache[O]) -> Iterator[O]:
             selector = label_selector_as_selector(owner.spec.selector)
             if not selector.empty and selector.matches(meta.labels):
                 yield owner
+
+
+def enqueue_adopters(queue: RateLimitingQueue[str], cache: Cache[O], orphan: Object) -> None:
+    """Enqueue the owners that could adopt an orphan."""
+    for owner in potential_adopters(orphan, cache):
+        queue.add(object_key(owner))
+
+
+def enqueue_affected(
+    queue: RateLimitingQueue[str], cache: Cache[O], old: Object, cur: Object
+) -> O | None:
+    """Enqueue an updated object's previous, current and potential owners; return the current."""
+    old_ref, ref = controller_of(old), controller_of(cur)
+    if old_ref != ref:
+        enqueue_owners(queue, cache, old)
+    if ref is None and (old.metadata.labels != cur.metadata.labels or old_ref is not None):
+        enqueue_adopters(queue, cache, cur)
+    if (owner := resolve_owner(cache, cur.metadata.namespace, ref)) is not None:
+        queue.add(object_key(owner))
+    return owner

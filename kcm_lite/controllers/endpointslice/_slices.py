@@ -1,0 +1,65 @@
+# Generated from book/kubernetes/25_endpoints.ipynb by tools/tangle.py; edit it there.
+
+"""The steps of packing that the tracker also uses. See: chapter *Endpoints*."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from kcm_lite.api.meta import replace
+from kcm_lite.api.services import Endpoint, EndpointSlice, Service
+from kcm_lite.controllers.endpointslice.content import labels_of
+
+if TYPE_CHECKING:
+    from kcm_lite.controllers.endpointslice.packing import Plan, Wanted
+
+
+# %% book/kubernetes/25_endpoints.ipynb#ep-slices
+def _pop_endpoints(desired: Wanted, limit: int) -> list[Endpoint]:
+    """Remove and return the first ``limit`` endpoints."""
+    return [desired.pop(key) for key in [*desired][: max(limit, 0)]]
+
+
+def with_endpoints(
+    endpoint_slice: EndpointSlice, endpoints: Iterable[Endpoint], service: Service | None = None
+) -> EndpointSlice:
+    """Return a slice with these endpoints, and with the labels of its service."""
+    meta = endpoint_slice.metadata
+    if service is not None:
+        meta = replace(meta, labels=labels_of(service))
+    return replace(endpoint_slice, metadata=meta, endpoints=tuple(endpoints))
+
+
+def is_owned(endpoint_slice: EndpointSlice, service: Service) -> bool:
+    """Whether this Service owns a slice, rather than an earlier Service with the same name."""
+    return any(ref.uid == service.metadata.uid for ref in endpoint_slice.metadata.owner_references)
+
+
+# %% book/kubernetes/25_endpoints.ipynb#ep-place
+def place(
+    plan: Plan,
+    service: Service,
+    unchanged: list[EndpointSlice],
+    changed: list[EndpointSlice],
+    desired: Wanted,
+    blank: EndpointSlice,
+    limit: int,
+) -> None:
+    """Place the endpoints that are not in a slice yet, and add all updates to the plan."""
+    # 2. Fill the slices that must be written anyway, starting with the fullest.
+    changed.sort(key=lambda s: -len(s.endpoints))
+    for i, old in enumerate(changed):
+        added = _pop_endpoints(desired, limit - len(old.endpoints))
+        changed[i] = with_endpoints(old, [*old.endpoints, *added])
+    # 3. One new slice is cheaper than several updates, so use an old one only if the rest fit.
+    while desired:
+        candidates = [s for s in unchanged if len(s.endpoints) + len(desired) <= limit]
+        if candidates and len(desired) < limit:
+            target = max(candidates, key=lambda s: len(s.endpoints))
+            unchanged.remove(target)
+            added = _pop_endpoints(desired, limit)
+            changed.append(with_endpoints(target, [*target.endpoints, *added], service))
+        else:
+            plan.create.append(with_endpoints(blank, _pop_endpoints(desired, limit)))
+    plan.update += changed
