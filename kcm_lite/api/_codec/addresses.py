@@ -23,7 +23,7 @@ from urllib.parse import SplitResult, urlsplit
 Address = IPv4Address | IPv6Address
 CIDR = IPv4Interface | IPv6Interface
 
-_LEADING_ZEROS = re.compile("(?<![0-9a-fA-F])0+(?=[0-9])")
+_LEADING_ZEROS = re.compile("(?<![0-9a-fA-F])0+(?=[0-9a-fA-F])")
 
 
 def parse_ip(text: str, *, sloppy: bool = False) -> Address | None:
