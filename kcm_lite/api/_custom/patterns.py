@@ -2,17 +2,52 @@
 
 Python's ``re`` is not a substitute: it rejects or misreads valid patterns, and can take exponential
 time. Without the RE2 binding, for example in a browser, patterns are skipped with a warning.
+
+The binding wraps the C++ library. This module makes up for its differences from Go 1.26: the names
+of classes and groups, ``\\C``, and matches that are empty or begin inside a character.
 """
 
 from __future__ import annotations
 
+import re
+import sys
 import warnings
+from collections.abc import Iterator
 from functools import cache, lru_cache
 from typing import Any
 
 from kcm_lite._extras import install_hint
 
 _MAX_PROGRAM_BYTES = 128 << 20  # Go's limit; the binding's default rejects \p{L}{1,1000}
+
+_CLASS_NAME = r"\\(?P<sign>[pP])(?:\{(?P<caret>\^?)(?P<name>[^}]*)\}|(?P<letter>\w))"
+_TOKEN = re.compile(rf"{_CLASS_NAME}|\\Q.*?(?:\\E|\Z)|\(\?P?<\w+>|\[\^?\]?|\\?.", re.DOTALL)
+_TOKEN_IN_BRACKETS = re.compile(rf"{_CLASS_NAME}|\[:\^?\w+:\]|\\?.", re.DOTALL)
+
+_CATEGORY_NAMES = """
+    C=Other Cc=Control Cc=cntrl Cf=Format Cn=Unassigned Co=Private_Use Cs=Surrogate
+    L=Letter Lc=Cased_Letter Ll=Lowercase_Letter Lm=Modifier_Letter Lo=Other_Letter
+    Lt=Titlecase_Letter Lu=Uppercase_Letter
+    M=Mark M=Combining_Mark Mc=Spacing_Mark Me=Enclosing_Mark Mn=Nonspacing_Mark
+    N=Number Nd=Decimal_Number Nd=digit Nl=Letter_Number No=Other_Number
+    P=Punctuation P=punct Pc=Connector_Punctuation Pd=Dash_Punctuation Pe=Close_Punctuation
+    Pf=Final_Punctuation Pi=Initial_Punctuation Po=Other_Punctuation Ps=Open_Punctuation
+    S=Symbol Sc=Currency_Symbol Sk=Modifier_Symbol Sm=Math_Symbol So=Other_Symbol
+    Z=Separator Zl=Line_Separator Zp=Paragraph_Separator Zs=Space_Separator
+"""
+_CATEGORIES = {
+    name.replace("_", "").capitalize(): code
+    for code, name in re.findall(r"(\w+)=(\w+)", _CATEGORY_NAMES)
+}
+_GRAPHIC = r"\pL\pM\pN\pP\pS\pZ"
+_GO_CLASSES = {
+    "Ascii": (r"\x00-\x7f", False),
+    "Assigned": (rf"{_GRAPHIC}\pC", False),
+    "C": (_GRAPHIC, True),  # unlike the library's, it includes Cn
+    "Cn": (rf"{_GRAPHIC}\pC", True),
+    "Lc": (r"\p{Ll}\p{Lt}\p{Lu}", False),
+}
+"""The classes that the library lacks: their members, and whether to take the complement."""
 
 
 class PatternSkippedWarning(UserWarning):
@@ -45,6 +80,8 @@ def syntax_error(pattern: str) -> str:
         return ""
     try:
         _compile(pattern)
+    except ValueError as error:
+        return f"error parsing regexp: {error}"
     except _binding().error as error:
         return f"error parsing regexp: {error.args[0].decode(errors='replace')}"
     return ""
@@ -52,7 +89,7 @@ def syntax_error(pattern: str) -> str:
 
 def matches(pattern: str, value: str) -> bool:
     """Whether a valid pattern matches any part of a value."""
-    return _skipped() or _compile(pattern).search(value.encode(errors="replace")) is not None
+    return _skipped() or next(_find(pattern, value), None) is not None
 
 
 def find_all(pattern: str, value: str) -> list[str]:
@@ -63,8 +100,20 @@ def find_all(pattern: str, value: str) -> list[str]:
     """
     if error := syntax_error(pattern):
         raise ValueError(f"Illegal regex: {error}")
-    found = _compile(pattern).finditer(value.encode(errors="replace"))
-    return [match.group().decode(errors="replace") for match in found]
+    return list(_find(pattern, value))
+
+
+def _find(pattern: str, value: str) -> Iterator[str]:
+    """Yield the matches that start at a character, except an empty one right after another."""
+    compiled, data = _compile(pattern), value.encode(errors="replace")
+    position, last_end = 0, -1
+    while position <= len(data) and (match := compiled.search(data, position)):
+        start, end = match.span()
+        position = max(end, start + 1)
+        inside_character = start < len(data) and data[start] & 0xC0 == 0x80
+        if end != last_end and not inside_character:
+            last_end = end
+            yield data[start:end].decode()
 
 
 def _skipped() -> bool:
@@ -79,4 +128,40 @@ def _compile(pattern: str) -> Any:
     options.log_errors = False
     options.never_capture = True
     options.max_mem = _MAX_PROGRAM_BYTES
-    return _binding().compile(pattern.encode(errors="replace"), options)
+    return _binding().compile(_translate(pattern).encode(errors="replace"), options)
+
+
+def _translate(pattern: str) -> str:
+    """Rewrite a Go pattern for the library. Raise `ValueError` if only the library accepts it."""
+    parts, position, in_brackets = [], 0, False
+    while token := (_TOKEN_IN_BRACKETS if in_brackets else _TOKEN).match(pattern, position):
+        text, position = token[0], token.end()
+        if text == r"\C":
+            raise ValueError(f"invalid escape sequence: {text}")
+        if text.startswith("(?") and not text.isascii():
+            raise ValueError(f"invalid named capture: {text}")
+        in_brackets = text != "]" if in_brackets else text[0] == "["
+        parts.append(_unicode_class(token, in_brackets) if token["sign"] else text)
+    return "".join(parts)
+
+
+def _unicode_class(token: re.Match[str], in_brackets: bool) -> str:
+    """Rewrite a class such as ``\\p{greek}``. Go ignores case and separators in its name."""
+    name = re.sub("[-_ ]", "", token["name"] or token["letter"] or "").capitalize()
+    name, negated = _CATEGORIES.get(name, name), (token["sign"] == "P") != bool(token["caret"])
+    if name not in _GO_CLASSES:
+        return rf"\{'P' if negated else 'p'}{{{name}}}"
+    members, complement = _GO_CLASSES[name]
+    if negated == complement:
+        return members if in_brackets else f"[{members}]"
+    return _ranges_without(members) if in_brackets else f"[^{members}]"
+
+
+@cache
+def _ranges_without(members: str) -> str:
+    """Spell out the complement of a class, because brackets cannot be nested."""
+    characters = "".join(map(chr, [*range(0xD800), *range(0xE000, sys.maxunicode + 1)]))
+    runs = (
+        run.decode() for run in _binding().findall(f"[^{members}]+".encode(), characters.encode())
+    )
+    return "".join(rf"\x{{{ord(run[0]):x}}}-\x{{{ord(run[-1]):x}}}" for run in runs)

@@ -24,7 +24,7 @@ from kcm_lite.api._codec.addresses import (
     parse_request_uri,
 )
 from kcm_lite.api._custom.formats import has_format
-from kcm_lite.api._custom.patterns import find_all
+from kcm_lite.api._custom.patterns import find_all, matches, syntax_error
 from kcm_lite.api._rules.formats import is_dns1035_label
 from kcm_lite.api.golang import quote
 from kcm_lite.api.quantity import parse_quantity
@@ -59,7 +59,7 @@ def _accepts(parse: Callable[..., object]) -> Callable[..., bool]:
     return accepts
 
 
-# ---- lists
+# ---- lists and strings
 
 
 def _extreme(choose: Callable[[list[Any]], Any]) -> Callable[[list[Any]], Any]:
@@ -85,6 +85,12 @@ def _by_value(items: list[Any]) -> dict[str, Any]:
 
 def _same_items(left: list[Any], right: list[Any]) -> bool:
     return len(left) == len(right) and _by_value(left).keys() == _by_value(right).keys()
+
+
+def _matches(text: str, pattern: str) -> bool:
+    if error := syntax_error(pattern):
+        raise ValueError(error)
+    return matches(pattern, text)
 
 
 # ---- URLs
@@ -248,6 +254,8 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "_union(list,list) list": lambda left, right: [*_by_value([*left, *right]).values()],
     "string._indexOf(string) int": str.find,
     "string._lastIndexOf(string) int": str.rfind,
+    "string._matches(string) bool": _matches,
+    "_matches(string,string) bool": _matches,
     "string.find(string) string": lambda text, pattern: "".join(find_all(pattern, text)[:1]),
     "string.findAll(string) list": lambda text, pattern: find_all(pattern, text),
     "string.findAll(string,int) list": (

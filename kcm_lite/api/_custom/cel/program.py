@@ -159,7 +159,7 @@ def _adapt(node: Node) -> Node:
     parts: list[tuple[int, Any]] = [
         (n, _adapt(part) if isinstance(part, Node) else part) for n, part in node.parts
     ]
-    if (function in ("indexOf", "lastIndexOf") and len(operands) == 2) or (
+    if (function in ("indexOf", "lastIndexOf", "matches") and len(operands) == 2) or (
         function == "string" and operands[0].function in ("ip", "cidr", "masked")
     ):
         parts = [
