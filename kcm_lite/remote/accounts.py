@@ -51,12 +51,12 @@ class AccountCredentials(Credentials):
     async def identify(self) -> Identity:
         """Request a token, creating the service account if it does not exist."""
         path = f"/api/v1/namespaces/{NAMESPACE}/serviceaccounts"
-        wanted = {
+        request = {
             "apiVersion": "authentication.k8s.io/v1",
             "kind": "TokenRequest",
             "spec": {"expirationSeconds": SECONDS},
         }
-        call = Call("POST", f"{path}/{self.name}/token", {}, msgspec.json.encode(wanted))
+        call = Call("POST", f"{path}/{self.name}/token", {}, msgspec.json.encode(request))
         try:
             found = await self._ask(call)
         except NotFound:

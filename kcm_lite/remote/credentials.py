@@ -63,7 +63,7 @@ class Credentials:
 
     def __init__(self, access: Access) -> None:
         self.access = access
-        self._now: Identity | None = None
+        self._current: Identity | None = None
         self._refresh: asyncio.Task[Identity] | None = None
 
     async def get(self) -> Identity:
@@ -72,8 +72,8 @@ class Credentials:
         Raises:
             NoCredentials: The token file or plugin did not provide credentials.
         """
-        if self._now is not None and time.monotonic() < self._now.until:
-            return self._now
+        if self._current is not None and time.monotonic() < self._current.until:
+            return self._current
         if self._refresh is None or self._refresh.done():
             self._refresh = asyncio.create_task(self.identify())
             self._refresh.add_done_callback(self._remember)
@@ -82,7 +82,7 @@ class Credentials:
 
     def _remember(self, refresh: asyncio.Task[Identity]) -> None:
         if not refresh.cancelled() and refresh.exception() is None:
-            self._now = refresh.result()
+            self._current = refresh.result()
 
     async def identify(self) -> Identity:
         """Load new credentials, bypassing the cache."""
@@ -95,8 +95,8 @@ class Credentials:
 
     def refused(self, identity: Identity) -> bool:
         """Discard credentials that the server rejected, and return whether to retry."""
-        if self.renewable and self._now is identity:
-            self._now = None
+        if self.renewable and self._current is identity:
+            self._current = None
         return self.renewable
 
 
@@ -134,8 +134,8 @@ async def ask(plugin: ExecPlugin) -> Identity:
     spec: dict[str, Any] = {"interactive": plugin.interactive}
     if plugin.cluster is not None:
         spec["cluster"] = plugin.cluster
-    about = {"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}
-    env = {**os.environ, **plugin.env, "KUBERNETES_EXEC_INFO": json.dumps(about, default=str)}
+    exec_info = {"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}
+    env = {**os.environ, **plugin.env, "KUBERNETES_EXEC_INFO": json.dumps(exec_info, default=str)}
     name = plugin.command[0]
     relay = _StderrRelay()
     try:
@@ -161,8 +161,8 @@ async def ask(plugin: ExecPlugin) -> Identity:
         if process.returncode is None:
             process.kill()
     if process.returncode:
-        said = await asyncio.to_thread(relay.last_output)
-        text = f"exited with status {process.returncode}{said and ': '}{said}"
+        stderr = await asyncio.to_thread(relay.last_output)
+        text = f"exited with status {process.returncode}{stderr and ': '}{stderr}"
         raise NoCredentials(f"credential plugin {name}: {text}")
     try:
         return _identity(_parse_output(out), plugin.api_version)

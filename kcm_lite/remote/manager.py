@@ -20,7 +20,6 @@ from typing import Any
 
 from kcm_lite.api.coordination import LeaseSpec
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import Object
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client._log import logger
 from kcm_lite.client.clientset import Client
@@ -36,24 +35,12 @@ from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import new_context
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote._delegation import delegate
-from kcm_lite.remote._requestlog import LoggingTransport
-from kcm_lite.remote._standby import find_conflict, own_identity, read_lease
-from kcm_lite.remote._version import follow_server
+from kcm_lite.remote._manager.delegation import delegate
+from kcm_lite.remote._manager.standby import find_conflict, own_identity, read_lease
+from kcm_lite.remote._manager.transport import ManagerTransport
+from kcm_lite.remote._manager.version import follow_server
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-
-
-class _ManagerTransport(LoggingTransport):
-    """Drops ``managedFields``, as upstream's informers do, because no controller reads them.
-
-    They are half of a cached pod. The server keeps them if an update leaves them out.
-    """
-
-    def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
-        if isinstance(metadata := raw.get("metadata"), dict):
-            metadata.pop("managedFields", None)
-        return super()._decode(raw, kind)
 
 
 @dataclass
@@ -166,7 +153,7 @@ async def _run(
         runner.on_built(name)
 
     async with (
-        _ManagerTransport(access, accounts_of(completed)) as transport,
+        ManagerTransport(access, accounts_of(completed)) as transport,
         AsyncExitStack() as stack,
     ):
         client = Client(transport, clock, agent="leader-election", qps=0)

@@ -8,23 +8,21 @@ from urllib.parse import quote
 import msgspec
 
 from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._kinds.lookup import PartialObject
 from kcm_lite.api.apps import ControllerRevision
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import NOTHING
+from kcm_lite.client.metrics import METHODS
+from kcm_lite.remote._client.content import JSON, accept_header
 
-METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE"}
-METHODS["deletecollection"] = "DELETE"
 PATCHES = {
     "merge": "application/merge-patch+json",
     "strategic": "application/strategic-merge-patch+json",
     "json": "application/json-patch+json",
     "apply": "application/apply-patch+yaml",
 }
-JSON = "application/json"
 
 
 class Call(NamedTuple):
@@ -46,13 +44,6 @@ def path_of(kind: type[Object], namespace: str = "", name: str = "", subresource
         root += f"/namespaces/{namespace}"
     name = quote(name, safe=":@")  # the name of a Role can contain "?" or "#"
     return "/".join(part for part in (root, resource.plural, name, subresource) if part)
-
-
-def _accept(kind: type[Object], *, many: bool = False) -> str:
-    """Return the Accept header for reading one object of a kind, or a list of them."""
-    if not issubclass(kind, PartialObject):
-        return JSON
-    return f"{JSON};as=PartialObjectMetadata{'List' if many else ''};g=meta.k8s.io;v=v1,{JSON}"
 
 
 NO_LABELS = "kcm-lite/none,!kcm-lite/none"
@@ -105,5 +96,5 @@ def call_of(request: Request) -> Call:
     query = {key: value for key, value in parameters.items() if value}
     query |= selection(request.label_selector, request.field_selector)
     content_type = PATCHES[request.patch_type] if verb == "patch" else JSON
-    accept = JSON if verb.startswith("delete") else _accept(request.type, many=verb == "list")
+    accept = JSON if verb.startswith("delete") else accept_header(request.type, many=verb == "list")
     return Call(METHODS.get(verb, "GET"), path, query, body, content_type, accept)

@@ -32,14 +32,15 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.client._kubeconfig import Access
-from kcm_lite.remote._discovery import DiscoveredKinds
-from kcm_lite.remote._metrics import HttpMetrics
-from kcm_lite.remote._proxy import proxy_for
+from kcm_lite.remote._client.content import accept_header, decode_object, unexpected_response
+from kcm_lite.remote._client.discovery import DiscoveredKinds
+from kcm_lite.remote._client.metrics import HttpMetrics
+from kcm_lite.remote._client.proxy import proxy_for
 from kcm_lite.remote.accounts import ServiceAccounts
 from kcm_lite.remote.credentials import Credentials, Identity, ssl_context
-from kcm_lite.remote.requests import Call, _accept, call_of, path_of, selection
+from kcm_lite.remote.requests import Call, call_of, path_of, selection
 from kcm_lite.remote.statuses import error_of
-from kcm_lite.remote.watch import HttpWatch, _decode_object, _unexpected_response
+from kcm_lite.remote.watch import HttpWatch
 
 CONNECTIONS = 32
 """The connection pool size; a larger pool does not pay off. Each watch has its own connection."""
@@ -63,12 +64,12 @@ _MAX_REDIRECTS = 10
 def new_socket(address: tuple[Any, ...]) -> socket.socket:
     """Return a socket that uses TCP keepalive to detect a dead peer."""
     family, kind, protocol = address[:3]
-    made = socket.socket(family, kind, protocol)
-    made.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    sock = socket.socket(family, kind, protocol)
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in KEEP_ALIVE.items():
         if (option := getattr(socket, name, None)) is not None:  # platform-dependent
-            made.setsockopt(socket.IPPROTO_TCP, option, value)
-    return made
+            sock.setsockopt(socket.IPPROTO_TCP, option, value)
+    return sock
 
 
 @contextmanager
@@ -77,8 +78,8 @@ def broken() -> Iterator[None]:
     try:
         yield
     except aiohttp.ClientSSLError as error:
-        why = getattr(error, "certificate_error", error)
-        raise ConnectionAbortedError(f"TLS: {why}") from error
+        reason = getattr(error, "certificate_error", error)
+        raise ConnectionAbortedError(f"TLS: {reason}") from error
     except aiohttp.ClientConnectorError as error:
         number = error.errno or 0  # DNS failures have no system errno
         text = os.strerror(number) if number > 0 else error.strerror
@@ -151,7 +152,7 @@ class HttpTransport:
                 raise NotServed(f"{text}: {error}") from error
             raise
         if "kind" not in raw and "metadata" not in raw:
-            raise _unexpected_response(msgspec.json.encode(raw))
+            raise unexpected_response(msgspec.json.encode(raw))
         if request.verb in ("delete", "deletecollection") or raw.get("kind") == "Status":
             return None
         return self._decode(raw, Scale if request.subresource == "scale" else request.type)
@@ -178,12 +179,12 @@ class HttpTransport:
         }
         if send_initial_events:
             query |= {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan"}
-        call = Call("GET", path_of(type, namespace), query, accept=_accept(type))
-        patience = aiohttp.ClientTimeout(total=seconds + 30.0, sock_connect=10.0)
-        return HttpWatch(type, lambda: self.open(call, client, patience), broken, self._decode)
+        call = Call("GET", path_of(type, namespace), query, accept=accept_header(type))
+        timeout = aiohttp.ClientTimeout(total=seconds + 30.0, sock_connect=10.0)
+        return HttpWatch(type, lambda: self.open(call, client, timeout), broken, self._decode)
 
     def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
-        return _decode_object(raw, kind)
+        return decode_object(raw, kind)
 
     # ---- HTTP
 
@@ -194,14 +195,11 @@ class HttpTransport:
             StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
-        response = await self.open(call, agent, ONE_CALL)
-        with broken():
-            async with response:
-                body = await response.read()
+        body = await _read(await self.open(call, agent, ONE_CALL))
         try:
             return msgspec.json.decode(body, type=dict)
         except msgspec.DecodeError:
-            raise _unexpected_response(body) from None
+            raise unexpected_response(body) from None
 
     async def open(
         self, call: Call, agent: str, patience: aiohttp.ClientTimeout
@@ -213,24 +211,24 @@ class HttpTransport:
             OSError: The server could not be reached.
         """
         owner = self.accounts.credentials(agent) or self.credentials
-        again = True
+        may_retry = True
         while True:
             identity = await owner.get()
             response = await self._follow(call, agent, identity, patience)
             if response.status < 400:
                 return response
-            error = await _refusal(response)
-            if not (again and isinstance(error, Unauthorized) and owner.refused(identity)):
+            error = await _read_error(response)
+            if not (may_retry and isinstance(error, Unauthorized) and owner.refused(identity)):
                 raise error
-            again = False
+            may_retry = False
 
     async def _follow(
-        self, call: Call, agent: str, identity: Identity, patience: aiohttp.ClientTimeout
+        self, call: Call, agent: str, identity: Identity, timeout: aiohttp.ClientTimeout
     ) -> aiohttp.ClientResponse:
         """Send a request, and follow the redirects that keep its method and its encryption."""
         url = URL(self.access.server + call.path).with_query(call.query)
         for _ in range(_MAX_REDIRECTS + 1):
-            response = await self._send(call, url, agent, identity, patience)
+            response = await self._send(call, url, agent, identity, timeout)
             if not 300 <= response.status < 400:
                 return response
             response.release()
@@ -248,16 +246,20 @@ class HttpTransport:
         raise InternalError(f"{call.method} {call.path}: stopped after {_MAX_REDIRECTS} redirects")
 
     async def _send(
-        self, call: Call, url: URL, agent: str, identity: Identity, patience: aiohttp.ClientTimeout
+        self, call: Call, url: URL, agent: str, identity: Identity, timeout: aiohttp.ClientTimeout
     ) -> aiohttp.ClientResponse:
         # Credentials go only to the configured server. A service account uses neither the
         # kubeconfig's impersonation nor its certificate, which the server would prefer to a token.
         server = self._server
-        home = (url.scheme, url.raw_host, url.port) == (server.scheme, server.raw_host, server.port)
-        own = home and self.accounts.credentials(agent) is None
+        trusted = (url.scheme, url.raw_host, url.port) == (
+            server.scheme,
+            server.raw_host,
+            server.port,
+        )
+        own = trusted and self.accounts.credentials(agent) is None
         headers = [*(self.access.headers if own else ()), ("Accept", call.accept)]
         headers.append(("User-Agent", f"{agent or 'kcm-lite'}/{kcm_lite.__version__}"))
-        if identity.authorization and home:
+        if identity.authorization and trusted:
             headers.append(("Authorization", identity.authorization))
         if call.body is not None:
             headers.append(("Content-Type", call.content_type))
@@ -267,10 +269,10 @@ class HttpTransport:
                 url,
                 data=call.body,
                 headers=headers,
-                timeout=patience,
+                timeout=timeout,
                 ssl=self._context(self._certificate(identity) if own else _NO_CERTIFICATE),
-                server_hostname=(home and self.access.server_name) or None,
-                proxy=self._proxy if home else proxy_for(url, self.access.proxy),
+                server_hostname=(trusted and self.access.server_name) or None,
+                proxy=self._proxy if trusted else proxy_for(url, self.access.proxy),
                 allow_redirects=False,
             )
 
@@ -309,32 +311,36 @@ class HttpTransport:
         # A caller that chooses the page or the snapshot gets exactly one response.
         single = bool(request.limit or request.continue_token or request.resource_version)
         items: list[Object] = []
-        more = ""
+        token = ""
         while True:
             query = call.query | ({"limit": str(size)} if size and not single else {})
-            query |= {"continue": more} if more else {}
+            query |= {"continue": token} if token else {}
             try:
                 raw = await self.ask(call._replace(query=query), request.agent)
             except Expired:
-                if not more:
+                if not token:
                     raise
-                items, more, size = [], "", 0
+                items, token, size = [], "", 0
                 continue
             if not isinstance(raw.get("metadata"), dict):  # do not mistake it for an empty list
-                raise _unexpected_response(msgspec.json.encode(raw))
+                raise unexpected_response(msgspec.json.encode(raw))
             items += [self._decode({**item, **head}, kind) for item in raw.get("items") or ()]
-            more = raw["metadata"].get("continue", "")
-            if single or not more:
+            token = raw["metadata"].get("continue", "")
+            if single or not token:
                 meta = raw["metadata"]
                 version, remaining = meta.get("resourceVersion", ""), meta.get("remainingItemCount")
-                return ObjectList(tuple(items), version, more, remaining)
+                return ObjectList(tuple(items), version, token, remaining)
 
 
-async def _refusal(response: aiohttp.ClientResponse) -> Exception:
-    """Read an error response and convert it to an exception."""
+async def _read(response: aiohttp.ClientResponse) -> bytes:
     with broken():
         async with response:
-            body = await response.read()
+            return await response.read()
+
+
+async def _read_error(response: aiohttp.ClientResponse) -> Exception:
+    """Read an error response and convert it to an exception."""
+    body = await _read(response)
     try:
         raw = msgspec.json.decode(body)
     except msgspec.DecodeError:

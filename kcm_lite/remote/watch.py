@@ -10,13 +10,12 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.lookup import PartialObject
-from kcm_lite.api.errors import InternalError, StatusError
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.api.request import INITIAL_EVENTS_END, Request, WatchClosed, WatchEvent
+from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.client._log import WRITES, log_failure
 from kcm_lite.client.clientset import MAX_RETRIES, pause_before_retry
+from kcm_lite.remote._client.content import decode_object, unexpected_response
 from kcm_lite.remote.statuses import error_of
 
 
@@ -26,26 +25,6 @@ class _Event(msgspec.Struct):
 
 
 _READ = msgspec.json.Decoder(_Event)
-
-
-def _decode_object(raw: dict[str, Any], kind: type[Object]) -> Object:
-    """Decode an object from the server, keeping any fields that its class does not define."""
-    if not issubclass(kind, PartialObject):
-        return decode(raw, kind, keep=True)
-    # Annotations can hold a copy of the whole object, including the data of a Secret.
-    meta = dict(raw.get("metadata") or {})
-    for bulky in ("managedFields", "labels"):
-        meta.pop(bulky, None)
-    if INITIAL_EVENTS_END not in (meta.get("annotations") or ()):
-        meta.pop("annotations", None)
-    return decode({"metadata": meta}, kind)
-
-
-def _unexpected_response(body: bytes) -> InternalError:
-    """Return the error for a successful response that did not come from an API server."""
-    start = body[:80].decode(errors="replace").strip()
-    remedy = "check the server address and any proxy or login page in front of it"
-    return InternalError(f"the response is not a Kubernetes API object: {start!r}; {remedy}")
 
 
 class HttpWatch:
@@ -63,7 +42,7 @@ class HttpWatch:
         kind: type[Object],
         begin: Callable[[], Awaitable[aiohttp.ClientResponse]],
         broken: Callable[[], AbstractContextManager[None]],
-        decode: Callable[[dict[str, Any], type[Object]], Object] = _decode_object,
+        decode: Callable[[dict[str, Any], type[Object]], Object] = decode_object,
     ) -> None:
         self.kind, self._begin, self._broken, self._decode = kind, begin, broken, decode
         self._response: aiohttp.ClientResponse | None = None
@@ -85,7 +64,7 @@ class HttpWatch:
                 try:
                     raw = _READ.decode(line)
                 except msgspec.DecodeError:
-                    self._error = _unexpected_response(line)
+                    self._error = unexpected_response(line)
                     break
                 if raw.type == "ERROR":
                     self._error = error_of(raw.object.get("code") or 500, raw.object)
@@ -131,7 +110,7 @@ class HttpWatch:
             chunk = await self._response.content.readany()
         if not chunk:
             if self._rest.strip()[:1] not in (b"", b"{"):
-                raise _unexpected_response(self._rest)
+                raise unexpected_response(self._rest)
             raise WatchClosed
         *lines, self._rest = (self._rest + chunk).split(b"\n")
         return [line for line in lines if line]

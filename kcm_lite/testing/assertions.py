@@ -29,7 +29,7 @@ from kcm_lite.testing.podcounts import Count, pod_counts
 DONE = ("finished", "complete", "Complete", "deleted", "paused", "Suspended")
 """The workload states that count as converged."""
 
-AT_ONCE = 0.1
+WATCH_LAG = 0.1
 """Seconds that the controllers need to observe a change, unless a fault delays them."""
 
 
@@ -48,13 +48,13 @@ def assert_converges(cluster: Cluster, within: float) -> float:
     """
     __tracebackhide__ = True
     start = cluster.now
-    cluster.run_until(start + min(AT_ONCE, within))  # let the controllers observe recent writes
+    cluster.run_until(start + min(WATCH_LAG, within))  # let the controllers observe recent writes
     while not has_converged(cluster) and cluster.now < start + within:
         cluster.run_until(min(math.floor(cluster.now) + 1.0, start + within))
     if has_converged(cluster):
         return cluster.now - start
-    found = [a for a in workload_outcomes(cluster, cluster.now) if a.state not in DONE]
-    lines = [line for answer in found for line in answer.lines()]
+    found = [o for o in workload_outcomes(cluster, cluster.now) if o.state not in DONE]
+    lines = [line for outcome in found for line in outcome.lines()]
     lines = lines or ["all workloads are finished, but pods are still terminating"]
     raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
 
@@ -141,7 +141,7 @@ def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
     for outcome in evaluate(found, cluster.trace, cluster.now):
         if not outcome.ok:
             text = f"expected {outcome.expectation.text}; found {outcome.found!r}"
-            raise AssertionError(_told(cluster, text, outcome.t))
+            raise AssertionError(_with_timeline(cluster, text, outcome.t))
 
 
 def _until_now(cluster: Cluster, counts: Iterable[Count]) -> list[Count]:
@@ -154,13 +154,13 @@ def _since(counts: list[Count], start: float) -> list[Count]:
     return [*before[-1:], *(count for count in counts if count.t > start)]
 
 
-def _check(cluster: Cluster, wrong: list[Count], say: Callable[[Count], str]) -> None:
+def _check(cluster: Cluster, violations: list[Count], describe: Callable[[Count], str]) -> None:
     __tracebackhide__ = True
-    if wrong:
-        raise AssertionError(_told(cluster, say(wrong[0]), wrong[0].t))
+    if violations:
+        raise AssertionError(_with_timeline(cluster, describe(violations[0]), violations[0].t))
 
 
-def _told(cluster: Cluster, text: str, t: float) -> str:
+def _with_timeline(cluster: Cluster, text: str, t: float) -> str:
     """Add the time and the surrounding timeline to a failure message."""
     lines = around(timeline(cluster.trace), t)
     return "\n".join([f"{text}, at {stamp(t)}", *(f"    {line}" for line in lines)])

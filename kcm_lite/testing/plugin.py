@@ -74,7 +74,7 @@ import pytest
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
     from kcm_lite.sim.faults.types import Fault
-    from kcm_lite.testing._hooks import ServedHooks
+    from kcm_lite.testing._fixtures.hooks import ServedHooks
     from kcm_lite.testing.served import Served
 
 MARKERS = (
@@ -134,9 +134,8 @@ def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
 def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -> Iterator[Cluster]:
     """A simulated cluster in virtual time."""
     from kcm_lite.sim.cluster import Cluster
-    from kcm_lite.sim.faults._plans import read_plan, unfired
+    from kcm_lite.sim.faults._plans import read_plan, report_unfired, unfired
     from kcm_lite.sim.scenario._setup.arguments import release_arguments
-    from kcm_lite.testing._faultreport import report_unfired
 
     marker = request.node.get_closest_marker("kcm_cluster")
     arguments = {} if marker is None else dict(marker.kwargs)
@@ -161,7 +160,7 @@ def kcm_served(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
 @pytest.fixture(scope="session")
 def kcm_shared(request: pytest.FixtureRequest) -> Iterator[Served]:
     """One served cluster for the whole pytest run. Requires the ``serve`` extra."""
-    yield _hooks(request.config).begin_shared(request).cluster()
+    yield _hooks(request.config).begin_shared(request).result()
     _hooks(request.config).stop_shared()
 
 
@@ -187,7 +186,7 @@ def _check_versions() -> None:
 def _hooks(config: pytest.Config) -> ServedHooks:
     """Return the hooks, and register them once. A conftest.py may import from this module."""
     _check_versions()
-    from kcm_lite.testing._hooks import ServedHooks
+    from kcm_lite.testing._fixtures.hooks import ServedHooks
 
     hooks = config.pluginmanager.get_plugin(_HOOKS)
     if not isinstance(hooks, ServedHooks):

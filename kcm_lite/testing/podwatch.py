@@ -13,7 +13,8 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
+from concurrent.futures import Future
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -65,8 +66,8 @@ class PodWatch:
         """
 
         def done() -> bool:
-            whole = len(self._pods) == ready == sum(map(is_ready, self._pods))
-            return whole and self.names.isdisjoint(without)
+            all_ready = len(self._pods) == ready == sum(map(is_ready, self._pods))
+            return all_ready and self.names.isdisjoint(without)
 
         with self._changed:
             if not self._changed.wait_for(done, seconds):
@@ -98,46 +99,36 @@ def watch_pods(kubeconfig: str | Path, labels: str, namespace: str = "") -> Iter
         labels: A label selector, such as ``app=shop``.
         namespace: Defaults to all namespaces.
     """
-    selector, seen = parse_selector(labels), PodWatch()
-    access, loop = read_access(kubeconfig), asyncio.new_event_loop()
+    selector, watch, access = parse_selector(labels), PodWatch(), read_access(kubeconfig)
+    synced, stop = threading.Event(), Future[None]()
 
-    async def follow(synced: Callable[[], object]) -> None:
-        client = Client(transport := HttpTransport(access), clock := RealClock(), qps=0)
-        informers = SharedInformerFactory(client, clock)
-        pods = informers.informer(Pod)
+    async def follow() -> None:
+        async with HttpTransport(access) as transport:
+            client = Client(transport, RealClock(), qps=0)
+            informers = SharedInformerFactory(client, client.clock)
+            pods = informers.informer(Pod)
 
-        def look(*_: Any) -> None:
-            found = (p for p in pods.indexer.list() if selector.matches(p.metadata.labels))
-            seen.see(tuple(p for p in found if namespace in ("", p.metadata.namespace)))
+            def on_change(*_: Any) -> None:
+                watch.see(tuple(pods.lister().list(namespace, selector)))
 
-        pods.add_event_handler(look, look, look)
-        informers.start()
-        try:
+            pods.add_event_handler(on_change, on_change, on_change)
+            informers.start()
             await informers.wait_for_cache_sync()
-            synced()
-            await asyncio.Event().wait()
-        finally:
+            synced.set()
+            await asyncio.wrap_future(stop)
             informers.stop()
-            await transport.close()
-
-    ready = threading.Event()
-    task = loop.create_task(follow(ready.set))
 
     def run() -> None:
         try:
-            loop.run_until_complete(task)
-        except asyncio.CancelledError:
-            pass
+            asyncio.run(follow())
         finally:
-            ready.set()
-            loop.run_until_complete(asyncio.sleep(0))  # let the informers shut down
-            loop.close()
+            synced.set()
 
     thread = threading.Thread(target=run, name="pod-watch", daemon=True)
     thread.start()
-    ready.wait()
+    synced.wait()
     try:
-        yield seen
+        yield watch
     finally:
-        loop.call_soon_threadsafe(task.cancel)
+        stop.set_result(None)
         thread.join()

@@ -22,7 +22,7 @@ from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any, Literal
 
-from kcm_lite.viz import _jupyter
+from kcm_lite.viz._plotting import jupyter
 from kcm_lite.viz.show import coloured, is_static
 
 if TYPE_CHECKING:
@@ -176,7 +176,7 @@ class Explorer:
         def draw() -> None:
             chosen = [control.value for control in inputs]
             figure, text = self._at(chosen)
-            caption.value = f"<em>{escape(self._caption_at(chosen))}</em>{_jupyter.THEME_STYLE}"
+            caption.value = f"<em>{escape(self._caption_at(chosen))}</em>{jupyter.THEME_STYLE}"
             readout.value = _as_html(text)
             _show(plot, figure)
 
@@ -273,7 +273,7 @@ def _show(plot: ipywidgets.Output, figure: go.Figure | None) -> None:
     if figure is None:
         plot.outputs, plot.layout.min_height = (), None
         return
-    content = {**_jupyter.styled(figure), "config": _jupyter.CONFIG}
+    content = {**jupyter.styled(figure), "config": jupyter.CONFIG}
     # Reserve the space, so that the page does not jump between two figures.
     plot.layout.min_height = f"{content['layout']['height']}px"
     data = {

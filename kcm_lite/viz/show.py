@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from html import escape
 from typing import TYPE_CHECKING
 
-from kcm_lite.viz import _jupyter
+from kcm_lite.viz._plotting import jupyter
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
@@ -104,12 +104,12 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
     if is_static():  # the site styles the figure and reads the caption from it
         display(figure)
         return
-    styled = go.Figure(_jupyter.styled(figure))
+    styled = go.Figure(jupyter.styled(figure))
     if get_ipython() is None:  # in a script, show() would open a browser
         display(styled)
     else:
-        styled.show(config=_jupyter.CONFIG)
-    display(Markdown(f"{caption}\n\n{_jupyter.THEME_STYLE}"))
+        styled.show(config=jupyter.CONFIG)
+    display(Markdown(f"{caption}\n\n{jupyter.THEME_STYLE}"))
 
 
 class Lookup:

@@ -18,7 +18,7 @@ import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page
 
-from kcm_lite.viz._jupyter import HEIGHT
+from kcm_lite.viz._plotting.jupyter import HEIGHT
 from tests.notebook import support
 from tests.support.tools import ROOT, code, text, write_notebook
 

@@ -19,7 +19,7 @@ from kcm_lite.client.reflector import Reflector
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import VirtualClock
 from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.remote import _requestlog
+from kcm_lite.remote._manager import transport as _requestlog
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.testing.served import served

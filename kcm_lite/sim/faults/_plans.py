@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
@@ -84,3 +85,17 @@ def unfired(injection: Injection) -> dict[str, list[str]]:
             if isinstance(name, CustomKind) and (problem := _unknown(name, kinds)):
                 unknown.append(f"fault.resource: {problem}")
     return {"unfired": lines, "unknown": unknown}
+
+
+def report_unfired(report: Mapping[str, Sequence[str]]) -> None:
+    """Warn of the faults from `unfired`, so that a test does not pass for no reason.
+
+    Raises:
+        ValueError: A fault names a kind that the cluster does not have.
+    """
+    if report["unknown"]:
+        raise ValueError("\n".join(report["unknown"]))
+    if report["unfired"]:
+        advice = "Check its keys, or let the test run for longer."
+        lines = [f"kcm-lite: a fault never fired. {advice}", *report["unfired"]]
+        warnings.warn("\n".join(lines), stacklevel=1)

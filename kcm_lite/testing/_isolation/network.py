@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from kcm_lite.testing._server import served_ports
+from kcm_lite.testing._server.process import served_ports
 
 _Address = tuple[str, int]
 

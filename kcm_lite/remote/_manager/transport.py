@@ -1,4 +1,4 @@
-"""Log the controller manager's requests: failures by default, and others with ``-v``."""
+"""The controller manager's transport, which logs failed requests, and others with ``-v``."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import logging
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import Object
 from kcm_lite.client._log import READS, WRITES, log_failure, logger, was_logged
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
@@ -35,6 +36,18 @@ class LoggingTransport(HttpTransport):
             raise
         logger.log(level, "%s: %s %s", source, call.method, call.path)
         return response
+
+
+class ManagerTransport(LoggingTransport):
+    """Drops ``managedFields``, as upstream's informers do, because no controller reads them.
+
+    They are half of a cached pod. The server keeps them if an update leaves them out.
+    """
+
+    def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
+        if isinstance(metadata := raw.get("metadata"), dict):
+            metadata.pop("managedFields", None)
+        return super()._decode(raw, kind)
 
 
 def _log_unreported(source: str, call: Call, error: Exception) -> None:

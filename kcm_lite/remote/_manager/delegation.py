@@ -20,7 +20,7 @@ from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager._users import User
 from kcm_lite.manager.config import Config
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote._requestlog import LoggingTransport
+from kcm_lite.remote._manager.transport import LoggingTransport
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 

@@ -1,4 +1,4 @@
-"""Decide whether to wait for the current leader, or to refuse to run beside it.
+"""Decide whether to wait for the current leader, or to exit instead of running beside it.
 
 Like upstream, kcm-lite waits for the Lease after a restart or as a second replica. It does not
 become the standby of another implementation, because it would take over without anyone intending

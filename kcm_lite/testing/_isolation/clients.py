@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from kcm_lite.client._kubeconfig import Access
-from kcm_lite.testing._network import check_url
+from kcm_lite.testing._isolation.network import check_url
 
 MODULES = {
     f"{package}.{module}": module

@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.client._kubeconfig import read_access
-from kcm_lite.testing._clients import MODULES, ClientPatcher
-from kcm_lite.testing._imports import when_imported
-from kcm_lite.testing._network import block_configured_servers
+from kcm_lite.testing._isolation.clients import MODULES, ClientPatcher
+from kcm_lite.testing._isolation.imports import when_imported
+from kcm_lite.testing._isolation.network import block_configured_servers
 
 _VARIABLES = (
     "KUBECONFIG",

@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:  # imported on first use, so that other projects do not pay for them
-    from kcm_lite.testing._isolatedtest import IsolatedTest
-    from kcm_lite.testing._servedtest import ServedTest
-    from kcm_lite.testing._sharedtest import SharedCluster, SharedTest
+    from kcm_lite.testing._fixtures.tests import IsolatedTest, ServedTest, SharedTest
+    from kcm_lite.testing._server.cluster import Served
 
 _BOTH = "a test cannot use kcm_served together with kcm_shared or kcm_namespace; choose one cluster"
 
@@ -28,7 +27,8 @@ class ServedHooks:
         self._item: pytest.Item
         self._pending: Callable[[pytest.FixtureRequest], object] | None = None
         self._test: IsolatedTest | None = None
-        self._shared: SharedCluster | None = None
+        self._shared: Served | Exception | None = None
+        self._shared_server = ExitStack()
         # For each active FixtureDef, what to exit after its teardown.
         self._fixtures: dict[Any, ExitStack] = {}
         self._isolated_fixtures: set[Any] = set()
@@ -40,7 +40,7 @@ class ServedHooks:
 
     def begin(self, item: pytest.Item, request: pytest.FixtureRequest) -> ServedTest:
         """Start the cluster of the current test, unless it has been started already."""
-        from kcm_lite.testing._servedtest import ServedTest
+        from kcm_lite.testing._fixtures.tests import ServedTest
 
         test = self._test or self._track(ServedTest(item), item, request)
         if not isinstance(test, ServedTest):
@@ -49,13 +49,19 @@ class ServedHooks:
 
     def begin_shared(self, request: pytest.FixtureRequest) -> SharedTest:
         """Point the current test to the shared cluster, which is started if necessary."""
-        from kcm_lite.testing._sharedtest import SharedCluster, SharedTest
+        from kcm_lite.testing._fixtures.tests import SharedTest
+        from kcm_lite.testing._server.cluster import serving
 
         test = self._test
         if test is None:
             if self._shared is None:
-                self._shared = SharedCluster(request.config)
-                request.config.add_cleanup(self.stop_shared)  # if kcm_shared is never set up
+                config = request.config
+                try:
+                    server = serving(config.getini("kcm_shared"), {}, cwd=config.rootpath)
+                    self._shared = self._shared_server.enter_context(server)
+                except Exception as error:  # reported by each test
+                    self._shared = error
+                config.add_cleanup(self.stop_shared)  # if kcm_shared is never set up
             test = self._track(SharedTest(self._item, self._shared), self._item, request)
         if not isinstance(test, SharedTest):
             raise RuntimeError(_BOTH)
@@ -63,9 +69,8 @@ class ServedHooks:
 
     def stop_shared(self) -> None:
         """Stop the shared cluster, if it is running."""
-        shared, self._shared = self._shared, None
-        if shared is not None:
-            shared.close()
+        self._shared = None
+        self._shared_server.close()
 
     def _track(
         self, test: IsolatedTest, item: pytest.Item, request: pytest.FixtureRequest

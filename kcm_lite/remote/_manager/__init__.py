@@ -1,0 +1,1 @@
+"""The parts of the controller manager that only a real API server needs."""

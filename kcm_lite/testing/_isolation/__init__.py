@@ -1,0 +1,1 @@
+"""Keep a test's Kubernetes clients away from the user's own clusters."""

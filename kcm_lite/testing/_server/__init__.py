@@ -1,0 +1,1 @@
+"""Run and control ``kcm-lite serve`` in a subprocess."""
