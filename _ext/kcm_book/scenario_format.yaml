@@ -158,8 +158,8 @@ kubelet:
     gap: >-
       Minimum number of seconds between state transitions of any two pods. A transition occurs when
       a pod becomes ready, exits or terminates. A nonzero value also aligns these transitions to
-      multiples of half a second, so that pods always change in the same order. Containers that
-      wait or restart with a backoff are not aligned.
+      multiples of half a second, so that pods always change in the same order. Image pulls, init
+      containers and backoffs are not aligned. This setting serves mainly to replay recorded runs.
     overrides: >-
       Kubelet settings that apply only to particular pods.
   defaults: {gap: 0}

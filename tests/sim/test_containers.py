@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
+from kcm_lite._compat.kubelet import ready_delay
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.cli import main
 from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim._kubelet.containers import helpers
-from kcm_lite.sim._kubelet.probes import ready_delay
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.profile import parse_profile

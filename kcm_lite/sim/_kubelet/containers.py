@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterable
-from typing import NamedTuple
 
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Container, PodSpec
@@ -20,27 +19,7 @@ SIDECAR_NAME = re.compile(
 )
 """Matches the names of typical sidecars, which run until they are terminated."""
 
-
 KILLED = 137  # the exit code after SIGKILL
-
-
-class ScheduledExit(NamedTuple):
-    """A group of containers that exit together. Groups sort by exit time."""
-
-    due: float
-    names: tuple[str, ...]
-    exit: Exit
-
-
-def scheduled_exits(spec: PodSpec, behaviour: Behaviour, start: float) -> list[ScheduledExit]:
-    """Return the scheduled exits of a pod's containers, given their start time."""
-    together: dict[Exit, list[str]] = {}
-    for container in spec.containers:
-        if (end := exit_of(container, behaviour)) is not None:
-            together.setdefault(end, []).append(container.name)
-    return sorted(
-        ScheduledExit(start + end.after, tuple(names), end) for end, names in together.items()
-    )
 
 
 @by_identity

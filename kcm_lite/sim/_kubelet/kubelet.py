@@ -1,52 +1,35 @@
 """Simulate the kubelets of all nodes, which move pods through their lifecycle.
 
 The transitions are *bind*, *start*, *ready*, *exit*, *deadline* and *term*. Each is queued until
-the time that the kubelet profile specifies. If the profile sets ``gap``, then *ready*, *exit* and
-*term* are aligned to half seconds and run one at a time, so that pods always change in the same
-order. A terminating pod skips every transition except *term*.
+the time that the kubelet profile specifies. A terminating pod skips every transition except *term*.
 
-These transitions move a pod as a whole. If its containers have to wait or restart, a `PodRuntime`
-takes over, and *sync* replaces *ready* and *exit*.
+A `PodRuntime` defines how containers behave, and *sync* and *step* advance it. For speed, a pod
+whose containers always share one state does without a runtime: *ready* and *exit* move it as a
+whole, with the same statuses. `StartPlan` decides which pods qualify.
 """
 
 from __future__ import annotations
 
 import asyncio
-import heapq
-import itertools
 import math
-from asyncio import TimerHandle
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime
-from functools import lru_cache
 
 from kcm_lite.api._scheduling.hostports import collide
 from kcm_lite.api.core import Container, Pod, PodIP, PodStatus
 from kcm_lite.api.errors import Conflict, NotFound
-from kcm_lite.api.meta import (
-    Condition,
-    DeleteOptions,
-    Preconditions,
-    replace,
-)
+from kcm_lite.api.meta import Condition, DeleteOptions, Preconditions, replace
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
-from kcm_lite.eventloop import SECOND
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
-from kcm_lite.sim._kubelet.containers import (
-    KILLED,
-    ScheduledExit,
-    stop_of,
-    with_job_index,
-)
+from kcm_lite.sim._kubelet.containers import KILLED, stop_of, with_job_index
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
     HOST_IPS,
     PodState,
-    ended_state,
     finished_status,
     running_status,
     runtime_status,
@@ -54,7 +37,8 @@ from kcm_lite.sim._kubelet.podstatus import (
 )
 from kcm_lite.sim._kubelet.probes import probe_of
 from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
-from kcm_lite.sim._kubelet.startplan import StartPlan, pod_ready_time
+from kcm_lite.sim._kubelet.startplan import StartPlan
+from kcm_lite.sim._kubelet.transitions import GRIDDED, TransitionQueue
 from kcm_lite.sim._scheduler.binder import Binder
 from kcm_lite.sim._storage.driver import Driver
 from kcm_lite.sim._storage.mounts import Mounts
@@ -63,60 +47,6 @@ from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviour_of
-
-Due = tuple[int, int, int, int, str, PodState]
-"""A scheduled pod transition. Among simultaneous transitions, the oldest pod's runs first.
-
-The fields are the pod's creation index, the transition's sequence number, its second and rank for
-``gap`` ordering, its kind (such as *bind* or *start*) and the pod.
-"""
-
-
-class Agenda:
-    """Pod transitions, grouped by due time.
-
-    Thousands of transitions can be due at the same time, and they are usually added in order.
-    Sorting each group when it is due is therefore cheaper than keeping them all in a heap.
-    """
-
-    __slots__ = ("_at", "_open", "_times")
-
-    def __init__(self) -> None:
-        self._times: list[float] = []  # a heap
-        self._at: dict[float, list[Due]] = {}
-        self._open: list[Due] = []  # the group being processed, in reverse order
-
-    @property
-    def first(self) -> float:
-        """The time of the next transition, or infinity if there is none."""
-        return self._times[0] if self._times else math.inf
-
-    def put(self, time: float, due: Due) -> None:
-        """Schedule a transition."""
-        planned = self._at.get(time)
-        if planned is None:
-            self._at[time] = [due]
-            heapq.heappush(self._times, time)
-        elif planned is not self._open:
-            planned.append(due)
-        else:
-            place = len(planned)
-            while place and planned[place - 1] < due:
-                place -= 1
-            planned.insert(place, due)
-
-    def take(self) -> Due:
-        """Remove and return the next transition."""
-        time = self._times[0]
-        planned = self._at[time]
-        if planned is not self._open:
-            planned.sort(reverse=True)
-            self._open = planned
-        due = planned.pop()
-        if not planned:
-            del self._at[heapq.heappop(self._times)]
-        return due
-
 
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
 _ENDS_POD = (
@@ -131,7 +61,6 @@ _PORT_TAKEN = (
     "Pod was rejected: Predicate NodePorts failed: "
     "node(s) didn't have free ports for the requested pod ports"
 )
-GRIDDED = frozenset({"ready", "exit", "term"})
 
 
 class Kubelets:
@@ -139,7 +68,7 @@ class Kubelets:
 
     Args:
         server: The API server.
-        clock: The cluster's clock. Alignment for ``gap`` is relative to time 0.
+        clock: The cluster's clock.
         machines: The nodes.
         profile: Defines how pods behave.
         chance: The source of random values for the profile's ranges and percentages.
@@ -180,14 +109,7 @@ class Kubelets:
         self.count = 0
         self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses
         self._chance, self._watch, self._call = chance, watch, call
-        self._agenda = Agenda()
-        self._queue: list[
-            tuple[int, int, int, float, str, PodState]
-        ] = []  # due, but delayed by gap
-        self._sequence = itertools.count()
-        self._timer: TimerHandle | None = None
-        self._armed = math.inf
-        self._last = -math.inf  # when the last gridded transition was due
+        self._transitions = TransitionQueue(clock, self._run, call)
         self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
         self._reporting: PodState | None = None  # the pod whose status is being written
         self.config = ConfigSources(server, self._on_config, strict=strict)
@@ -198,7 +120,7 @@ class Kubelets:
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
-            clock, self.config, self.events._record, profile.version, self._mount
+            clock, self.config, self.events.record, profile.version, self._mount
         )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
@@ -279,7 +201,7 @@ class Kubelets:
             if not running:
                 return Exit(after=0.0, code=behaviour.termination_exit_code)
         elif seen.started is not None:
-            running = (*spec.init_containers, *spec.containers)
+            running = spec.containers
         grace = seen.pod.metadata.deletion_grace_period_seconds or 0
         stop = stop_of(running, behaviour, grace, self.profile.version)
         if stop.after > grace > 0:
@@ -291,13 +213,10 @@ class Kubelets:
 
     def _plan(self, due: float, kind: str, seen: PodState) -> None:
         """Schedule a transition."""
-        due, second, rank = _to_nanoseconds(due), 0, 0
         if self.profile.gap and kind in GRIDDED:
-            second, rank = math.floor(due + 0.15), self._rank(seen)
-            due = max(due, second + 0.5)
-        number = next(self._sequence)
-        self._agenda.put(due, (seen.index, number, second, rank, kind, seen))
-        self._arm(due)
+            self._transitions.add_aligned(due, kind, seen, self._rank(seen), self.profile.gap)
+        else:
+            self._transitions.add(due, kind, seen)
 
     def _rank(self, seen: PodState) -> int:
         """Completion index in an Indexed job, node number in a DaemonSet, else the pod's index."""
@@ -311,44 +230,8 @@ class Kubelets:
             return machine.ordinal if machine else 0
         return seen.index
 
-    def _arm(self, due: float) -> None:
-        """Keep a single timer set for the earliest transition."""
-        if due < self._armed:
-            if self._timer is not None:
-                self._timer.cancel()
-            self._armed = due
-            self._timer = self.clock.call_at(due + self._call, self._work)
-
-    def _work(self) -> None:
-        try:
-            self._run_due()
-        finally:  # a served cluster outlives an exception, and the other pods still need the timer
-            self._armed = math.inf
-            self._arm(self._agenda.first)
-            if self._queue:
-                self._arm(round(self._last + self.profile.gap, 9))
-
-    def _run_due(self) -> None:
-        """Run all due transitions, keeping the aligned ones at least ``gap`` apart."""
-        agenda, queue, gap = self._agenda, self._queue, self.profile.gap
-        now = self.clock.time() - self._call + 1e-9
-        while (due := agenda.first) <= now:
-            _, number, second, rank, kind, seen = agenda.take()
-            if gap and kind in GRIDDED:
-                heapq.heappush(queue, (second, rank, number, due, kind, seen))
-            else:
-                self._do(kind, seen, due)
-        while queue and self._last + gap - 1e-6 <= now:
-            _, _, _, due, kind, seen = heapq.heappop(queue)
-            slot = due if due >= self._last + gap - 1e-6 else round(self._last + gap, 9)
-            if is_able(seen, kind):
-                self._last = slot
-                self._do(kind, seen, slot)
-
-    def _do(self, kind: str, seen: PodState, due: float) -> None:
-        """Run a transition if the pod still exists, or defer it if the kubelet is stopped."""
-        if not is_able(seen, kind):
-            return
+    def _run(self, kind: str, seen: PodState, due: float) -> None:
+        """Run a transition, or defer it if the kubelet is stopped."""
         if node := seen.pod.spec.node_name:
             machine = self.machines.by_name.get(node)
             if machine is None:
@@ -394,7 +277,7 @@ class Kubelets:
         """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
         seen.done = True
         status = replace(seen.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
-        self.events._record(seen.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
+        self.events.record(seen.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
         self._report(seen, replace(status, start_time=self.clock.timestamp()))
 
     def _start(self, seen: PodState, due: float) -> None:
@@ -415,15 +298,18 @@ class Kubelets:
             seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
             self._sync(seen, due)
             return
-        seen.started = seen.running_since = seen.ready_since = now
-        seen.ready = plan.ready_after == 0
+        seen.plan, seen.running_since, seen.ready_since = plan, now, now
+        self._start_containers(seen, plan, due, now)
         self._report(seen, started_status(seen, now, self._host_ips(seen)))
+
+    def _start_containers(self, seen: PodState, plan: StartPlan, due: float, now: datetime) -> None:
+        """Start or restart the containers of a pod that runs as a whole."""
+        seen.started, seen.since = now, due
+        _update_readiness(seen, plan.ready_after == 0, now)
         if 0 < plan.ready_after < math.inf:
             self._plan(due + plan.ready_after, "ready", seen)
-        if plan.exits:
-            seen.endings = [end._replace(due=due + end.due) for end in plan.exits]
-            for ending in seen.endings:
-                self._plan(ending.due, "exit", seen)
+        if plan.exit is not None:
+            self._plan(due + plan.exit.after, "exit", seen)
 
     def _host_ips(self, seen: PodState) -> tuple[PodIP, ...]:
         return self.host_ips.get(seen.pod.spec.node_name, HOST_IPS)
@@ -449,57 +335,26 @@ class Kubelets:
                 run.ready = ready and run.state.running is not None
             self._report_runtime(seen)
             return
-        if seen.ready != ready:
-            seen.ready, seen.ready_since = ready, self.clock.timestamp()
+        _update_readiness(seen, ready, self.clock.timestamp())
         self._report(seen, running_status(seen))
 
     def _exit(self, seen: PodState, due: float) -> None:
-        """Exit the containers that are due. The pod finishes when its last container exits."""
+        """Finish a pod that runs as a whole. Version 1 can restart it in place instead."""
+        plan, limit = seen.plan, seen.behaviour.restarts
         if seen.done or seen.runtime is not None:
             return
-        behaviour, spec = seen.behaviour, seen.pod.spec
-        ending, *seen.endings = seen.endings
-        code, alone = ending.exit.code, len(ending.names) < len(spec.containers)
-        if spec.restart_policy == "Always":
+        assert plan is not None and plan.exit is not None
+        code, policy = plan.exit.code, seen.pod.spec.restart_policy
+        if policy == "Always":
             self.hints[_ENDS_POD] = None
-        if code and spec.restart_policy == "OnFailure":
-            restarts = seen.restarted.get(ending.names[0], 0) if alone else seen.restarts
-            if restarts < behaviour.restarts or behaviour.restarts < 0:
-                self._restart(seen, ending, due, alone=alone)
-                return
-            code = 0
-        now = self.clock.timestamp()
-        codes = [s.terminated.exit_code for s in seen.ended.values() if s.terminated]
-        if len(codes) + len(ending.names) == len(spec.containers):
-            if alone:
-                self._end(seen, ending.names, code, now)
-            worst = next(filter(None, (*codes, code)), 0)
-            self.finish(seen, worst, conditions=ending.exit.pod_conditions)
-            return
-        if seen.ready and not seen.ended:
-            seen.ready_since = now
-        self._end(seen, ending.names, code, now)
-        self._report(seen, running_status(seen))
-
-    def _end(self, seen: PodState, names: Iterable[str], code: int, now: datetime) -> None:
-        state = ended_state(seen, code, now)
-        seen.ended = {**seen.ended, **dict.fromkeys(names, state)}
-
-    def _restart(self, seen: PodState, ending: ScheduledExit, due: float, *, alone: bool) -> None:
-        """Restart failed containers. ``alone`` means that they are only some of the pod's."""
-        again = ending._replace(due=due + ending.exit.after)
-        seen.endings = sorted([*seen.endings, again])
-        if alone:
-            more = {name: seen.restarted.get(name, 0) + 1 for name in ending.names}
-            seen.restarted = {**seen.restarted, **more}
-            self._report(seen, running_status(seen))
+        if not code or policy != "OnFailure":
+            self.finish(seen, code, conditions=plan.exit.pod_conditions)
+        elif 0 <= limit <= seen.restarts:
+            self.finish(seen, 0, conditions=plan.exit.pod_conditions)
         else:
             seen.restarts += 1
-            seen.started = self.clock.timestamp()
-            self._set_ready(seen, False)
-            if (wait := pod_ready_time(seen.pod.spec, seen.behaviour)) < math.inf:
-                self._plan(due + wait, "ready", seen)
-        self._plan(again.due, "exit", seen)
+            self._start_containers(seen, plan, due, self.clock.timestamp())
+            self._report(seen, running_status(seen))
 
     # ---- pods whose containers run individually
 
@@ -526,7 +381,7 @@ class Kubelets:
             if steady:
                 self._sync_in_background(seen, when)
             else:
-                self._plan(when, "sync", seen)
+                self._plan(when, "step" if runtime.is_aligned(when) else "sync", seen)
         self._syncs[uid] = step
         self._report_runtime(seen)
 
@@ -536,10 +391,12 @@ class Kubelets:
         asyncio.ensure_future(timer).add_done_callback(lambda _: self._plan(when, "sync", seen))
 
     def _report_runtime(self, seen: PodState) -> None:
+        assert seen.runtime is not None
+        now = self.clock.timestamp()
+        _update_readiness(seen, not seen.runtime.unready, now)
         status = self._status(seen)
         if seen.started is None and status.phase == "Running":
-            seen.started = seen.running_since = self.clock.timestamp()
-        seen.ready = is_pod_ready(replace(seen.pod, status=status))
+            seen.started = seen.running_since = now
         if status != seen.pod.status:
             self._report(seen, status)
 
@@ -547,10 +404,8 @@ class Kubelets:
         """Return a started pod's runtime. If it has none, create one that continues ``pod``."""
         if seen.runtime is None:
             assert seen.started is not None
-            seen.runtime = runtime = PodRuntime(pod, seen.behaviour, self._environment)
-            for run in runtime.main:
-                run.restarts = seen.restarts + seen.restarted.get(run.spec.name, 0)
-            runtime.resume(seen.started, ready=seen.ready, ended=dict(seen.ended))
+            seen.runtime = PodRuntime(pod, seen.behaviour, self._environment)
+            seen.runtime.resume(seen.since, seen.started, ready=seen.ready, restarts=seen.restarts)
         return seen.runtime
 
     def _forget_runtime(self, seen: PodState) -> None:
@@ -564,7 +419,7 @@ class Kubelets:
             return True
         self._mounts.wait(pod, obstacle)
         if obstacle.message:
-            self.events._record(pod, "FailedMount", obstacle.message, None, "Warning")
+            self.events.record(pod, "FailedMount", obstacle.message, None, "Warning")
         return False
 
     def _on_volumes(self, uid: str) -> None:
@@ -628,17 +483,14 @@ class Kubelets:
         The pod's phase becomes Succeeded if the exit code is 0, and Failed otherwise.
         """
         now = self.clock.timestamp()
-        if seen.ready or seen.ready_since is None:
-            seen.ready, seen.ready_since = False, now
+        _update_readiness(seen, False, now)
         seen.done = True
         if seen.runtime is None:
             status = finished_status(seen, code, now, conditions)
         else:
             self._forget_runtime(seen)
             seen.runtime.stop(code)
-            status = runtime_status(seen, now, self._host_ips(seen), code)
-            added = (replace(c, last_transition_time=now) for c in conditions)
-            status = replace(status, conditions=(*status.conditions, *added))
+            status = runtime_status(seen, now, self._host_ips(seen), code, conditions)
         self._report(seen, replace(status, reason=reason, message=message) if reason else status)
 
     def set_phase(self, seen: PodState, phase: str, *, reason: str = "") -> None:
@@ -664,7 +516,7 @@ class Kubelets:
             body=replace(seen.pod, status=status),
             agent="kubelet",
         )
-        if status.phase == "Running" and seen.place and not (seen.ended or seen.deleting):
+        if status.phase == "Running" and seen.place and not seen.deleting:
             self._reporting = seen  # this update triggers nothing, so `on_pod` can return early
         try:
             self.server.handle(request)
@@ -672,9 +524,9 @@ class Kubelets:
             self._reporting = None
 
 
-@lru_cache(maxsize=64)  # hundreds of pods share a due time
-def _to_nanoseconds(seconds: float) -> float:
-    return round(seconds * SECOND) / SECOND
+def _update_readiness(seen: PodState, ready: bool, now: datetime) -> None:
+    if seen.ready != ready or seen.ready_since is None:
+        seen.ready, seen.ready_since = ready, now
 
 
 def _has_port_conflict(seen: PodState) -> bool:
@@ -682,16 +534,12 @@ def _has_port_conflict(seen: PodState) -> bool:
     return any(collide(seen.demands.ports, p.demands.ports) for p in pods if p is not seen)
 
 
-def is_able(seen: PodState, kind: str) -> bool:
-    """Return whether a transition still applies to a pod that may have been deleted."""
-    return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
-
-
 TRANSITIONS = {
     "bind": Kubelets._bind,
     "reject": Kubelets._reject,
     "start": Kubelets._start,
     "sync": Kubelets._sync,
+    "step": Kubelets._sync,
     "ready": Kubelets._ready,
     "correct": Kubelets._correct,
     "exit": Kubelets._exit,

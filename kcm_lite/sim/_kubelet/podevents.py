@@ -122,7 +122,7 @@ class PodEvents:
         if self.schedules and pod.spec.scheduler_name == SCHEDULER:
             meta, node = pod.metadata, pod.spec.node_name
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
-            self._enqueue(pod, "Scheduled", text, source=SCHEDULER)
+            self.record(pod, "Scheduled", text, source=SCHEDULER)
 
     def _follow(self, known: ObservedPod, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""
@@ -143,15 +143,15 @@ class PodEvents:
                 else:
                     self._restart(known, (container,))
         if status.reason == DEADLINE and before.reason != DEADLINE:
-            self._enqueue(pod, DEADLINE, status.message)
+            self.record(pod, DEADLINE, status.message)
             self._stop(known, before)
 
     def _start(self, pod: Pod, containers: Iterable[Container]) -> None:
         for container in containers:
             there = "already present on machine and can be accessed by the pod"
-            self._enqueue(pod, "Pulled", f'Container image "{container.image}" {there}', container)
-            self._enqueue(pod, "Created", "Container created", container)
-            self._enqueue(pod, "Started", "Container started", container)
+            self.record(pod, "Pulled", f'Container image "{container.image}" {there}', container)
+            self.record(pod, "Created", "Container created", container)
+            self.record(pod, "Started", "Container started", container)
 
     def _restart(self, known: ObservedPod, containers: Iterable[Container]) -> None:
         """Report container restarts. The first failure does not cause a backoff."""
@@ -161,7 +161,7 @@ class PodEvents:
             if now - known.restarted.get(name, -BACKOFF_RESET) < BACKOFF_RESET:
                 where = f"{meta.name}_{meta.namespace}({meta.uid})"
                 text = f"Back-off restarting failed container {name} in pod {where}"
-                self._enqueue(pod, "BackOff", text, container, type="Warning")
+                self.record(pod, "BackOff", text, container, type="Warning")
             known.restarted = {**known.restarted, name: now}
             self._start(pod, (container,))
 
@@ -176,25 +176,18 @@ class PodEvents:
         running = {c.name for c in statuses if c.state.running is not None}
         for container in (*pod.spec.init_containers, *pod.spec.containers):
             if container.name in running:
-                self._enqueue(pod, "Killing", f"Stopping container {container.name}", container)
+                self.record(pod, "Killing", f"Stopping container {container.name}", container)
 
-    def _record(
-        self, pod: Pod, reason: str, message: str, container: Container | None, type: str
-    ) -> None:
-        """Record an event from a pod's kubelet."""
-        self._enqueue(pod, reason, message, container, type=type)
-
-    def _enqueue(
+    def record(
         self,
         pod: Pod,
         reason: str,
         message: str,
         container: Container | None = None,
-        *,
         type: str = "Normal",
         source: str = KUBELET,
     ) -> None:
-        """Queue an event for writing."""
+        """Queue an event about a pod or one of its containers."""
         if len(self._waiting) < MAX_EVENTS:
             now = self.clock.timestamp()
             self._waiting.append(PendingEvent(pod, reason, message, container, type, source, now))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
@@ -16,15 +16,15 @@ from kcm_lite.api.core import (
     Container,
     ContainerState,
     ContainerStateRunning,
-    ContainerStateTerminated,
     ContainerStatus,
     Pod,
     PodIP,
     PodStatus,
 )
 from kcm_lite.api.meta import Condition, replace
-from kcm_lite.sim._kubelet.containers import ScheduledExit, is_sidecar
-from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime
+from kcm_lite.reconcile.podutil import TERMINAL
+from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime, terminated
+from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim._scheduler.podinfo import NodeUsage
 from kcm_lite.sim.nodes.demands import NOTHING, Demands
 from kcm_lite.sim.nodes.profile import Behaviour
@@ -55,13 +55,15 @@ class PodState(msgspec.Struct, eq=False):
     running_since: datetime | None = None  # when the pod first started
     ready: bool = False
     ready_since: datetime | None = None  # when ``ready`` last changed
-    endings: Sequence[ScheduledExit] = ()  # pending container exits
-    ended: Mapping[str, ContainerState] = NONE  # containers that exited before the others
-    restarted: Mapping[str, int] = NONE  # restart counts of individual containers
+    endings: Sequence[object] = ()  # this and the next two are unused, but were released
+    ended: Mapping[str, ContainerState] = NONE
+    restarted: Mapping[str, int] = NONE
     demands: Demands = NOTHING  # scheduling requirements
     place: NodeUsage | None = None  # the node on which the pod is counted
     gone: bool = False  # removed from the API server
     runtime: PodRuntime | None = None  # set if the containers run individually
+    plan: StartPlan | None = None  # set if the pod started as a whole
+    since: float = 0.0  # ``started`` in seconds, for such a pod
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)
@@ -78,199 +80,121 @@ def _pod_ip(seen: PodState) -> str:
     return _network(high) + _HOSTS[low]
 
 
+# ---- pods that run as a whole
+
+
 def started_status(
     seen: PodState, now: datetime, host_ips: tuple[PodIP, ...] = HOST_IPS
 ) -> PodStatus:
     """Return the status of a pod that has just started on a node with the given addresses."""
-    ip, state = _pod_ip(seen), _running(now)
+    ip = _pod_ip(seen)
     return replace(
-        seen.pod.status,
-        observed_generation=seen.pod.metadata.generation,
+        running_status(seen),
         phase="Running",
         start_time=now,
         host_ip=host_ips[0].ip,
         host_ips=host_ips,
         pod_ip=ip,
         pod_ips=(PodIP(ip=ip),),
-        conditions=_conditions(seen, ""),
-        init_container_statuses=_init_containers(seen, state),
-        container_statuses=_containers(seen, state),
     )
 
 
 def running_status(seen: PodState) -> PodStatus:
     """Return the status of a running pod."""
-    state = _running(seen.started)
+    pod, restarts = seen.pod, seen.restarts + seen.behaviour.initial_restart_count
+    statuses, unready = _running(pod.spec.containers, seen.ready, seen.started, restarts)
+    before = pod.status.conditions
     return replace(
-        seen.pod.status,
-        observed_generation=seen.pod.metadata.generation,
-        conditions=_conditions(seen, ""),
-        init_container_statuses=_init_containers(seen, state),
-        container_statuses=_containers(seen, state),
+        pod.status,
+        observed_generation=pod.metadata.generation,
+        conditions=_conditions(before, seen.running_since, seen.ready_since, "Running", unready),
+        container_statuses=statuses,
     )
+
+
+@by_identity  # pods from one template share the result if they started in the same second
+def _running(
+    containers: tuple[Container, ...], ready: bool, since: datetime | None, restarts: int
+) -> tuple[tuple[ContainerStatus, ...], str]:
+    """Return the statuses of running containers, and the names of those that are not ready."""
+    state = ContainerState(running=ContainerStateRunning(started_at=since))
+    unready = "" if ready else " ".join(c.name for c in containers)
+    return _statuses(containers, ready, state, restarts), unready
 
 
 def finished_status(
     seen: PodState, code: int, now: datetime, conditions: Iterable[Condition]
 ) -> PodStatus:
-    """Return the status of a pod whose containers have exited with the given code."""
-    state = ended_state(seen, code, now)
+    """Return the status of a pod whose containers have exited, or that never started."""
+    pod, restarts = seen.pod, seen.restarts + seen.behaviour.initial_restart_count
+    state, phase = ended_state(seen, code, now), "Failed" if code else "Succeeded"
+    init = pod.spec.init_containers
     return replace(
-        seen.pod.status,
-        observed_generation=seen.pod.metadata.generation,
-        phase="Failed" if code else "Succeeded",
-        conditions=(
-            *_conditions(seen, "PodFailed" if code else "PodCompleted"),
-            *(replace(c, last_transition_time=now) for c in conditions),
-        ),
-        init_container_statuses=_init_containers(seen, state),
-        container_statuses=_containers(seen, state),
+        pod.status,
+        observed_generation=pod.metadata.generation,
+        phase=phase,
+        conditions=_conditions(pod.status.conditions, now, seen.ready_since, phase, "")
+        + _stamped(conditions, now),
+        init_container_statuses=_statuses(init, False, state, 0) if init else (),
+        container_statuses=_statuses(pod.spec.containers, False, state, restarts),
     )
 
 
 def ended_state(seen: PodState, code: int, now: datetime) -> ContainerState:
     """Return the state of a container that has just exited."""
-    return ContainerState(
-        terminated=ContainerStateTerminated(
-            exit_code=code,
-            reason="Error" if code else "Completed",
-            started_at=seen.started or now,
-            finished_at=now,
-        )
-    )
-
-
-@lru_cache(maxsize=64)
-def _running(since: datetime | None) -> ContainerState:
-    return ContainerState(running=ContainerStateRunning(started_at=since))
-
-
-def _containers(seen: PodState, state: ContainerState) -> tuple[ContainerStatus, ...]:
-    """Return a pod's container statuses. ``state`` applies to all that did not exit earlier."""
-    count = seen.restarts + seen.behaviour.initial_restart_count
-    alike = _shared_statuses(seen.pod.spec.containers, seen.ready, state, count)
-    if not seen.ended and not seen.restarted:
-        return alike
-    return tuple(
-        _container(
-            c.name,
-            c.image,
-            c.ready and c.name not in seen.ended,
-            c.started and c.name not in seen.ended,
-            seen.ended.get(c.name, state),
-            count + seen.restarted.get(c.name, 0),
-        )
-        for c in alike
-    )
+    return terminated(code, seen.started or now, now)
 
 
 @by_identity
-def _shared_statuses(
+def _statuses(
     containers: tuple[Container, ...], ready: bool, state: ContainerState, restarts: int
 ) -> tuple[ContainerStatus, ...]:
-    """Return statuses for containers in the same state. Pods from one template share them."""
-    running = state.running is not None
-    return tuple(_container(c.name, c.image, ready, running, state, restarts) for c in containers)
-
-
-def _init_containers(seen: PodState, state: ContainerState) -> tuple[ContainerStatus, ...]:
-    """Return the statuses of init containers: sidecars are in ``state``, the others are done."""
-    if not seen.pod.spec.init_containers:
-        return seen.pod.status.init_container_statuses
-    running = state.running is not None
-    done = ended_state(seen, 0, seen.running_since) if seen.running_since else state
-    statuses = []
-    for c in seen.pod.spec.init_containers:
-        if is_sidecar(c):
-            statuses.append(_container(c.name, c.image, running, running, state))
-        else:
-            statuses.append(_container(c.name, c.image, True, False, done))
-    return tuple(statuses)
-
-
-@lru_cache(maxsize=256)
-def _container(
-    name: str, image: str, ready: bool, started: bool, state: ContainerState, restarts: int = 0
-) -> ContainerStatus:
-    """Return the status of a container; pods that start together share it."""
-    return frozen(
-        ContainerStatus(
-            name=name,
-            image=image,
-            ready=ready,
-            started=started,
-            restart_count=restarts,
-            state=state,
-        )
+    """Return the statuses of containers that are all in the same state."""
+    status = ContainerStatus(
+        ready=ready, started=state.running is not None, restart_count=restarts, state=state
     )
-
-
-def _conditions(seen: PodState, reason: str) -> tuple[Condition, ...]:
-    """Return the kubelet's conditions, followed by others such as DisruptionTarget."""
-    own = _kubelet_conditions(
-        seen.running_since, seen.ready and not seen.ended, seen.ready_since, reason
-    )
-    return own + _other_conditions(seen.pod.status.conditions)
-
-
-@by_identity
-def _other_conditions(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
-    return tuple(c for c in conditions if c.type not in OWN_CONDITIONS)
-
-
-@lru_cache(maxsize=256)
-def _kubelet_conditions(
-    running: datetime | None, ready: bool, since: datetime | None, reason: str
-) -> tuple[Condition, ...]:
-    """Return the five conditions that the kubelet owns. ``reason`` is set for a finished pod."""
-    out = []
-    for kind in OWN_CONDITIONS:
-        follows = kind in ("Ready", "ContainersReady")
-        value = ready if follows else True
-        why = "" if value else reason or "ContainersNotReady"
-        if kind == "Initialized" and reason == "PodCompleted":
-            why = reason
-        out.append(
-            Condition(
-                type=kind,
-                status="True" if value else "False",
-                reason=why,
-                last_transition_time=since if follows else running or since,
-            )
-        )
-    return tuple(out)
+    return tuple(frozen(replace(status, name=c.name, image=c.image)) for c in containers)
 
 
 # ---- pods whose containers run individually
 
 
 def runtime_status(
-    seen: PodState, now: datetime, host_ips: tuple[PodIP, ...], code: int | None = None
+    state: PodState,
+    now: datetime,
+    host_ips: tuple[PodIP, ...],
+    code: int | None = None,
+    conditions: Iterable[Condition] = (),
 ) -> PodStatus:
     """Return the status of a pod that has a runtime. ``code`` is set if the pod has finished."""
-    runtime, before = seen.runtime, seen.pod.status
+    runtime, before = state.runtime, state.pod.status
     assert runtime is not None
     if code is not None:
         phase = "Failed" if code else "Succeeded"
+    elif state.started is not None:
+        phase = before.phase  # a scenario can override it
     elif all(run.state.waiting is None or run.last_state.terminated for run in runtime.main):
         phase = "Running"
     else:
         phase = "Pending"
-    extra = seen.behaviour.initial_restart_count
-    ip = _pod_ip(seen) if runtime.mounted else ""
-    conditions = _runtime_conditions(runtime, phase, before.conditions, now)
+    ip, earlier = _pod_ip(state) if runtime.mounted else "", state.behaviour.initial_restart_count
+    pending = () if runtime.initialized else runtime.init
+    incomplete = " ".join(run.spec.name for run in pending if not run.initialized)
+    own = _conditions(
+        before.conditions, now, state.ready_since, phase, runtime.unready, incomplete, bool(ip)
+    )
     return replace(
         before,
-        observed_generation=seen.pod.metadata.generation,
+        observed_generation=state.pod.metadata.generation,
         phase=phase,
         start_time=before.start_time or now,
         host_ip=host_ips[0].ip,
         host_ips=host_ips,
         pod_ip=ip,
         pod_ips=(PodIP(ip=ip),) if ip else (),
-        conditions=(*conditions, *_other_conditions(before.conditions)),
+        conditions=own + _stamped(conditions, now),
         init_container_statuses=tuple(_status_of(run, 0) for run in runtime.init),
-        container_statuses=tuple(_status_of(run, extra) for run in runtime.main),
+        container_statuses=tuple(_status_of(run, earlier) for run in runtime.main),
     )
 
 
@@ -286,31 +210,55 @@ def _status_of(run: ContainerRun, earlier_restarts: int) -> ContainerStatus:
     )
 
 
-def _runtime_conditions(
-    runtime: PodRuntime, phase: str, before: Iterable[Condition], now: datetime
-) -> Iterator[Condition]:
-    """Yield the kubelet's conditions. Each keeps its transition time until its status changes."""
-    false: dict[str, tuple[str, str]] = {}
-    if not runtime.mounted:
-        false["PodReadyToStartContainers"] = "", ""
-    if runtime.init and not runtime.initialized:
-        names = " ".join(run.spec.name for run in runtime.init if not run.initialized)
-        text = f"containers with incomplete status: [{names}]"
-        false["Initialized"] = "ContainersNotInitialized", text
-    serving = (run for run in runtime.runs if not run.init or is_sidecar(run.spec))
-    if phase in ("Succeeded", "Failed"):
-        reason = "PodFailed" if phase == "Failed" else "PodCompleted"
-        false["Ready"] = false["ContainersReady"] = reason, ""
-    elif names := " ".join(run.spec.name for run in serving if not run.ready):
-        text = f"containers with unready status: [{names}]"
-        false["Ready"] = false["ContainersReady"] = "ContainersNotReady", text
+# ---- conditions
+
+
+@by_identity
+def _conditions(
+    before: tuple[Condition, ...],
+    now: datetime | None,
+    ready_since: datetime | None,
+    phase: str,
+    unready: str,
+    incomplete: str = "",
+    mounted: bool = True,
+) -> tuple[Condition, ...]:
+    """Return the kubelet's conditions, followed by others such as DisruptionTarget.
+
+    Args:
+        before: The pod's current conditions.
+        now: The transition time for those whose status changes.
+        ready_since: The kubelet's own record of the last change of readiness, which survives
+            writes by other clients.
+        phase: The pod's new phase.
+        unready: The names of the containers that are not ready.
+        incomplete: The names of the init containers that the pod is waiting for.
+        mounted: Whether the pod's volumes are set up.
+    """
+    own = {kind: Condition(type=kind, status="True") for kind in OWN_CONDITIONS}
+
+    def fail(kind: str, reason: str = "", message: str = "") -> None:
+        own[kind] = Condition(type=kind, status="False", reason=reason, message=message)
+
+    if not mounted:
+        fail("PodReadyToStartContainers")
+    if incomplete:
+        message = f"containers with incomplete status: [{incomplete}]"
+        fail("Initialized", "ContainersNotInitialized", message)
+    elif phase == "Succeeded":
+        own["Initialized"] = replace(own["Initialized"], reason="PodCompleted")
     since = {(c.type, c.status): c.last_transition_time for c in before}
-    for kind in OWN_CONDITIONS:
-        status, (reason, message) = str(kind not in false), false.get(kind, ("", ""))
-        yield Condition(
-            type=kind,
-            status=status,
-            reason=reason,
-            message=message,
-            last_transition_time=since.get((kind, status)) or now,
-        )
+    for kind in ("Ready", "ContainersReady"):
+        if phase in TERMINAL:
+            fail(kind, "PodFailed" if phase == "Failed" else "PodCompleted")
+        elif unready:
+            fail(kind, "ContainersNotReady", f"containers with unready status: [{unready}]")
+        since[kind, own[kind].status] = ready_since
+    stamped = (
+        replace(c, last_transition_time=since.get((c.type, c.status)) or now) for c in own.values()
+    )
+    return (*stamped, *(c for c in before if c.type not in own))
+
+
+def _stamped(conditions: Iterable[Condition], now: datetime) -> tuple[Condition, ...]:
+    return tuple(replace(c, last_transition_time=now) for c in conditions)

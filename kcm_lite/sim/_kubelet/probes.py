@@ -27,27 +27,6 @@ def probe_of(container: Container, kind: str) -> Probe | None:
     return container.extra.get(f"{kind}Probe")
 
 
-def has_probes(container: Container) -> bool:
-    """Return whether a container has any probe."""
-    return any(probe_of(container, kind) is not None for kind in PROBES)
-
-
-def ready_delay(spec: PodSpec, alone: float) -> float:
-    """Return the seconds from a pod's start until it becomes ready, which can be infinite.
-
-    Args:
-        spec: The pod spec that defines the probes.
-        alone: Seconds until the application can respond to probes.
-    """
-    return slowest_ready_time(spec.containers, alone, alone)
-
-
-@by_identity  # pods of one template share their containers, even across nodes
-def slowest_ready_time(containers: tuple[Container, ...], responds: float, bare: float) -> float:
-    """Return the latest `ready_time` of some containers."""
-    return max((ready_time(c, responds, bare) for c in containers), default=bare)
-
-
 def startup_time(container: Container, responds: float) -> float:
     """Return when a container passes its startup probe, or 0 if it has none."""
     probe = probe_of(container, "startup")
@@ -64,7 +43,7 @@ def ready_time(container: Container, responds: float, bare: float) -> float:
     """
     started, probe = startup_time(container, responds), probe_of(container, "readiness")
     if probe is None:
-        return started if has_probes(container) else bare
+        return started if any(probe_of(container, kind) is not None for kind in PROBES) else bare
     healthy = _healthy_from(probe, responds)
     first = max(healthy, _number(probe, "initialDelaySeconds", 0))
     if started >= first:  # readiness is probed as soon as the startup probe passes

@@ -22,7 +22,7 @@ from kcm_lite.api.core import (
     Pod,
 )
 from kcm_lite.api.golang import format_duration
-from kcm_lite.api.meta import Condition
+from kcm_lite.api.meta import Condition, replace
 from kcm_lite.clock import Clock
 from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import ConfigSources, env_references, volume_references
@@ -68,6 +68,16 @@ class Environment(NamedTuple):
 def waiting(reason: str, message: str = "") -> ContainerState:
     """Return the state of a container that is not running."""
     return ContainerState(waiting={"reason": reason} | ({"message": message} if message else {}))
+
+
+def terminated(code: int, started: datetime | None, finished: datetime) -> ContainerState:
+    """Return the state of a container that has exited."""
+    reason = "Error" if code else "Completed"
+    return ContainerState(
+        terminated=ContainerStateTerminated(
+            exit_code=code, reason=reason, started_at=started, finished_at=finished
+        )
+    )
 
 
 Step = Callable[["PodRuntime", "ContainerRun"], None]
@@ -169,6 +179,17 @@ class PodRuntime:
         steps = [(when, self._is_steady(run, step)) for when, run, step in self._pending()]
         return min(steps, default=(inf,))[0], all(steady for _, steady in steps)
 
+    def is_aligned(self, when: float) -> bool:
+        """Return whether a regular container becomes ready or exits at a time, as ``gap`` needs."""
+        steps = PodRuntime._become_ready, PodRuntime._exit
+        return any(run.pending.get(step) == when for run in self.main for step in steps)
+
+    @property
+    def unready(self) -> str:
+        """The names of the containers that keep the pod from being ready, separated by spaces."""
+        serving = (run for run in self.runs if not run.init or is_sidecar(run.spec))
+        return " ".join(run.spec.name for run in serving if not run.ready)
+
     @property
     def exit_code(self) -> int | None:
         """The first nonzero exit code or 0 if the pod has finished, and otherwise None."""
@@ -196,9 +217,9 @@ class PodRuntime:
 
     @property
     def recovered(self) -> bool:
-        """Whether every container is running or has completed, and none is going to fail."""
+        """Whether, after restarts, all containers are running or complete, and none will fail."""
         fine = (run.state.running or (run.done and not run.exit_code) for run in self.runs)
-        return all(fine) and not self.busy
+        return any(run.restarts for run in self.runs) and all(fine) and not self.busy
 
     def retry_config(self) -> None:
         """Try again to start the containers that lack a ConfigMap or Secret."""
@@ -227,24 +248,16 @@ class PodRuntime:
             if run.state.running and PodRuntime._exit_killed not in run.pending:
                 self._plan_outages(run)
 
-    def resume(self, since: datetime, *, ready: bool, ended: dict[str, ContainerState]) -> None:
-        """Take over a pod whose containers all started together at an earlier time."""
-        now = self._now
-        self._now -= (self.env.clock.timestamp() - since).total_seconds()
+    def resume(self, since: float, stamp: datetime, *, ready: bool, restarts: int) -> None:
+        """Take over a pod that has run as a whole, and whose containers started at ``since``."""
+        now, self._now = self._now, since
         self.mounted = self.initialized = True
         self._launched = len(self.runs)
         for run in self.runs:
-            self._run(run, since)
-            run.started = run.pending.get(PodRuntime._pass_startup, now) <= now
-            run.ready = ready or run.init
-            if run.ready or run.pending.get(PodRuntime._become_ready, inf) < now:
-                run.pending.pop(PodRuntime._become_ready, None)
-            if run.init and not is_sidecar(run.spec):
-                self._terminate(run, 0, since)
-                run.done = run.ready = True
-            elif run.spec.name in ended:
-                self._terminate(run, 0, since)
-                run.state, run.done = ended[run.spec.name], True
+            run.restarts, run.ready, run.started = restarts, ready, True
+            self._run(run, stamp)
+            if run.pending.get(PodRuntime._become_ready, inf) < now:
+                del run.pending[PodRuntime._become_ready]
 
     def stop(self, code: int) -> None:
         """Terminate all containers for good."""
@@ -268,7 +281,7 @@ class PodRuntime:
             return False
         if step is PodRuntime._exit and run.pending[step] - run.since > BACKOFF_RESET:
             first_crash = run.exit is not None and run.exit.code != 0 and not run.restarts
-            return self._policy(run) == "Always" and not first_crash
+            return self._exit_policy(run) == "Always" and not first_crash
         return self._loops(run, run.failures - (step is PodRuntime._restart))
 
     def _loops(self, run: ContainerRun, failures: int) -> bool:
@@ -325,11 +338,13 @@ class PodRuntime:
 
     def _exit_of(self, run: ContainerRun) -> Exit | None:
         """Return how a container's next run ends, taking the ``restarts`` setting into account."""
-        behaviour, policy = self.behaviour, self._policy(run)
+        behaviour, policy = self.behaviour, self._exit_policy(run)
         end = (init_exit_of if run.init else exit_of)(run.spec, behaviour)
         limited = behaviour.restarts >= (0 if self._is_version_1(run) else 1)
         if end is None or policy == "Never" or not limited or run.restarts < behaviour.restarts:
             return end
+        if self._is_version_1(run):
+            return replace(end, code=0)
         return None if policy == "Always" else Exit(after=end.after)
 
     def _plan_outages(self, run: ContainerRun) -> None:
@@ -377,12 +392,13 @@ class PodRuntime:
 
     def _exit(self, run: ContainerRun) -> None:
         assert run.exit is not None
-        policy = self._policy(run)
-        if self._is_version_1(run) and policy == "Always":
-            policy = "Never"
-        again = policy == "Always" or (policy == "OnFailure" and run.exit.code != 0)
+        again = _restarts(self._exit_policy(run), run.exit.code)
         self.conditions = run.exit.pod_conditions
-        self._exited(run, restart=again)
+        if again and self._is_version_1(run):  # in place, without a delay or a last state
+            run.restarts, run.ready, run.started = run.restarts + 1, False, False
+            self._run(run, self.env.clock.timestamp())
+        else:
+            self._exited(run, restart=again)
 
     def _exit_killed(self, run: ContainerRun) -> None:
         updated = not run.killed_by.startswith("failed")
@@ -391,7 +407,9 @@ class PodRuntime:
     def _exited(self, run: ContainerRun, *, restart: bool) -> None:
         assert run.exit is not None
         self._terminate(run, run.exit.code, self.env.clock.timestamp())
-        if restart:
+        if restart and not _restarts(self._policy(run), run.exit.code):
+            self._start(run)  # if this exit were reported, the API server would treat it as final
+        elif restart:
             run.failures = 1 if self._now - run.since > BACKOFF_RESET else run.failures + 1
             run.pending[PodRuntime._restart] = self._now + SYNC_DELAY
         else:
@@ -399,21 +417,13 @@ class PodRuntime:
 
     def _terminate(self, run: ContainerRun, code: int, stamp: datetime) -> None:
         assert run.state.running is not None
-        run.state = ContainerState(
-            terminated=ContainerStateTerminated(
-                exit_code=code,
-                reason="Error" if code else "Completed",
-                started_at=run.state.running.started_at,
-                finished_at=stamp,
-            )
-        )
+        run.state = terminated(code, run.state.running.started_at, stamp)
         run.ready = run.started = False
         run.pending = {}
 
     def _restart(self, run: ContainerRun) -> None:
         """Restart a container immediately after its first exit, and later with a backoff."""
-        scripted = self._is_version_1(run) and not run.killed_by
-        if scripted or not (delay := backoff(run.failures - 1)):
+        if not (delay := backoff(run.failures - 1)):
             self._start(run)
             return
         meta, name = self.pod.metadata, run.spec.name
@@ -447,6 +457,11 @@ class PodRuntime:
         completes = run.init and not is_sidecar(run.spec)
         return "OnFailure" if completes and policy == "Always" else policy
 
+    def _exit_policy(self, run: ContainerRun) -> str:
+        """Return the restart policy for a container that exits by itself."""
+        policy = self._policy(run)
+        return "Never" if policy == "Always" and self._is_version_1(run) else policy
+
     def _is_version_1(self, run: ContainerRun) -> bool:
         """Return whether a container's exit has the meaning that it had in format version 1."""
         return self.env.version == 1 and not run.init and is_scripted(run.spec, self.behaviour)
@@ -460,6 +475,10 @@ class PodRuntime:
         self, run: ContainerRun | None, reason: str, message: str, type: str = "Warning"
     ) -> None:
         self.env.record(self.pod, reason, message, run.spec if run else None, type)
+
+
+def _restarts(policy: str, code: int) -> bool:
+    return policy == "Always" or (policy == "OnFailure" and code != 0)
 
 
 def _lacks_config(run: ContainerRun) -> bool:

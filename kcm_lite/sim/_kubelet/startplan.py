@@ -5,36 +5,39 @@ from __future__ import annotations
 from math import inf
 from typing import NamedTuple
 
-from kcm_lite.api.core import PodSpec
+from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import Reference, references
-from kcm_lite.sim._kubelet.containers import (
-    ScheduledExit,
-    exit_of,
-    init_exit_of,
-    is_scripted,
-    is_sidecar,
-    scheduled_exits,
-)
+from kcm_lite.sim._kubelet.containers import exit_of, is_scripted
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 
 class StartPlan(NamedTuple):
-    """The lifecycle of a pod whose containers start together. Times count from that start."""
+    """The lifecycle of a pod that runs as a whole. Times count from its start.
+
+    Attributes:
+        needs_runtime: Whether the pod cannot run as a whole, so that the times do not apply.
+    """
 
     spec: PodSpec
     behaviour: Behaviour
     needs_runtime: bool
     references: tuple[Reference, ...]
     ready_after: float
-    exits: list[ScheduledExit]
+    exit: Exit | None
 
     @classmethod
     def of(cls, spec: PodSpec, behaviour: Behaviour, version: int) -> StartPlan:
         """Compute a pod's plan under a version of the scenario format."""
-        individually = needs_runtime(spec, behaviour, version)
-        ready, exits = pod_ready_time(spec, behaviour), scheduled_exits(spec, behaviour, 0.0)
-        return cls(spec, behaviour, individually, references(spec), ready, exits)
+        first, *others = (
+            (_ready_time(c, behaviour), exit_of(c, behaviour)) for c in spec.containers
+        )
+        needs_runtime = (
+            bool(spec.init_containers or behaviour.never_pull)
+            or any(other != first for other in others)
+            or not all(_is_simple(c, spec, behaviour, version) for c in spec.containers)
+        )
+        return cls(spec, behaviour, needs_runtime, references(spec), *first)
 
     def is_for(self, spec: PodSpec, behaviour: Behaviour) -> bool:
         """Return whether another pod has the same plan. Pods of one template share these parts."""
@@ -48,25 +51,29 @@ class StartPlan(NamedTuple):
         )
 
 
-def pod_ready_time(spec: PodSpec, behaviour: Behaviour) -> float:
-    """Return the seconds until a pod that has just started is ready, which can be infinite."""
+def _ready_time(container: Container, behaviour: Behaviour) -> float:
     if behaviour.never_ready:
         return inf
-    responds, bare = behaviour.ready_after, behaviour.bare_ready_after
-    return probes.slowest_ready_time(spec.containers, responds, bare)
+    return probes.ready_time(container, behaviour.ready_after, behaviour.bare_ready_after)
 
 
-def needs_runtime(spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
-    """Return whether any container has to wait, takes time to initialize, or restarts."""
-    if behaviour.never_pull or probes.fatal_probe(spec, behaviour.ready_after):
+def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
+    """Return whether a container counts as started immediately, and never waits to restart."""
+    responds, end, policy = (
+        behaviour.ready_after,
+        exit_of(container, behaviour),
+        spec.restart_policy,
+    )
+    if (
+        container.restart_policy
+        or probes.startup_time(container, responds)
+        or probes.startup_kill(container, responds)
+    ):
+        return False
+    if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
-    for container in spec.init_containers:
-        instant = None if is_sidecar(container) else Exit(after=0.0)
-        if init_exit_of(container, behaviour) != instant or probes.has_probes(container):
-            return True
-    for container in spec.containers:
-        end, policy = exit_of(container, behaviour), container.restart_policy or spec.restart_policy
-        restarts = end and (policy == "Always" or (policy == "OnFailure" and end.code))
-        if restarts and (version > 1 or not is_scripted(container, behaviour)):
-            return True
-    return False
+    if version > 1 or not is_scripted(container, behaviour):
+        return False
+    # A restart in place does not cancel the transition to ready that the previous run planned.
+    restarts = policy == "OnFailure" and behaviour.restarts
+    return not (restarts and end.after < _ready_time(container, behaviour) < inf)
