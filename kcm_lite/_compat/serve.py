@@ -27,8 +27,8 @@ from kcm_lite.apiserver._requests.paging import check_resource_version, rewind
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Table
-from kcm_lite.serve._live import Live
-from kcm_lite.serve._rest import (
+from kcm_lite.serve._cluster.live import Live
+from kcm_lite.serve._http.rest import (
     Call,
     Reply,
     RequestInfo,

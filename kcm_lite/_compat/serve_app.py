@@ -2,6 +2,6 @@
 
 from kcm_lite._compat import serve  # noqa: F401 (adds the released attributes of other classes)
 from kcm_lite._compat.api import ServedKinds
-from kcm_lite.serve._handler import ApiHandler
+from kcm_lite.serve._http.handler import ApiHandler
 
 ApiHandler.served = property(lambda self: ServedKinds(self.live.extensions))  # type: ignore[attr-defined]

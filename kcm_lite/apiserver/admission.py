@@ -46,13 +46,14 @@ from kcm_lite.apiserver._plugins.chain import (
     WRITE,
     forbidden,
     in_order,
+    write_status,
 )
 from kcm_lite.apiserver._plugins.endpointcheck import ENDPOINT_CHECK
 from kcm_lite.apiserver._plugins.limitranger import violations, with_defaults
 from kcm_lite.apiserver._plugins.priority import SINGLE_DEFAULT, priority
 from kcm_lite.apiserver._plugins.serviceaddresses import allocate_addresses
-from kcm_lite.apiserver.registry import Plugin, Registry, key_of, not_found, record
-from kcm_lite.apiserver.store import commit, listing
+from kcm_lite.apiserver.registry import Plugin, Registry, not_found
+from kcm_lite.apiserver.store import listing
 
 
 def namespace_lifecycle(reg: Registry, request: Request, obj: Object, old: Object | None) -> Object:
@@ -237,18 +238,7 @@ def _listed(names: Iterable[str], amounts: Mapping[str, object]) -> str:
 def record_usage(reg: Registry, found: ResourceQuota, total: Mapping[str, Quantity]) -> None:
     """Record the new usage in a quota's status."""
     used = {**found.status.used, **{name: str(amount) for name, amount in total.items()}}
-    raised = replace(found, status=replace(found.status, used=used))
-    table, meta = reg.store.tables[ResourceQuota], found.metadata
-    new = commit(reg.store, table, key_of(meta.namespace, meta.name), found, raised)
-    request = Request(
-        verb="update",
-        type=ResourceQuota,
-        namespace=meta.namespace,
-        name=meta.name,
-        subresource="status",
-        agent="kube-apiserver",
-    )
-    record(reg, request, meta.name, found, new)
+    write_status(reg, found, replace(found, status=replace(found.status, used=used)))
 
 
 ANY = frozenset({"", "binding", "eviction"})

@@ -21,8 +21,9 @@ from kcm_lite.api.policy import (
 )
 from kcm_lite.api.request import Request
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.apiserver.registry import Registry, key_of, record
-from kcm_lite.apiserver.store import commit, listing
+from kcm_lite.apiserver._plugins.chain import write_status
+from kcm_lite.apiserver.registry import Registry
+from kcm_lite.apiserver.store import listing
 
 VIOLATED = "Cannot evict pod as it would violate the pod's disruption budget."
 FREE = ("Pending", "Succeeded", "Failed")
@@ -99,17 +100,7 @@ def check_and_decrement(
     )
     if not status.disruptions_allowed:
         status = with_condition(status, now)
-    table, key = reg.store.tables[PodDisruptionBudget], key_of(meta.namespace, meta.name)
-    new = commit(reg.store, table, key, pdb, replace(pdb, status=status))
-    booked = Request(
-        verb="update",
-        type=PodDisruptionBudget,
-        namespace=meta.namespace,
-        name=meta.name,
-        subresource="status",
-        agent="kube-apiserver",
-    )
-    record(reg, booked, meta.name, pdb, new)
+    write_status(reg, pdb, replace(pdb, status=status))
 
 
 def refused(why: str, retry_after: int = 0) -> TooManyRequests:

@@ -20,6 +20,7 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, Pre
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
 from kcm_lite.api.validation.field import not_supported
+from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
 from kcm_lite.apiserver.store import Table, commit, listing
 
@@ -209,9 +210,6 @@ def delete_namespace(
 
 
 # %% book/kubernetes/06_deletion.ipynb#delete-crd
-_CRD_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
-
-
 def _delete_crd(
     reg: Registry, table: Table, request: Request, old: OpenObject, options: DeleteOptions
 ) -> Object:
@@ -226,7 +224,7 @@ def _delete_crd(
     head = {"type": "Terminating", "status": "True", "lastTransitionTime": format_time(now)}
     conditions["Terminating"] = {**head, "reason": "InstanceDeletionPending", "message": text}
     status = {**status, "conditions": list(conditions.values())}
-    finalizers = tuple(dict.fromkeys((*old.metadata.finalizers, _CRD_FINALIZER)))
+    finalizers = tuple(dict.fromkeys((*old.metadata.finalizers, CRD_FINALIZER)))
     meta = replace(old.metadata, deletion_timestamp=now, finalizers=finalizers)
     marked = replace(old, metadata=meta, status=status)
     new = commit(reg.store, table, request.name, old, marked)

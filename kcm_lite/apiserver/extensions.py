@@ -21,12 +21,12 @@ from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.apiserver._plugins.chain import CREATE, enable, forbidden
 from kcm_lite.apiserver._requests.quiet import quiet
-from kcm_lite.apiserver.deletion import _CRD_FINALIZER
+from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 
 AGENT = "kube-apiserver"
-FINALIZER = _CRD_FINALIZER
+FINALIZER = CRD_FINALIZER
 
 _DEFINITIONS = plain("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 assert _DEFINITIONS is not None

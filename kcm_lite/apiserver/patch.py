@@ -1,26 +1,24 @@
 """The patch verb: merge patch, strategic merge patch, JSON patch and server-side apply.
 
-See: chapter *The API server*; RFC 7386, RFC 6902, and upstream
+See: chapter *The API server*; RFC 7386, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.patchmeta import patch_meta
 from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
-from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.validation.field import aggregate, invalid
+from kcm_lite.apiserver._apply.check import reject_nulls
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager
-from kcm_lite.apiserver._apply.nulls import reject_nulls
-from kcm_lite.apiserver._requests.jsonpatch import edit_wire_form
+from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
 from kcm_lite.apiserver.registry import (
     Registry,
     check_name,
@@ -206,121 +204,6 @@ def rank(items: Sequence[Any], key: str) -> dict[str | int | float | None, int]:
     for item in items:
         places.setdefault(identity(item, key), len(places))
     return places
-
-
-class JSONPatchError(ValueError):
-    """A JSON patch operation cannot be applied."""
-
-
-def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
-    """Apply a JSON patch. The operations are add, remove, replace, move, copy and test.
-
-    As in Kubernetes, a missing field is treated as null. The API omits zero values, and a patch
-    must still be able to test and replace them.
-    """
-    copied = 0
-    for step in operations:
-        op, path, value = step.get("op"), pointer(step.get("path")), step.get("value")
-        match op:
-            case "add" | "replace":
-                document = set_at(document, path, value, insert=op == "add")
-            case "remove":
-                document = remove_at(document, path)
-            case "copy":
-                found = get_at(document, pointer(step.get("from")))
-                copied += len(repr(found))
-                if copied > 3 << 20:  # each copy can double the document
-                    raise JSONPatchError("the patch copies more than 3 MB")
-                document = set_at(document, path, found, insert=True)
-            case "move":
-                source = pointer(step.get("from"))
-                found = get_at(document, source)
-                document = set_at(remove_at(document, source), path, found, insert=True)
-            case "test":
-                if not json_equal(get_at(document, path), value):
-                    raise JSONPatchError(f"testing value {step['path']} failed")
-            case _:
-                raise JSONPatchError(f"unexpected kind: {op}")
-    return document
-
-
-def pointer(text: Any) -> list[str]:
-    """Split a JSON pointer into unescaped segments."""
-    if not isinstance(text, str) or (text and text[0] != "/"):
-        raise JSONPatchError(f"invalid JSON pointer: {text!r}")
-    return [part.replace("~1", "/").replace("~0", "~") for part in text.split("/")[1:]]
-
-
-def list_index(items: Sequence[Any], part: str, *, end: bool) -> int:
-    """Convert a JSON pointer segment to a list index. ``-1`` is the last position.
-
-    Args:
-        items: The list.
-        part: A number, or ``-`` for the position after the last item.
-        end: Whether the position after the last item is valid, as it is for an insertion.
-    """
-    places = len(items) + end
-    index = len(items) if part == "-" else int(part) if INDEX.fullmatch(part) else places
-    if not -places <= index < places:
-        raise JSONPatchError(f"invalid index {part}")
-    return index % places
-
-
-INDEX = re.compile(r"-?\d{1,9}", re.ASCII)
-
-
-def get_at(document: Any, path: Sequence[str]) -> Any:
-    """Return the value at a path, or None if only the final field is missing."""
-    for i, part in enumerate(path, 1):
-        if isinstance(document, Mapping) and (part in document or i == len(path)):
-            document = document.get(part)
-        elif isinstance(document, list | tuple):
-            document = document[list_index(document, part, end=False)]
-        else:
-            raise JSONPatchError(f"missing path: {part}")
-    return document
-
-
-def set_at(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> Any:
-    """Return a copy of the document with ``value`` at a path.
-
-    If ``insert`` is true, a list item is inserted instead of replaced.
-    """
-    if not path:
-        return value
-    part, rest = path[0], path[1:]
-    if isinstance(document, Mapping):
-        if rest and part not in document:
-            raise JSONPatchError(f"missing path: {part}")
-        return {**document, part: set_at(document.get(part), rest, value, insert=insert)}
-    if not isinstance(document, list | tuple):
-        raise JSONPatchError(f"missing path: {part}")
-    index = list_index(document, part, end=insert and not rest)
-    items = list(document)
-    if rest or not insert:
-        items[index] = set_at(items[index], rest, value, insert=insert)
-    else:
-        items.insert(index, value)
-    return items
-
-
-def remove_at(document: Any, path: Sequence[str]) -> Any:
-    """Return a copy of the document with the value at a path removed."""
-    if not path:
-        raise JSONPatchError("the whole document cannot be removed")
-    part, rest = path[0], path[1:]
-    if isinstance(document, Mapping) and part in document:
-        if rest:
-            return {**document, part: remove_at(document[part], rest)}
-        return {key: value for key, value in document.items() if key != part}
-    if not isinstance(document, list | tuple):
-        raise JSONPatchError(f"missing path: {part}")
-    items, index = list(document), list_index(document, part, end=False)
-    if rest:
-        items[index] = remove_at(items[index], rest)
-    else:
-        del items[index]
-    return items
 
 
 def patch(reg: Registry, table: Table, request: Request) -> Object:

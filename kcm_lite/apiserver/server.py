@@ -30,7 +30,6 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, obj
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
 from kcm_lite.apiserver._apply.check import check_manifest
-from kcm_lite.apiserver._auth.accessreview import ACCESS_REVIEW, review_access
 from kcm_lite.apiserver._requests.fieldvalidation import validate_fields
 from kcm_lite.apiserver._requests.paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
@@ -110,7 +109,9 @@ def route(kind: type[Object], verb: str, subresource: str) -> Verb:
     resource = BY_TYPE.get(kind)
     if resource is None or not serves(resource, subresource):
         raise NotFound("the server could not find the requested resource")
-    if (resource.api_version, resource.kind) == ACCESS_REVIEW and verb == "create":
+    if resource.group_resource == "subjectaccessreviews.authorization.k8s.io" and verb == "create":
+        from kcm_lite.apiserver._auth.reviews import review_access  # few simulations need RBAC
+
         return review_access
     serve = VERBS.get((verb, subresource))
     if serve is None or (kind is Namespace and verb == "deletecollection"):

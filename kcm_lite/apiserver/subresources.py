@@ -31,7 +31,7 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver._apply.fieldmanager import record_scaling
+from kcm_lite.apiserver._apply.fieldmanager import nested, record_scaling
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patched
@@ -89,9 +89,7 @@ def with_replicas(obj: Any, replicas: int, api_version: str = "") -> Any:
     """Return a copy of a workload or custom resource with a new desired replica count."""
     if not isinstance(obj, OpenObject):
         return replace(obj, spec=replace(obj.spec, replicas=replicas))
-    change: Any = replicas
-    for name in reversed(_scale_paths(obj, api_version).wanted.split(".")):
-        change = {name: change}
+    change = nested(_scale_paths(obj, api_version).wanted, replicas)
     return replace(obj, extra=merge_patch(obj.extra, change))
 
 

@@ -29,13 +29,13 @@ from kcm_lite.manager._gc import collect
 from kcm_lite.manager._pki import self_signed, server_tls_context
 from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.reconcile.loop import Sign
-from kcm_lite.serve._generatedsecrets import excuse_generated_secrets
-from kcm_lite.serve._handler import ApiHandler
+from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
+from kcm_lite.serve._cluster.live import GuardedLive
+from kcm_lite.serve._cluster.nodeleases import restore_node_leases
+from kcm_lite.serve._cluster.notices import SkippedChecks
+from kcm_lite.serve._cluster.retention import Compactor, expire_events
+from kcm_lite.serve._http.handler import ApiHandler
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
-from kcm_lite.serve._live import GuardedLive
-from kcm_lite.serve._nodeleases import restore_node_leases
-from kcm_lite.serve._retention import Compactor, expire_events
-from kcm_lite.serve._skipped import SkippedChecks
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim._network.loadbalancers import assign_load_balancers
 from kcm_lite.sim._network.nodeaddresses import NodeAddresses
@@ -101,7 +101,7 @@ def begin(
     )
     if _skipped is not None:
         _skipped.observe(cluster.server)
-        excuse_generated_secrets(cluster, _skipped._log.add)
+        excuse_generated_secrets(cluster, _skipped.log.add)
     create_default_roles(cluster.server)
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)
@@ -172,7 +172,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed, skipped)
-        face = ApiHandler(live, token, _cluster=cluster)
+        face = ApiHandler(live, token, cluster=cluster)
         runner = web.AppRunner(
             face.application(),
             access_log=None,
@@ -196,7 +196,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
         compactor = Compactor(cluster, _MAX_TRACE_RECORDS)
         cleanup.callback(asyncio.create_task(compactor.run()).cancel)
-        cleanup.callback(asyncio.create_task(live._snapshots.run()).cancel)
+        cleanup.callback(asyncio.create_task(live.snapshots.run()).cancel)
         simulation = asyncio.create_task(live.run())
         simulation.add_done_callback(lambda _: process.stop())
         cleanup.callback(simulation.cancel)

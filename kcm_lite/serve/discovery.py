@@ -32,19 +32,6 @@ VERSION = {
 }
 
 
-def _version(release: str) -> dict[str, str]:
-    """Return the ``/version`` document of a cluster that emulates a Kubernetes version."""
-    if release == LATEST:
-        return VERSION
-    minor = release.partition(".")[2]
-    return VERSION | {
-        "minor": minor,
-        "emulationMinor": minor,
-        "minCompatibilityMinor": str(int(minor) - 1),
-        "gitVersion": f"v{release}.0+kcm-lite",
-    }
-
-
 CHANGES = ("get", "patch", "update")
 SUBRESOURCES: dict[str, tuple[str, str, tuple[str, ...]]] = {
     "scale": ("autoscaling/v1", "Scale", CHANGES),

@@ -13,10 +13,10 @@ from operator import length_hint
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.apiserver._requests.paging import resource_version_error
-from kcm_lite.apiserver.transport import Watch
-from kcm_lite.serve._codecs import status_of
-from kcm_lite.serve._live import Live
-from kcm_lite.serve._rest import Call, boolean, integer, with_list_options
+from kcm_lite.apiserver.transport import Watch, wake
+from kcm_lite.serve._cluster.live import Live
+from kcm_lite.serve._http.codecs import status_of
+from kcm_lite.serve._http.rest import Call, boolean, integer, with_list_options
 
 SHORTEST = 1800.0
 """The default watch timeout in seconds. Random jitter extends it by up to 100%."""
@@ -96,7 +96,7 @@ async def stream(
                 live.bookmark(watch, call.place.resource.type)
             else:
                 watch.waiter = loop.create_future()
-                timer = loop.call_later(min(end, due) - now, _wake, watch.waiter)
+                timer = loop.call_later(min(end, due) - now, wake, watch)
                 try:
                     await watch.waiter
                 finally:
@@ -143,8 +143,3 @@ async def _send_ready(
                     last_sent = time.monotonic()
         finally:
             timer.cancel()
-
-
-def _wake(waiter: asyncio.Future[None]) -> None:
-    if not waiter.done():
-        waiter.set_result(None)

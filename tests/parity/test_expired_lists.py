@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from kcm_lite.serve import _snapshots
+from kcm_lite.serve._cluster import retention
 from tests.support.controlplane import control_plane
 from tests.support.manifests import config_map
 from tests.support.serve import served
@@ -37,7 +37,7 @@ def upstream(tmp_path):
 
 
 def test_the_rest_of_an_expired_list(upstream, monkeypatch):
-    monkeypatch.setattr(_snapshots, "PERIOD", 0.05)
+    monkeypatch.setattr(retention, "SNAPSHOT_PERIOD", 0.05)
 
     async def real(*request):
         return upstream.request(*request).json()
@@ -48,7 +48,7 @@ def test_the_rest_of_an_expired_list(upstream, monkeypatch):
             async def send(*request):
                 return await (await wire.ask(*request)).json()
 
-            compacting = asyncio.create_task(wire.live._snapshots.run())
+            compacting = asyncio.create_task(wire.live.snapshots.run())
             try:
                 return await finish_an_expired_list(send)
             finally:

@@ -7,7 +7,7 @@ import pytest
 from kcm_lite.cli._parser import add_serve_options
 from kcm_lite.cli._serve import scenario_of
 from kcm_lite.serve import protobuf
-from kcm_lite.serve._skipped import SkippedChecks
+from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve.command import begin
 from tests.support.manifests import CONTAINER, job, manifest, pod, pod_with
 

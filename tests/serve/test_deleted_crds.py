@@ -3,15 +3,15 @@
 import gc
 
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.serve import _retention
+from kcm_lite.serve._cluster import retention
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import crd, widget
 
 
 def test_the_classes_of_deleted_crds_are_released(monkeypatch):
-    monkeypatch.setattr(_retention, "MAX_HISTORY_BYTES", 1)
+    monkeypatch.setattr(retention, "MAX_HISTORY_BYTES", 1)
     cluster = Cluster(controllers=[], nodes=0)
-    compactor = _retention.Compactor(cluster, 100_000)
+    compactor = retention.Compactor(cluster, 100_000)
     for n in range(10):
         for title in "first", "second":  # an update builds the kind again
             cluster.apply([crd(f"released{n}", {"title": title}), widget(f"released{n}")])

@@ -12,8 +12,10 @@ from kcm_lite.api.core import ConfigMap, Event, ObjectReference, Pod, PodSpec
 from kcm_lite.api.errors import Expired, StatusError
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.serve import _live, _retention, watches
-from kcm_lite.serve._retention import Compactor
+from kcm_lite.serve import watches
+from kcm_lite.serve._cluster import live as _live
+from kcm_lite.serve._cluster import retention
+from kcm_lite.serve._cluster.retention import Compactor
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.serve import served
@@ -59,7 +61,7 @@ def test_events_expire_an_hour_after_their_last_write():
 
 
 def test_old_versions_are_discarded_by_size(monkeypatch):
-    monkeypatch.setattr(_retention, "MAX_HISTORY_BYTES", 2_000_000)
+    monkeypatch.setattr(retention, "MAX_HISTORY_BYTES", 2_000_000)
     cluster = without_controllers()
     compactor, before = Compactor(cluster, 100_000), alive(ConfigMap)
     versions = [cluster.create(config("")).metadata.resource_version]
@@ -103,8 +105,8 @@ def workloads(name):
 
 
 def test_deleted_namespaces_leave_no_objects_behind(monkeypatch):
-    monkeypatch.setattr(_retention, "MAX_HISTORY_BYTES", 1)
-    monkeypatch.setattr(_retention, "MIN_HISTORY", 0)
+    monkeypatch.setattr(retention, "MAX_HISTORY_BYTES", 1)
+    monkeypatch.setattr(retention, "MIN_HISTORY", 0)
     cluster = begin(Scenario("default"))
     compactor = Compactor(cluster, 100_000)
 
@@ -137,7 +139,7 @@ def definition(group):
 
 
 def test_deleted_crds_leave_no_informers_or_schemas_behind(monkeypatch):
-    monkeypatch.setattr(_retention, "MAX_HISTORY_BYTES", 1)
+    monkeypatch.setattr(retention, "MAX_HISTORY_BYTES", 1)
     cluster = begin(Scenario("default"))
     compactor, counts = Compactor(cluster, 100_000), []
     for n in range(8):

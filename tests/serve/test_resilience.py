@@ -11,7 +11,7 @@ import pytest
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.statefulset import sync as statefulset_sync
-from kcm_lite.serve import _live
+from kcm_lite.serve._cluster import live
 from kcm_lite.sim._kubelet import kubelet
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.served import served
@@ -49,7 +49,7 @@ def running(wire):
 
 
 @pytest.mark.parametrize(
-    "place", ["apiserver.registry.with_system_fields", "serve._rest.read_object"]
+    "place", ["apiserver.registry.with_system_fields", "serve._http.rest.read_object"]
 )
 def test_an_exception_fails_only_its_request(place, monkeypatch, caplog):
     async def test(wire):
@@ -105,7 +105,7 @@ def test_a_failing_event_handler_hides_no_event_from_clients(monkeypatch):
 
 
 def test_the_fixture_warns_of_an_internal_error(tmp_path, monkeypatch):
-    sabotage = "import kcm_lite.serve._rest as rest; rest.read_object = None"
+    sabotage = "import kcm_lite.serve._http.rest as rest; rest.read_object = None"
     (tmp_path / "sitecustomize.py").write_text(sabotage)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     with pytest.warns(UserWarning, match="(?s)1 internal error.*TypeError"), served() as cluster:
@@ -116,7 +116,7 @@ def test_the_fixture_warns_of_an_internal_error(tmp_path, monkeypatch):
 
 
 def test_the_number_of_pods_is_limited(monkeypatch):
-    monkeypatch.setattr(_live, "MAX_PODS", 1)
+    monkeypatch.setattr(live, "MAX_PODS", 1)
 
     async def test(wire):
         assert (await create(wire, bound_pod())).status == 201

@@ -17,8 +17,8 @@ from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
-from kcm_lite.serve._handler import ApiHandler
-from kcm_lite.serve._live import NO_LATENCY, GuardedLive, Live
+from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive, Live
+from kcm_lite.serve._http.handler import ApiHandler
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario

@@ -1,4 +1,4 @@
-"""Reject a server-side apply whose manifest has fields that no manager could own.
+"""Reject a server-side apply that has fields that no manager could own, or invalid nulls.
 
 An unknown field has no type, and two list items with the same key have the same path, so these
 checks do not depend on ``fieldValidation``.
@@ -13,10 +13,11 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldtable import field_types, is_struct
 from kcm_lite.api._custom.tree import undeclared
-from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._custom.versions import in_version, null_errors
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import to_json
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._apply.fieldmanager import (
@@ -27,6 +28,7 @@ from kcm_lite.apiserver._apply.fieldmanager import (
     item_type,
     root_of,
 )
+from kcm_lite.apiserver.registry import invalid
 
 _UNDECLARED = "field not declared in schema"
 
@@ -108,3 +110,12 @@ def _mismatch(value: Any, part: FieldType) -> str:
         case "object" if not isinstance(value, Mapping):
             return f"expected map, got &{{{shown}}}"
     return ""
+
+
+def reject_nulls(request: Request, merged: Object) -> None:
+    """Raise `Invalid` if a field that is not nullable and has no default is null.
+
+    This applies to the merged custom resource. Other writes drop such nulls.
+    """
+    if causes := null_errors(in_version(resource_of(merged), request.api_version), merged):
+        raise invalid(request.type, merged.metadata.name, causes)

@@ -13,6 +13,7 @@ import json
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
+from functools import reduce
 from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import fields_of, is_atomic, type_of
@@ -162,15 +163,18 @@ def record_scaling(request: Request, old: Object, new: Object, now: datetime) ->
     scaling = writer.resource.scaling
     config: Any = {}
     if (replicas := value_at(request.body, "spec.replicas")) is not None:
-        config = replicas
-        for name in reversed((scaling.wanted if scaling else "spec.replicas").split(".")):
-            config = {name: config}
+        config = nested(scaling.wanted if scaling else "spec.replicas", replicas)
     entries, force = old.metadata.managed_fields, bool(request.force)
     _, owners = apply(
         encode(old), config, owners_of(entries), writer.manager, writer.root, force=force
     )
     entries = entries_of(owners, entries, writer.now)
     return replace(new, metadata=replace(new.metadata, managed_fields=entries))
+
+
+def nested(path: str, value: Any) -> Any:
+    """Return a document that has only a value at a path, such as ``spec.replicas``."""
+    return reduce(lambda inner, name: {name: inner}, reversed(path.split(".")), value)
 
 
 def specified_fields(wire: Any, manifest: Any) -> Any:

@@ -13,7 +13,7 @@ from kcm_lite.api._codec.wire import check_body
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, Unauthorized
 from kcm_lite.api.golang import aggregate
-from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation import field
@@ -21,17 +21,15 @@ from kcm_lite.apiserver._auth.rbac import Attributes, authorize, grants
 from kcm_lite.apiserver._auth.tokens import ISSUER, JSON, authenticate, issue
 from kcm_lite.apiserver._auth.users import User
 from kcm_lite.apiserver.registry import Registry, in_namespace
-from kcm_lite.apiserver.store import Store
+from kcm_lite.apiserver.store import Store, Table
 
 REVIEWS = frozenset(key for key in BUILT_IN if key[1].endswith("Review"))
 
 
 def is_review(request: Request) -> bool:
     """Return whether `review` answers a request."""
-    return (
-        request.type.API_VERSION,
-        request.type.KIND,
-    ) in REVIEWS or request.subresource == "token"
+    kind = request.type
+    return (kind.API_VERSION, kind.KIND) in REVIEWS or request.subresource == "token"
 
 
 def review(reg: Registry, key: str, user: User, request: Request) -> dict[str, Any]:
@@ -66,7 +64,7 @@ def review(reg: Registry, key: str, user: User, request: Request) -> dict[str, A
                 message = f'.authorization.k8s.io "" is invalid: {field.aggregate(causes)}'  # sic
                 raise Invalid(message, causes=causes)
             own = {"user": user.name, "groups": user.groups} if kind.startswith("Self") else {}
-            raw["status"] = access_status(reg.store, {**spec, **own})
+            raw["status"] = _access_status(reg.store, {**spec, **own})
     return {**canonical(raw, type_name), "kind": kind, "apiVersion": version}
 
 
@@ -93,7 +91,13 @@ def _rules_status(reg: Registry, user: User, namespace: str) -> JSON:
     }
 
 
-def access_status(store: Store, spec: JSON) -> dict[str, Any]:
+def review_access(reg: Registry, table: Table, request: Request) -> OpenObject:
+    """Answer the SubjectAccessReview of a controller, which does not go through HTTP."""
+    obj: OpenObject = request.body
+    return replace(obj, status=_access_status(reg.store, obj.extra.get("spec") or {}))
+
+
+def _access_status(store: Store, spec: JSON) -> dict[str, Any]:
     """Return the status of a SubjectAccessReview that has a valid spec."""
     user = User(spec.get("user") or "", spec.get("groups") or ())
     return authorize(store, user, _attributes(spec))._asdict()

@@ -9,8 +9,10 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
+from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver.registry import Plugin, Registry
+from kcm_lite.apiserver.registry import Plugin, Registry, key_of, record
+from kcm_lite.apiserver.store import commit
 
 CREATE, WRITE = frozenset({"create"}), frozenset({"create", "update"})
 UPDATE = frozenset({"update"})
@@ -65,6 +67,11 @@ def enable(reg: Registry, *plugins: Plugin) -> None:
     reg.chains.clear()
 
 
+def forget_kind(reg: Registry, kind: type[Object]) -> None:
+    """Drop the cached chains of a kind that no longer exists, which keep its class alive."""
+    reg.chains = {key: chain for key, chain in reg.chains.items() if key[1] is not kind}
+
+
 def in_order(*plugins: Plugin) -> tuple[Plugin, ...]:
     """Sort built-in plugins by `ORDER`."""
     return tuple(sorted(plugins, key=lambda plugin: ORDER.index(plugin.name)))
@@ -75,3 +82,13 @@ def forbidden(obj: Object, why: str, *causes: Cause) -> Forbidden:
     name = obj.metadata.name or obj.metadata.generate_name or "Unknown"
     message = f"{resource_of(obj).group_resource} {quote(name)} is forbidden: {why}"
     return Forbidden(message, causes=causes)
+
+
+def write_status(reg: Registry, old: Object, new: Object) -> None:
+    """Store the status of a quota or a budget that the server itself charges for a request."""
+    namespace, name, kind = old.metadata.namespace, old.metadata.name, type(old)
+    stored = commit(reg.store, reg.store.tables[kind], key_of(namespace, name), old, new)
+    request = Request(
+        verb="update", type=kind, namespace=namespace, subresource="status", agent="kube-apiserver"
+    )
+    record(reg, request, name, old, stored)

@@ -8,6 +8,7 @@ See: kubernetes ``pkg/registry/batch/job`` (``PrepareForCreate``) and ``pkg/api/
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
@@ -42,6 +43,7 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from kcm_lite.apiserver._plugins.chain import WRITE
 from kcm_lite.apiserver.registry import Plugin
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -121,9 +123,8 @@ def disabled_fields(is_on: Callable[[str], bool]) -> Plugin | None:
     kinds = frozenset(kind for struct, names in off.items() if names for kind in HOLDERS[struct])
     if not kinds:
         return None
-    verbs = frozenset({"create", "update"})
     return Plugin(
-        "DisabledFields", verbs, kinds, admit=lambda reg, request, new, old: _without(new, off)
+        "DisabledFields", WRITE, kinds, admit=lambda reg, request, new, old: _without(new, off)
     )
 
 
@@ -138,7 +139,7 @@ def _without(part: S, off: Mapping[type[msgspec.Struct], list[str]]) -> S:
         inner = getattr(part, name)
         if isinstance(inner, tuple):
             less: Any = tuple(_without(item, off) for item in inner)
-            same = all(map(_is, less, inner))
+            same = all(map(operator.is_, less, inner))
         else:
             less = inner if inner is None else _without(inner, off)
             same = less is inner
@@ -147,10 +148,6 @@ def _without(part: S, off: Mapping[type[msgspec.Struct], list[str]]) -> S:
     if isinstance(part, JobSpec) and "backoff_limit_per_index" in off[JobSpec]:
         changes |= _without_indexes(part, changes)
     return replace(part, **changes) if changes else part
-
-
-def _is(a: object, b: object) -> bool:
-    return a is b
 
 
 def _without_indexes(spec: JobSpec, changes: Mapping[str, Any]) -> dict[str, Any]:

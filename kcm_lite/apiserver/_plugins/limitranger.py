@@ -17,6 +17,7 @@ from kcm_lite.api._scheduling.resources import (
     read,
 )
 from kcm_lite.api.core import Container, LimitRange, Pod, PodSpec
+from kcm_lite.api.golang import aggregate
 from kcm_lite.api.meta import replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 
@@ -76,8 +77,8 @@ def _fill(
 def violations(pod: Pod, ranges: Sequence[LimitRange]) -> str:
     """Return the error for the first LimitRange that a pod violates, or an empty string."""
     for found in ranges:
-        if wrong := list(dict.fromkeys(_violations(pod, found))):
-            return wrong[0] if len(wrong) == 1 else f"[{', '.join(wrong)}]"
+        if errors := list(_violations(pod, found)):
+            return aggregate(errors)
     return ""
 
 

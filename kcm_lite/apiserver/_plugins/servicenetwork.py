@@ -6,10 +6,9 @@ See: kubernetes ``pkg/controlplane/controller`` (``defaultservicecidr``, ``kuber
 from __future__ import annotations
 
 from contextlib import suppress
-from ipaddress import ip_network
 from typing import Any
 
-from kcm_lite.api._codec.addresses import parse_ip
+from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
 from kcm_lite.api._codec.serial import convert, format_time
 from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api._objects.paths import value_at
@@ -121,10 +120,9 @@ def _check_cluster_ip(reg: Registry, request: Request, obj: Object, old: Object 
     if address is None or address in NETWORK or value_at(old, "spec.clusterIP") == text:
         return
     for ranges in reg.store.tables[SERVICE_CIDR].objects.values():
-        for cidr in value_at(ranges, "spec.cidrs") or ():
-            with suppress(ValueError):
-                if address in ip_network(cidr):
-                    return
+        cidrs = map(parse_cidr, value_at(ranges, "spec.cidrs") or ())
+        if any(cidr and address in cidr.network for cidr in cidrs):
+            return
     if address.version == 6:
         path, why = "spec.clusterIPs[0]", "IPv6 is not configured on this cluster"
     else:

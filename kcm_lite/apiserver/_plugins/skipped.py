@@ -6,6 +6,7 @@ See: k8s.io/apiserver ``pkg/admission/plugin/webhook/predicates`` and ``policy/m
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import normalize, type_of
@@ -52,23 +53,17 @@ class _Write(NamedTuple):
 def report_skipped_admission(server: APIServer, report: Callable[[str], None]) -> None:
     """Report what applies to each create and update, including those of the controllers."""
 
-    def notice(phase: str, request: Request, new: Object, old: Object | None) -> Object:
+    def notice(phase: str, reg: Registry, request: Request, new: Object, old: Object | None) -> Any:
         operation, objects = ("CREATE", (new,)) if old is None else ("UPDATE", (new, old))
         if not request.subresource:
             for message in _skipped(phase, _Write(server, request, operation, objects)):
                 report(message)
         return new
 
-    def admit(reg: Registry, request: Request, new: Object, old: Object | None) -> Object:
-        return notice("Mutating", request, new, old)
-
-    def check(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
-        notice("Validating", request, new, old)
-
     enable(
         server.registry,
-        Plugin("MutatingAdmissionWebhook", WRITE, admit=admit),
-        Plugin("ValidatingAdmissionWebhook", WRITE, check=check),
+        Plugin("MutatingAdmissionWebhook", WRITE, admit=partial(notice, "Mutating")),
+        Plugin("ValidatingAdmissionWebhook", WRITE, check=partial(notice, "Validating")),
     )
 
 

@@ -19,7 +19,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver.patch import PATCHES, JSONPatchError, plain, well_formed
+from kcm_lite.apiserver.patch import PATCHES, plain, well_formed
 
 GO_TYPES = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
@@ -87,7 +87,7 @@ def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
     """Return the result of a patch, or None if it has none; the server then reports why."""
     try:
         result = PATCHES[how](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
-    except (JSONPatchError, StatusError):
+    except (ValueError, StatusError):
         return None
     return result if isinstance(result, Mapping) else None
 

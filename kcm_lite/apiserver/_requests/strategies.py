@@ -11,6 +11,9 @@ from kcm_lite.api.scheme import BY_TYPE, Strategy
 from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.clock import Clock
 
+CRD_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
+"""Deleting a CRD adds this finalizer, which stays until its custom resources are gone."""
+
 
 def kind_strategy(request: Request) -> Strategy[Any]:
     """Return the kind's strategy. A custom resource has one for each API version."""

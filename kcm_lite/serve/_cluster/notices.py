@@ -1,7 +1,11 @@
-"""Announce the checks that a real API server would run for a request, but kcm-lite does not."""
+"""Report what a client may swallow, but the person who runs the server needs to see.
+
+Most of it is checks that a real API server would run for a request, but kcm-lite does not.
+"""
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
 
 from kcm_lite.api._kinds.notices import collect
@@ -11,7 +15,37 @@ from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.skipped import report_skipped_admission, skipped_outside_admission
 from kcm_lite.apiserver._requests.external import Response, respond
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.serve._notices import Notices
+
+MAX_NOTICES = 1000
+
+log = logging.getLogger("kcm_lite.serve")
+
+
+class Notices:
+    """The most recent distinct messages of one category, each of which is logged once."""
+
+    def __init__(self, category: str) -> None:
+        self._category = category
+        self._messages: dict[str, None] = {}
+
+    def add(self, message: str) -> None:
+        """Record and log a message, unless it is already known."""
+        if message in self._messages:
+            return
+        if len(self._messages) >= MAX_NOTICES:
+            del self._messages[next(iter(self._messages))]
+        self._messages[message] = None
+        line = "".join(char if char.isprintable() else " " for char in message[:2000])
+        log.warning("kcm-lite: %s: %s", self._category, line)
+
+    def take(self) -> list[str]:
+        """Return the messages and forget them, so that each is logged again if it recurs."""
+        messages, self._messages = self.messages(), {}
+        return messages
+
+    def messages(self) -> list[str]:
+        """Return the messages, oldest first."""
+        return list(self._messages)
 
 
 class SkippedChecks:
@@ -23,7 +57,7 @@ class SkippedChecks:
 
     def __init__(self, *, reject: bool = False) -> None:
         self._reject = reject
-        self._log = Notices("skipped")
+        self.log = Notices("skipped")
         self._of_request: list[str] | None = None
 
     def observe(self, server: APIServer) -> None:
@@ -31,7 +65,7 @@ class SkippedChecks:
         report_skipped_admission(server, self._report)
 
     def _report(self, message: str) -> None:
-        self._log.add(message)
+        self.log.add(message)
         if self._of_request is not None:
             self._of_request.append(message)
 
@@ -43,7 +77,7 @@ class SkippedChecks:
         """
         distinct = list(dict.fromkeys(messages))
         for message in distinct:
-            self._log.add(message)
+            self.log.add(message)
         if distinct and self._reject:
             raise InternalError(f"rejected by --skipped-checks=error: {'; '.join(distinct)}")
         return distinct

@@ -20,9 +20,9 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.apiserver._auth.users import MASTERS, User
 from kcm_lite.eventloop import entered
-from kcm_lite.serve._live import Live
-from kcm_lite.serve._notices import Notices
-from kcm_lite.serve._rest import UnknownPath
+from kcm_lite.serve._cluster.live import Live
+from kcm_lite.serve._cluster.notices import Notices
+from kcm_lite.serve._http.rest import UnknownPath
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._plans import read_plan, unfired
 from kcm_lite.sim.faults._target import matching_pods
@@ -91,7 +91,7 @@ async def _advance(live: Live, seconds: float) -> None:
     """Move the clock ahead of the wall clock, and wait until the cluster has caught up."""
     live.catch_up()
     end = live.clock.time() + seconds
-    live._pacer.skip(seconds)
+    live.pacer.skip(seconds)
     while live.clock.time() < end:
         live.catch_up()
         await asyncio.sleep(0)  # serves other requests and watches between time slices
@@ -135,7 +135,7 @@ def _create_namespace(cluster: Cluster) -> str:
 def _end_test(cluster: Cluster, namespace: Any, live: Live, denied: Notices) -> Any:
     """Prepare a shared cluster for the next test, and return what the last one has to report."""
     report = unfired(cluster.faults)
-    report |= {"denied": denied.take(), "skipped": live._skipped._log.take()}
+    report |= {"denied": denied.take(), "skipped": live.skipped.log.take()}
     cluster.faults.clear()
     if namespace:
         with suppress(NotFound, Conflict):  # the test has deleted it

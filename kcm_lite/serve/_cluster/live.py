@@ -29,8 +29,8 @@ from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
 from kcm_lite.manager._process import Pacer
-from kcm_lite.serve._skipped import SkippedChecks
-from kcm_lite.serve._snapshots import Snapshots
+from kcm_lite.serve._cluster.notices import SkippedChecks
+from kcm_lite.serve._cluster.retention import Snapshots
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import FaultyWire
 
@@ -89,22 +89,22 @@ class Live:
         extensions: Extensions,
         *,
         speed: float = 1.0,
-        _skipped: SkippedChecks | None = None,
+        skipped: SkippedChecks | None = None,
     ) -> None:
         self.clock, self.wire, self.speed = clock, wire, speed
         self.extensions = extensions
-        self._pacer = Pacer(clock.time())
+        self.pacer = Pacer(clock.time())
         self.unsent = 0
         self.crashed: BaseException | None = None
         wire.bookmarks = False  # sending thousands together would block requests; see `bookmark`
         self._behind = False
-        self._errors = ErrorLog()
-        self._snapshots = Snapshots(self.server.store)
-        self._skipped = _skipped or SkippedChecks()
-        if _skipped is None:
-            self._skipped.observe(self.server)
+        self.errors = ErrorLog()
+        self.snapshots = Snapshots(self.server.store)
+        self.skipped = skipped or SkippedChecks()
+        if skipped is None:
+            self.skipped.observe(self.server)
         enable(self.server.registry, *AUTHORIZATION)
-        isolate_watchers(self.server, self._errors.report)  # simulated nodes run inside each write
+        isolate_watchers(self.server, self.errors.report)  # simulated nodes run inside each write
 
     @property
     def server(self) -> APIServer:
@@ -113,13 +113,13 @@ class Live:
 
     def catch_up(self) -> None:
         """Advance the simulation toward the current time, running for at most one time slice."""
-        self._behind = not self._run_slice(self._pacer.target(self.clock.time(), self.speed or 1.0))
+        self._behind = not self._run_slice(self.pacer.target(self.clock.time(), self.speed or 1.0))
 
     def run_ahead(self) -> None:
         """Advance simulated time ahead of the wall clock, if the cluster has pending work."""
         before = self.clock.time()
         self._run_slice(before + STRIDE, settle=True)
-        self._pacer.skip(self.clock.time() - before)
+        self.pacer.skip(self.clock.time() - before)
 
     def _run_slice(self, until: float, *, settle: bool = False) -> bool:
         """Run the cluster up to a time, and return whether it got there within one slice."""
@@ -143,7 +143,7 @@ class Live:
 
     def _recover(self, error: Exception) -> None:
         """Handle an exception in a controller or a simulated node."""
-        self._errors.report(error, "the simulated cluster")
+        self.errors.report(error, "the simulated cluster")
 
     def _deliver(self) -> None:
         """Process what a client has just sent, without making it wait for the cluster's backlog."""
@@ -183,7 +183,7 @@ class Live:
         except StatusError:
             raise
         except Exception as error:
-            raise self._errors.report(error, f"{request.verb} {request.type.KIND}") from error
+            raise self.errors.report(error, f"{request.verb} {request.type.KIND}") from error
 
     def watch(self, kind: type[Object], agent: str, **more: Any) -> Watch:
         """Start a watch."""
@@ -204,7 +204,7 @@ class GuardedLive(Live):
         self, cluster: Cluster, speed: float, skipped: SkippedChecks | None = None
     ) -> None:
         wire = cluster.transport.another(NO_LATENCY)
-        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, _skipped=skipped)
+        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, skipped=skipped)
         self._manager, self._restart_pending = cluster.manager, False
         limit_pods(cluster.server, MAX_PODS)
         self._epoch = self.clock.now().timestamp() - time.monotonic()
@@ -223,7 +223,7 @@ class GuardedLive(Live):
         """
         correction = max(time.time() - time.monotonic() - self._epoch, -TICK / 2)
         self._epoch += correction
-        self._pacer.skip(correction)
+        self.pacer.skip(correction)
 
     def _recover(self, error: Exception) -> None:
         # The exception may have ended a worker or an informer. The others keep running until the

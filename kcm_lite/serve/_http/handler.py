@@ -28,8 +28,10 @@ from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.apiserver._auth.rbac import Denied
 from kcm_lite.apiserver._auth.reviews import REVIEWS
 from kcm_lite.serve import discovery, openapi
-from kcm_lite.serve._access import authorized_user
-from kcm_lite.serve._codecs import (
+from kcm_lite.serve._cluster.live import Live
+from kcm_lite.serve._cluster.notices import Notices
+from kcm_lite.serve._http.access import authorized_user
+from kcm_lite.serve._http.codecs import (
     JSON,
     ResponseFormat,
     TooLarge,
@@ -39,10 +41,8 @@ from kcm_lite.serve._codecs import (
     table_of,
     warning_header,
 )
-from kcm_lite.serve._control import CONTROL_PREFIX, handle_control
-from kcm_lite.serve._live import Live
-from kcm_lite.serve._notices import Notices
-from kcm_lite.serve._rest import (
+from kcm_lite.serve._http.control import CONTROL_PREFIX, handle_control
+from kcm_lite.serve._http.rest import (
     NOT_ALLOWED,
     NOT_FOUND,
     Call,
@@ -81,9 +81,9 @@ class ApiHandler:
     """
 
     def __init__(
-        self, live: Live, token: str, address: str = "", *, _cluster: Cluster | None = None
+        self, live: Live, token: str, address: str = "", *, cluster: Cluster | None = None
     ) -> None:
-        self._cluster = _cluster
+        self._cluster = cluster
         self.live, self.token, self.address = live, token, address
         self.kinds = live.server.kinds
         self._denied = Notices("denied")
@@ -115,7 +115,7 @@ class ApiHandler:
             log.info("%s %s: %s", request.method, request.path, error)
             return _abort(request)
         except Exception as error:
-            failure = self.live._errors.report(error, f"{request.method} {request.raw_path!r:.200}")
+            failure = self.live.errors.report(error, f"{request.method} {request.raw_path!r:.200}")
             # A watch has already sent its status line.
             return _abort(request) if request.writer.output_size else self._error_response(failure)
 
@@ -167,9 +167,7 @@ class ApiHandler:
         """Serve the version, discovery and OpenAPI endpoints. Return None for other paths."""
         trimmed = path.rstrip("/")
         if trimmed == "/version":
-            return _json_response(
-                discovery._version(self._cluster.release if self._cluster else LATEST)
-            )
+            return _json_response(_version(self._cluster.release if self._cluster else LATEST))
         if trimmed in ("/api", "/apis"):
             core = trimmed == "/api"
             if form.shape == "APIGroupDiscoveryList" and form.params.get("v") == "v2":
@@ -293,6 +291,19 @@ class ApiHandler:
         await stream(self.live, watch, call, show, response.write)
         await response.write_eof()
         return response
+
+
+def _version(release: str) -> dict[str, str]:
+    """Return the ``/version`` document of a cluster that emulates a Kubernetes version."""
+    if release == LATEST:
+        return discovery.VERSION
+    minor = release.partition(".")[2]
+    return discovery.VERSION | {
+        "minor": minor,
+        "emulationMinor": minor,
+        "minCompatibilityMinor": str(int(minor) - 1),
+        "gitVersion": f"v{release}.0+kcm-lite",
+    }
 
 
 def _with_etag(request: web.Request, response: web.Response) -> web.Response:

@@ -30,7 +30,8 @@ from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest
 from kcm_lite.apiserver._plugins.skipped import skipped_conversion
 from kcm_lite.apiserver._requests.external import Response
 from kcm_lite.apiserver._requests.fieldvalidation import duplicate_fields_in_patch
-from kcm_lite.serve._codecs import (
+from kcm_lite.serve._cluster.live import Live
+from kcm_lite.serve._http.codecs import (
     PATCH_TYPES,
     media_of,
     read_body,
@@ -38,7 +39,6 @@ from kcm_lite.serve._codecs import (
     repeated_keys,
     success,
 )
-from kcm_lite.serve._live import Live
 
 NOT_FOUND = "the server could not find the requested resource"
 NOT_ALLOWED = "the server does not allow this method on the requested resource"
@@ -127,8 +127,8 @@ async def dispatch(live: Live, call: Call) -> Reply:
     warnings += conversion_warnings(live, call)
 
     def answer(request: Request) -> Response:
-        live._snapshots.check(request)
-        return live._skipped.respond(live.server, request)
+        live.snapshots.check(request)
+        return live.skipped.respond(live.server, request)
 
     response: Response = await live.call(request, answer)
     result = response.result
@@ -144,9 +144,7 @@ async def dispatch(live: Live, call: Call) -> Reply:
 def conversion_warnings(live: Live, call: Call) -> list[str]:
     """Announce a conversion webhook that a request needs."""
     place = call.place
-    return live._skipped.announce(
-        skipped_conversion(live.server, place.resource, place.api_version)
-    )
+    return live.skipped.announce(skipped_conversion(live.server, place.resource, place.api_version))
 
 
 def _parse(call: Call) -> tuple[Request, list[str]]:

@@ -17,10 +17,12 @@ from kcm_lite.api._objects.memo import clear_caches
 from kcm_lite.api._objects.paths import attribute_names
 from kcm_lite.api.core import Event
 from kcm_lite.api.meta import object_key
-from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE
+from kcm_lite.apiserver._plugins.chain import forget_kind
+from kcm_lite.apiserver._requests.paging import check_snapshot
 from kcm_lite.apiserver.server import APIServer, route
-from kcm_lite.apiserver.store import Table, commit
+from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite, Record
@@ -36,6 +38,12 @@ MIN_HISTORY = 100
 
 PERIOD = 1.0
 """Real seconds between compactions."""
+
+SNAPSHOT_PERIOD = 60.0
+"""Real seconds between compactions. In simulated time, a list could expire between two pages."""
+
+PERIODS_KEPT = 5
+"""A snapshot lasts five to six minutes. Upstream's lasts five to ten."""
 
 _SAMPLES = 17  # a prime, so that writes that repeat in a short cycle are rarely sampled in step
 _RECORD_BYTES = 200
@@ -127,8 +135,8 @@ class Compactor:
                 with suppress(KeyError):  # a strategy is built on first use
                     del STRATEGIES[kind]
                 freeze_plans.pop(kind, None)
+                forget_kind(cluster.server.registry, kind)
                 # These are keyed by class, and quick to fill again.
-                cluster.server.registry.chains.clear()
                 for cached in (route, struct_decoder, encode_plan, attribute_names):
                     cached.cache_clear()
 
@@ -162,3 +170,28 @@ def _size_of(value: Any) -> int:
                 pending += item
         size += 8
     return size
+
+
+class Snapshots:
+    """Expires the snapshots that paginated lists read, as the compaction of etcd does."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self._revisions = deque([0], maxlen=PERIODS_KEPT + 1)
+
+    async def run(self) -> None:
+        """Compact periodically until the task is cancelled."""
+        while True:
+            await asyncio.sleep(SNAPSHOT_PERIOD)
+            # Upstream records each compaction in etcd, so snapshots expire in an idle cluster too.
+            self._store.revision += 1
+            self._revisions.append(self._store.revision)
+
+    def check(self, request: Request) -> None:
+        """Check that the snapshot of a list still exists.
+
+        Raises:
+            Expired: The snapshot was compacted.
+        """
+        if request.verb == "list":
+            check_snapshot(self._store, request, self._revisions[0])

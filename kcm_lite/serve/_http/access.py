@@ -20,7 +20,7 @@ from kcm_lite.apiserver._auth.rbac import Attributes, require
 from kcm_lite.apiserver._auth.tokens import authenticate
 from kcm_lite.apiserver._auth.users import User
 from kcm_lite.apiserver.registry import Registry
-from kcm_lite.serve._rest import boolean, split_namespace
+from kcm_lite.serve._http.rest import boolean, split_namespace
 
 _VERBS = {
     "GET": "get",

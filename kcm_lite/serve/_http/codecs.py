@@ -125,12 +125,11 @@ def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
     try:
         return loads(body) if media == JSON else _read_yaml(body)[0]
     except json.JSONDecodeError as error:
-        start = body[:40].decode(errors="replace")
-        problem = f"{about} version/kind; json parse error: {go_syntax_error(error)} ({start})"
-        raise BadRequest(problem) from None
+        problem = go_syntax_error(error)
     except (RecursionError, ValueError) as error:
-        start = body[:40].decode(errors="replace")
-        raise BadRequest(f"{about} version/kind; json parse error: {error} ({start})") from None
+        problem = str(error)
+    start = body[:40].decode(errors="replace")
+    raise BadRequest(f"{about} version/kind; json parse error: {problem} ({start})")
 
 
 def _read_yaml(body: bytes) -> tuple[Any, list[str]]:
@@ -220,13 +219,7 @@ def status_of(error: StatusError) -> dict[str, Any]:
 
     The resource, group and object name in ``details`` are parsed from the error message.
     """
-    status: dict[str, Any] = {
-        "kind": "Status",
-        "apiVersion": "v1",
-        "metadata": {},
-        "status": "Failure",
-        "message": error.message,
-    }
+    status = _status("Failure") | {"message": error.message}
     if isinstance(error, ContinueExpired):
         status["metadata"]["continue"] = error.continue_token
     if error.reason and error.reason != "Unknown":
@@ -238,22 +231,24 @@ def status_of(error: StatusError) -> dict[str, Any]:
     return status
 
 
+def _status(result: str) -> dict[str, Any]:
+    return {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": result}
+
+
+def _without_empty(**fields: str) -> dict[str, Any]:
+    return {key: value for key, value in fields.items() if value}
+
+
 def _details(error: StatusError) -> dict[str, Any] | None:
     details: dict[str, Any] = {}
     applied = error.message.startswith("Apply failed")  # its details list only causes
     about = None if applied else _ABOUT.search(error.message)
     if about is not None and error.code in (403, 404, 409, 422):
         kind, _, group = about[1].partition(".")
-        named = {"name": re.sub(r"\\(.)", r"\1", about[2]), "group": group, "kind": kind}
-        details = {key: value for key, value in named.items() if value}
+        details = _without_empty(name=re.sub(r"\\(.)", r"\1", about[2]), group=group, kind=kind)
     if error.causes:
         details["causes"] = [
-            {
-                key: value
-                for key, value in (("reason", c.reason), ("message", c.message), ("field", c.field))
-                if value
-            }
-            for c in error.causes
+            _without_empty(reason=c.reason, message=c.message, field=c.field) for c in error.causes
         ]
     if error.retry_after:
         details["retryAfterSeconds"] = error.retry_after
@@ -265,14 +260,9 @@ def _details(error: StatusError) -> dict[str, Any] | None:
 
 def success(code: int = 0, **details: str) -> dict[str, Any]:
     """Return a Status object that reports success."""
-    status: dict[str, Any] = {
-        "kind": "Status",
-        "apiVersion": "v1",
-        "metadata": {},
-        "status": "Success",
-    }
+    status = _status("Success")
     if details:
-        status["details"] = {key: value for key, value in details.items() if value}
+        status["details"] = _without_empty(**details)
     return status | ({"code": code} if code else {})
 
 

@@ -1,0 +1,1 @@
+"""The HTTP API: routes, authentication, and the encodings of requests and responses."""
