@@ -92,10 +92,10 @@ UNREACHABLE = replace(NOT_READY, key="node.kubernetes.io/unreachable")
 def with_default_tolerations(spec: PodSpec) -> PodSpec:
     """Return a spec that tolerates a not-ready or unreachable node for 5 minutes."""
     missing = tuple(
-        wanted
-        for wanted in (NOT_READY, UNREACHABLE)
+        default
+        for default in (NOT_READY, UNREACHABLE)
         if not any(
-            t.key in ("", wanted.key) and t.effect in ("", "NoExecute") for t in spec.tolerations
+            t.key in ("", default.key) and t.effect in ("", "NoExecute") for t in spec.tolerations
         )
     )
     return replace(spec, tolerations=spec.tolerations + missing) if missing else spec
@@ -160,8 +160,8 @@ def default_resources(reg: Registry, request: Request, obj: Object, old: Object 
 def within_limits(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
     """Reject a pod whose requests or limits violate a LimitRange."""
     assert isinstance(obj, Pod)
-    if (ranges := ranges_of(reg, obj)) and (wrong := violations(obj, ranges)):
-        raise forbidden(obj, wrong)
+    if (ranges := ranges_of(reg, obj)) and (error := violations(obj, ranges)):
+        raise forbidden(obj, error)
 
 
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
@@ -182,9 +182,9 @@ def charge(
     quota: ResourceQuota, obj: Object, old: Object | None, now: datetime
 ) -> dict[str, Quantity]:
     """Return the usage that a write adds to a quota. Updates are charged only for increases."""
-    paid = usage(old, now) if old is not None and matches_scopes(quota, old) else {}
-    more = {n: q - paid[n] if n in paid else q for n, q in usage(obj, now).items()}
-    return {name: amount for name, amount in more.items() if amount > Quantity(0)}
+    previous = usage(old, now) if old is not None and matches_scopes(quota, old) else {}
+    increase = {n: q - previous[n] if n in previous else q for n, q in usage(obj, now).items()}
+    return {name: amount for name, amount in increase.items() if amount > Quantity(0)}
 
 
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
@@ -200,9 +200,9 @@ def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
                 raise forbidden(obj, f"failed quota: {quota.metadata.name}: {missing}")
     totals = []
     for quota in found:
-        asked = charge(quota, obj, old, reg.clock.now())
-        names = sorted(asked.keys() & quota.status.hard.keys())
-        if total := total_of(obj, quota, asked, names):
+        requested = charge(quota, obj, old, reg.clock.now())
+        names = sorted(requested.keys() & quota.status.hard.keys())
+        if total := total_of(obj, quota, requested, names):
             totals.append((quota, total))
     for quota, total in totals:
         record_usage(reg, quota, total)
@@ -217,16 +217,16 @@ def total_of(
         Forbidden: The quota would be exceeded, or its usage has not been calculated yet.
     """
     name, hard, used = quota.metadata.name, quota.status.hard, quota.status.used
-    about = sorted({*names, *filter(resource_matcher(type(obj)), hard)})
-    if any(n not in used for n in about):
-        why = f"status unknown for quota: {name}, resources: {','.join(about)}"
+    tracked = sorted({*names, *filter(resource_matcher(type(obj)), hard)})
+    if any(n not in used for n in tracked):
+        why = f"status unknown for quota: {name}, resources: {','.join(tracked)}"
         raise forbidden(obj, why)
     total = {n: parse_quantity(used[n]) + asked[n] for n in names}
     if over := [n for n in names if total[n] > parse_quantity(hard[n])]:
-        requested, taken, limited = (_listed(over, amounts) for amounts in (asked, used, hard))
+        requested, in_use, limited = (_listed(over, amounts) for amounts in (asked, used, hard))
         raise forbidden(
             obj,
-            f"exceeded quota: {name}, requested: {requested}, used: {taken}, limited: {limited}",
+            f"exceeded quota: {name}, requested: {requested}, used: {in_use}, limited: {limited}",
         )
     return total
 

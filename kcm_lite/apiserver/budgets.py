@@ -29,7 +29,7 @@ VIOLATED = "Cannot evict pod as it would violate the pod's disruption budget."
 FREE = ("Pending", "Succeeded", "Failed")
 """Pods in these phases serve no traffic, so they can be evicted without checking a PDB."""
 
-MOST_UNSEEN = 2000
+_MAX_DISRUPTED_PODS = 2000
 """The limit on granted evictions that the disruption controller has not yet observed."""
 
 
@@ -86,12 +86,12 @@ def check_and_decrement(
     meta, status = pdb.metadata, pdb.status
     if status.observed_generation < meta.generation:
         text = f"The disruption budget {meta.name} is still being processed by the server."
-        raise refused(text, retry_after=10)
-    if len(status.disrupted_pods) > MOST_UNSEEN:
+        raise _rejection(text, retry_after=10)
+    if len(status.disrupted_pods) > _MAX_DISRUPTED_PODS:
         why = "DisruptedPods map too big - too many evictions not confirmed by PDB controller"
         raise Forbidden(f'poddisruptionbudgets.policy "{meta.name}" is forbidden: {why}')
     if status.disruptions_allowed == 0:
-        raise refused(denial_reason(meta.name, status))
+        raise _rejection(denial_reason(meta.name, status))
     now = reg.clock.timestamp()
     status = replace(
         status,
@@ -103,7 +103,7 @@ def check_and_decrement(
     write_status(reg, pdb, replace(pdb, status=status))
 
 
-def refused(why: str, retry_after: int = 0) -> TooManyRequests:
+def _rejection(why: str, retry_after: int = 0) -> TooManyRequests:
     """Return the 429 error for a rejected eviction."""
     cause = Cause(reason="DisruptionBudget", message=why)
     return TooManyRequests(VIOLATED, causes=(cause,), retry_after=retry_after)
@@ -112,9 +112,9 @@ def refused(why: str, retry_after: int = 0) -> TooManyRequests:
 def denial_reason(name: str, status: PodDisruptionBudgetStatus) -> str:
     """Explain why a PDB allows no evictions."""
     condition = disruption_condition(status)
-    said = condition is not None and condition.status == "False" and condition.message
+    explained = condition is not None and condition.status == "False" and condition.message
     budget = f"The disruption budget {name}"
-    if condition is not None and said and condition.reason == SYNC_FAILED:
+    if condition is not None and explained and condition.reason == SYNC_FAILED:
         return (
             f"{budget} does not allow evicting pods currently because it failed sync:"
             f" {condition.message}"
@@ -123,6 +123,6 @@ def denial_reason(name: str, status: PodDisruptionBudgetStatus) -> str:
         healthy = f"{status.desired_healthy} healthy pods and has {status.current_healthy}"
         return f"{budget} needs {healthy} currently"
     text = f"{budget} does not allow evicting pods currently"
-    if condition is not None and said:
+    if condition is not None and explained:
         return f"{text} ({condition.reason}): {condition.message}"
     return text

@@ -83,25 +83,25 @@ def begin(
         The updated metadata, whether the deletion is graceful, and whether the request is a
         no-op because a deletion is already in progress.
     """
-    meta, wanted = old.metadata, options.grace_period_seconds
-    if wanted is not None and wanted < 0:
-        wanted = 1
+    meta, requested = old.metadata, options.grace_period_seconds
+    if requested is not None and requested < 0:
+        requested = 1
     if strategy.grace_period is None:
         return meta, False, False
     if meta.deletion_timestamp is None:
-        grace = strategy.grace_period(old, wanted)
+        grace = strategy.grace_period(old, requested)
         due = add_seconds(reg.clock.timestamp(), grace)
         generation = meta.generation + 1 if meta.generation else 0
         return deleting(replace(meta, generation=generation), due, grace), True, False
-    left = meta.deletion_grace_period_seconds
-    if not left:
+    remaining = meta.deletion_grace_period_seconds
+    if not remaining:
         return meta, False, False
-    if wanted is None or wanted >= left:
+    if requested is None or requested >= remaining:
         return meta, False, True
-    due = add_seconds(add_seconds(meta.deletion_timestamp, -left), wanted)
+    due = add_seconds(add_seconds(meta.deletion_timestamp, -remaining), requested)
     if due < reg.clock.now():
-        due, wanted = reg.clock.timestamp(), min(wanted, 1)
-    return deleting(meta, due, wanted), True, False
+        due, requested = reg.clock.timestamp(), min(requested, 1)
+    return deleting(meta, due, requested), True, False
 
 
 # %% book/kubernetes/06_deletion.ipynb#1e08dfd6
@@ -136,14 +136,14 @@ def gc_finalizers(
     """
     others = tuple(f for f in finalizers if f not in (ORPHAN, FOREGROUND))
     if strategy.orphan_dependents is None:
-        wanted: tuple[str, ...] = ()
+        requested: tuple[str, ...] = ()
     elif options.propagation_policy is not None:
-        wanted = POLICIES[options.propagation_policy]
+        requested = POLICIES[options.propagation_policy]
     elif len(others) < len(finalizers):
-        wanted = (next(f for f in finalizers if f in (ORPHAN, FOREGROUND)),)
+        requested = (next(f for f in finalizers if f in (ORPHAN, FOREGROUND)),)
     else:
-        wanted = (ORPHAN,) if strategy.orphan_dependents else ()
-    return finalizers if set(others + wanted) == set(finalizers) else others + wanted
+        requested = (ORPHAN,) if strategy.orphan_dependents else ()
+    return finalizers if set(others + requested) == set(finalizers) else others + requested
 
 
 def check_options(options: DeleteOptions) -> None:
@@ -160,15 +160,15 @@ def check_preconditions(old: Object, wanted: Preconditions | None) -> None:
     if wanted is None:
         return
     meta = old.metadata
-    for what, asked, stored, hint in (
+    for what, expected, stored, hint in (
         ("UID", wanted.uid, meta.uid, "deleted and then recreated"),
         ("ResourceVersion", wanted.resource_version, meta.resource_version, "modified"),
     ):
-        if asked is not None and asked != stored:
+        if expected is not None and expected != stored:
             raise conflict(
                 kind_name(type(old)),
                 meta.name,
-                f"the {what} in the precondition ({asked}) does not match the {what} in record"
+                f"the {what} in the precondition ({expected}) does not match the {what} in record"
                 f" ({stored}). The object might have been {hint}",
             )
 
@@ -181,16 +181,16 @@ def delete_namespace(
     reg: Registry, table: Table, request: Request, old: Namespace, options: DeleteOptions
 ) -> Object:
     """Mark a namespace as terminating. It remains until ``spec.finalizers`` is empty."""
-    meta, wanted = old.metadata, options.preconditions or Preconditions()
+    meta, requested = old.metadata, options.preconditions or Preconditions()
     if meta.name in IMMORTAL:
         why = "this namespace may not be deleted"
         raise Forbidden(f'namespaces "{meta.name}" is forbidden: {why}')
-    for what, asked, stored in (
-        ("UID", wanted.uid, meta.uid),
-        ("ResourceVersion", wanted.resource_version, meta.resource_version),
+    for what, expected, stored in (
+        ("UID", requested.uid, meta.uid),
+        ("ResourceVersion", requested.resource_version, meta.resource_version),
     ):
-        if asked is not None and asked != stored:
-            why = f"{what} in precondition: {asked}, {what} in object meta: {stored}"
+        if expected is not None and expected != stored:
+            why = f"{what} in precondition: {expected}, {what} in object meta: {stored}"
             raise conflict("namespaces", meta.name, f"Precondition failed: {why}")
     if meta.deletion_timestamp is None:
         finalizers = gc_finalizers(STRATEGIES[Namespace], meta.finalizers, options)
@@ -235,10 +235,11 @@ def _delete_crd(
 # %% book/kubernetes/06_deletion.ipynb#0bad0612
 def delete_collection(reg: Registry, table: Table, request: Request) -> tuple[Object, ...]:
     """Call `delete` for every object that matches the request, and return the objects."""
-    gone = []
+    deleted = []
     if not any(listing(table, request.namespace, request.label_selector, request.field_selector)):
         record(reg, request, "", None, None)
     for obj in listing(table, request.namespace, request.label_selector, request.field_selector):
         meta = obj.metadata
-        gone.append(delete(reg, table, replace(request, namespace=meta.namespace, name=meta.name)))
-    return tuple(gone)
+        single = replace(request, namespace=meta.namespace, name=meta.name)
+        deleted.append(delete(reg, table, single))
+    return tuple(deleted)

@@ -33,7 +33,7 @@ assert _DEFINITIONS is not None
 DEFINITIONS: Resource = _DEFINITIONS
 
 _Condition = tuple[str, bool, str, str]  # type, status, reason and message
-_NAME_SPACES = (("plural", "singular", "shortNames"), ("kind", "listKind"))
+_NAME_GROUPS = (("plural", "singular", "shortNames"), ("kind", "listKind"))
 """The sets of names within which each must be unique in an API group."""
 
 
@@ -55,7 +55,7 @@ class Extensions:
         return self.server.store.tables[DEFINITIONS.type].objects
 
     def _on_definition(self, event: WatchEvent) -> None:
-        name, soon = event.object.metadata.name, self.server.registry.clock.call_soon
+        name, call_soon = event.object.metadata.name, self.server.registry.clock.call_soon
         if event.type == "DELETED":
             self._stop_serving(name)
             for other in self._definitions().values():  # it may have been waiting for a name
@@ -64,13 +64,13 @@ class Extensions:
                     and self._served_spec(other) != other.extra["spec"]
                 ):
                     self._serve(other)
-                    soon(self._establish, other.metadata.name)
+                    call_soon(self._establish, other.metadata.name)
         elif event.object.metadata.deletion_timestamp is not None:
-            soon(self._clean_up, name)
+            call_soon(self._clean_up, name)
         else:
             assert isinstance(event.object, OpenObject)
             self._serve(event.object)
-            soon(self._establish, name)
+            call_soon(self._establish, name)
 
     # ---- serving
 
@@ -85,7 +85,7 @@ class Extensions:
             for name, (_, served) in self.by_name.items()
             if served["group"] == spec["group"] and name != definition.metadata.name
         ]
-        for keys in _NAME_SPACES:
+        for keys in _NAME_GROUPS:
             taken = {name for names in others for key in keys for name in _names(names, key)}
             for key in keys:
                 if used := [name for name in _names(spec["names"], key) if name in taken]:
@@ -101,16 +101,16 @@ class Extensions:
             spec = before and {**spec, "names": before["names"]}
         if json_equal(spec, before):
             return
-        made = resource_of_definition(spec)
+        resource = resource_of_definition(spec)
         if old is not None:  # existing objects keep their Python class
-            del BY_TYPE[made.type]
-            made = replace(made, type=old.type)
+            del BY_TYPE[resource.type]
+            resource = replace(resource, type=old.type)
             self.server.kinds.remove(old)
-            BY_TYPE[made.type] = self.server.store.tables[made.type].resource = made
-            STRATEGIES[made.type] = strategy_of(made)
-            self._reread(name, made)
-        self.server.kinds.add(made)
-        self.by_name[name] = made, spec
+            BY_TYPE[resource.type] = self.server.store.tables[resource.type].resource = resource
+            STRATEGIES[resource.type] = strategy_of(resource)
+            self._reread(name, resource)
+        self.server.kinds.add(resource)
+        self.by_name[name] = resource, spec
 
     def _reread(self, name: str, resource: Resource) -> None:
         """Prune and default the stored objects with a new schema.
@@ -208,9 +208,9 @@ class Extensions:
                 return
         done = ("Terminating", False, "InstanceDeletionCompleted", "removed all instances")
         obj = self._set_status(obj, [done])
-        left = tuple(f for f in obj.metadata.finalizers if f != FINALIZER)
+        remaining = tuple(f for f in obj.metadata.finalizers if f != FINALIZER)
         self.server.update(
-            replace(obj, metadata=replace(obj.metadata, finalizers=left)), agent=AGENT
+            replace(obj, metadata=replace(obj.metadata, finalizers=remaining)), agent=AGENT
         )
 
     def _delete_all(self, name: str, kind: type[Object]) -> None:

@@ -74,8 +74,8 @@ def retained(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     keys = patch.get("$retainKeys")
     if keys is None:
         return dict(target)
-    set_here = [k for k, v in patch.items() if v is not None and not k.startswith("$")]
-    if not isinstance(keys, list | tuple) or not all(key in keys for key in set_here):
+    patched_keys = [k for k, v in patch.items() if v is not None and not k.startswith("$")]
+    if not isinstance(keys, list | tuple) or not all(key in keys for key in patched_keys):
         raise BadRequest("invalid patch format of retainKeys")
     return {key: value for key, value in target.items() if key in keys}
 
@@ -134,8 +134,8 @@ def merge_lists(target: Sequence[Any], patch: Sequence[Any], path: str) -> list[
     key, item_type = merge_key(path), patch_meta(parent, field).type
     if key is None or any(is_directive(i) and i["$patch"] == "replace" for i in patch):
         return [item for item in patch if not is_directive(item)]
-    gone = {identity(item, key) for item in patch if is_directive(item)}
-    merged = [item for item in target if identity(item, key) not in gone]
+    deleted = {identity(item, key) for item in patch if is_directive(item)}
+    merged = [item for item in target if identity(item, key) not in deleted]
     index: dict[str | int | float | None, int] = {}
     for i, item in enumerate(merged):
         index.setdefault(identity(item, key), i)
@@ -171,15 +171,15 @@ def ordered(
     first.
     """
     key = merge_key(path) or ""
-    wanted, before = rank(order, key), rank(items if live is None else live, key)
-    named = [item for item in items if identity(item, key) in wanted]
-    named = sorted(named, key=lambda item: wanted[identity(item, key)])[::-1]
+    positions, before = rank(order, key), rank(items if live is None else live, key)
+    named = [item for item in items if identity(item, key) in positions]
+    named = sorted(named, key=lambda item: positions[identity(item, key)])[::-1]
     out = []
     for item in items:
         name = identity(item, key)
-        if name not in wanted:
-            place = before.get(name, len(before))
-            while named and before.get(identity(named[-1], key), -1) < place:
+        if name not in positions:
+            position = before.get(name, len(before))
+            while named and before.get(identity(named[-1], key), -1) < position:
                 out.append(named.pop())
             out.append(item)
     return out + named[::-1]
@@ -193,17 +193,17 @@ def before_patch(live: Sequence[Any], merged: Sequence[Any], path: str) -> list[
     key = merge_key(path)
     if not key:
         return list(live)
-    was, now = rank(live, key), rank(merged, key)
+    before, now = rank(live, key), rank(merged, key)
     kept = [item for item in live if identity(item, key) in now]
-    return [*kept, *(item for item in merged if identity(item, key) not in was)][: len(live)]
+    return [*kept, *(item for item in merged if identity(item, key) not in before)][: len(live)]
 
 
 def rank(items: Sequence[Any], key: str) -> dict[str | int | float | None, int]:
     """Map each item's merge key value to its position in the list."""
-    places: dict[str | int | float | None, int] = {}
+    positions: dict[str | int | float | None, int] = {}
     for item in items:
-        places.setdefault(identity(item, key), len(places))
-    return places
+        positions.setdefault(identity(item, key), len(positions))
+    return positions
 
 
 def patch(reg: Registry, table: Table, request: Request) -> Object:
@@ -263,7 +263,7 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
             return replace(old, **{key: part(old, key, apply, body[key]) for key in body})
         name = type_of(old.API_VERSION, old.KIND)
         if patch_type == "json":  # it can refer to the empty fields that clients see
-            return decode(edit_wire_form(old, lambda shown: apply(shown, body, name)), type(old))
+            return decode(edit_wire_form(old, lambda wire: apply(wire, body, name)), type(old))
         return decode(apply(encode(old), body, name), type(old))
     except JSONPatchError as error:
         message = "the server rejected our request due to an error in our request"
@@ -275,13 +275,13 @@ def patched(old: Object, patch_type: str, body: Any) -> Any:
 
 def part(old: Object, key: str, apply: Apply, change: Mapping[str, Any]) -> Any:
     """Patch an object's metadata, spec or status, reusing the instance if nothing changes."""
-    was = getattr(old, key)
+    before = getattr(old, key)
     field = patch_meta(type_of(old.API_VERSION, old.KIND), key)
     try:
-        new = convert(apply(to_wire(was), change, field.type), type(was))
+        new = convert(apply(to_wire(before), change, field.type), type(before))
     except DecodeError as error:
         raise error.inside(key) from None
-    return was if new == was else new
+    return before if new == before else new
 
 
 def well_formed(patch_type: str, body: Any) -> bool:

@@ -227,16 +227,16 @@ def in_namespace(resource: Resource, namespace: str, obj: Object) -> Object:
     Raises:
         BadRequest: The namespaces differ, or the request lacks a required namespace.
     """
-    meta, wanted = obj.metadata, namespace if resource.namespaced else ""
-    if resource.namespaced and not wanted:
+    meta, expected = obj.metadata, namespace if resource.namespaced else ""
+    if resource.namespaced and not expected:
         raise BadRequest("an empty namespace may not be set during creation")
-    if meta.namespace == wanted:
+    if meta.namespace == expected:
         return obj
-    if meta.namespace and wanted:
+    if meta.namespace and expected:
         raise BadRequest(
             "the namespace of the provided object does not match the namespace sent on the request"
         )
-    return replace(obj, metadata=replace(meta, namespace=wanted))
+    return replace(obj, metadata=replace(meta, namespace=expected))
 
 
 # %% book/kubernetes/05_api_server.ipynb#c427a527
@@ -293,16 +293,16 @@ def updated_metadata(
     """
     if not request.patch_type:
         check_uid(resource, was, new.uid)
-    anyway = new.resource_version in ("", "0")
+    unconditional = new.resource_version in ("", "0")
     if (
-        anyway
+        unconditional
         and request.subresource != "scale"
         and not kind_strategy(request).unconditional_update
     ):
         cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
         text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
         raise Invalid(text, causes=(cause,))
-    if not anyway and new.resource_version != was.resource_version:
+    if not unconditional and new.resource_version != was.resource_version:
         raise conflict(resource.group_resource, was.name, MODIFIED)
     grace = new.deletion_grace_period_seconds
     return replace(
@@ -330,18 +330,18 @@ def update(reg: Registry, table: Table, request: Request) -> Object:
         Invalid: Validation failed. The error lists every invalid field.
     """
     new = in_namespace(table.resource, request.namespace, request.body)
-    where = new.metadata.namespace
-    check_name(new, request.name, where)
+    namespace = new.metadata.namespace
+    check_name(new, request.name, namespace)
     if (
         not request.subresource
         and STRATEGIES[request.type].create_on_update
-        and key_of(where, request.name) not in table.objects
+        and key_of(namespace, request.name) not in table.objects
     ):
         meta = new.metadata
         check_uid(table.resource, replace(meta, uid=""), meta.uid)
         fresh = replace(new, metadata=replace(meta, resource_version=""))
         return create(reg, table, replace(request, body=fresh))
-    return write(reg, table, request, find(table, where, request.name), new)
+    return write(reg, table, request, find(table, namespace, request.name), new)
 
 
 def check_name(new: Object, name: str, namespace: str) -> None:

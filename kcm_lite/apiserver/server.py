@@ -246,8 +246,8 @@ class Verbs:
 
     def _ask(self, verb: str, type: type[T], namespace: str, name: str, **more: Any) -> T:
         request = Request(verb=verb, type=type, namespace=namespace, name=name, **more)
-        done: T = self.handle(request)
-        return done
+        result: T = self.handle(request)
+        return result
 
 
 # %% book/kubernetes/05_api_server.ipynb#ab787323

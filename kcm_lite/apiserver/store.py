@@ -148,8 +148,10 @@ def send_filtered(watcher: Watcher, event: WatchEvent, old: Object | None) -> No
     if after:
         watcher.sink(event if before else replace(event, type="ADDED"))
     elif before and old is not None:
-        gone = replace(old, metadata=replace(old.metadata, resource_version=event.resource_version))
-        watcher.sink(replace(event, type="DELETED", object=gone))
+        deleted = replace(
+            old, metadata=replace(old.metadata, resource_version=event.resource_version)
+        )
+        watcher.sink(replace(event, type="DELETED", object=deleted))
 
 
 # %% book/kubernetes/05_api_server.ipynb#a2ac5d07

@@ -105,8 +105,8 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Set an object's replica count by updating or patching its scale subresource."""
     old: Any = find(table, request.namespace, request.name)
     if request.verb == "patch":
-        how = "merge" if request.patch_type == "apply" else request.patch_type
-        scale = patched(scale_of(old, request.api_version), how, request.body)
+        patch_type = "merge" if request.patch_type == "apply" else request.patch_type
+        scale = patched(scale_of(old, request.api_version), patch_type, request.body)
     else:
         scale = request.body
     meta, replicas = scale.metadata, scale.spec.replicas
@@ -145,8 +145,8 @@ def with_condition(pod: Pod, condition: Condition) -> Pod:
 def admitted(reg: Registry, request: Request, pod: Object) -> None:
     """Run the admission plugins for a create request on a subresource."""
     admit, check = chain(reg, "create", request.type, request.subresource)
-    for ask in admit + check:
-        ask(reg, request, pod, None)
+    for plugin in admit + check:
+        plugin(reg, request, pod, None)
 
 
 def bind(reg: Registry, table: Table, request: Request) -> None:
@@ -160,8 +160,8 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
     if name != binding.metadata.name:
         raise BadRequest("name in URL does not match name in Binding object")
     if target.kind not in ("", "Node"):
-        wrong = not_supported("target.kind", target.kind, ("Node", "<empty>"))
-        raise BadRequest(aggregate([wrong]))
+        cause = not_supported("target.kind", target.kind, ("Node", "<empty>"))
+        raise BadRequest(aggregate([cause]))
     if not target.name:
         raise BadRequest(aggregate([required("target.name")]))
     pod = find(table, request.namespace, name)

@@ -146,12 +146,12 @@ def note(watch: Watch, trace: Trace, batch: list[WatchEvent], lag: float) -> Non
 
 def serve(transport: InMemoryTransport, request: Request, reply: Future[Any]) -> None:
     """Handle a request on the server and schedule delivery of the response."""
-    answer, error = None, None
+    result, error = None, None
     try:
-        answer = transport.server.handle(request)
-    except StatusError as refusal:
-        error = refusal
-    transport.clock.call_later(transport.latency.call / 2, settle, reply, answer, error)
+        result = transport.server.handle(request)
+    except StatusError as rejection:
+        error = rejection
+    transport.clock.call_later(transport.latency.call / 2, settle, reply, result, error)
 
 
 def settle(reply: Future[Any], answer: Any, error: Exception | None) -> None:
@@ -228,8 +228,8 @@ class InMemoryTransport:
             more: The arguments of `kcm_lite.apiserver.store.subscribe`.
         """
         watch = Watch(self, client)
-        ask = partial(self.server.subscribe, type, bookmarks=True, **more)
-        self.clock.call_later(self.latency.call / 2, begin, watch, ask)
+        subscribe = partial(self.server.subscribe, type, bookmarks=True, **more)
+        self.clock.call_later(self.latency.call / 2, begin, watch, subscribe)
         if not self._bookmarking:
             self._bookmarking = True
             self.clock.spawn(send_bookmarks(self), name="bookmarks")

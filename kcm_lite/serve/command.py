@@ -172,9 +172,9 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed, skipped)
-        face = ApiHandler(live, token, cluster=cluster)
+        handler = ApiHandler(live, token, cluster=cluster)
         runner = web.AppRunner(
-            face.application(),
+            handler.application(),
             access_log=None,
             shutdown_timeout=1.0,
             handler_cancellation=True,
@@ -186,13 +186,13 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         site = web.TCPSite(runner, HOST, settings.port, ssl_context=server_tls_context(chain, key))
         await site.start()
         port = runner.addresses[0][1]
-        face.address = f"{HOST}:{port}"
-        text = kubeconfig(f"https://{face.address}", root_ca, token, cluster.namespace)
+        handler.address = f"{HOST}:{port}"
+        text = kubeconfig(f"https://{handler.address}", root_ca, token, cluster.namespace)
         path = settings.kubeconfig or cleanup.enter_context(temporary_path(say))
         check_path(path)
         with interruptible():  # a named pipe blocks until it has a reader
             write_private(path, text)
-        say(f"Serving a simulated cluster on https://{face.address}; stop it with Ctrl-C.")
+        say(f"Serving a simulated cluster on https://{handler.address}; stop it with Ctrl-C.")
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
         compactor = Compactor(cluster, _MAX_TRACE_RECORDS)
         cleanup.callback(asyncio.create_task(compactor.run()).cancel)

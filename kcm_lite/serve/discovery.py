@@ -46,8 +46,8 @@ SUBRESOURCES: dict[str, tuple[str, str, tuple[str, ...]]] = {
 
 def versions(address: str) -> dict[str, Any]:
     """Return the response for ``/api``."""
-    here = [{"clientCIDR": "0.0.0.0/0", "serverAddress": address}]
-    return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": here}
+    addresses = [{"clientCIDR": "0.0.0.0/0", "serverAddress": address}]
+    return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": addresses}
 
 
 def group_of(name: str, names: list[str]) -> dict[str, Any]:
@@ -75,11 +75,11 @@ def resource_list(served: Kinds, api_version: str) -> dict[str, Any] | None:
 
 
 def _resources(entry: APIResource) -> list[dict[str, Any]]:
-    about: dict[str, Any] = {"namespaced": entry.namespaced, "kind": entry.kind}
+    fields: dict[str, Any] = {"namespaced": entry.namespaced, "kind": entry.kind}
     main = {
         "name": entry.plural,
         "singularName": entry.singular or entry.kind.lower(),
-        **about,
+        **fields,
         "verbs": list(entry.verbs),
         **_named(entry),
     }
@@ -88,13 +88,15 @@ def _resources(entry: APIResource) -> list[dict[str, Any]]:
     out = [main]
     for name in entry.subresources:
         version, kind, verbs = SUBRESOURCES.get(name, ("", "", CHANGES))
-        place = dict(zip(("group", "version"), version.split("/"), strict=False)) if version else {}
+        group_version = (
+            dict(zip(("group", "version"), version.split("/"), strict=False)) if version else {}
+        )
         out.append(
             {
                 "name": f"{entry.plural}/{name}",
                 "singularName": "",
                 "namespaced": entry.namespaced,
-                **place,
+                **group_version,
                 "kind": kind or entry.kind,
                 "verbs": list(verbs),
             }
@@ -140,7 +142,7 @@ def aggregated(served: Kinds, core: bool) -> dict[str, Any]:
 
 
 def _described(entry: APIResource) -> dict[str, Any]:
-    about: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "resource": entry.plural,
         "responseKind": {"group": "", "version": "", "kind": entry.kind},
         "scope": "Namespaced" if entry.namespaced else "Cluster",
@@ -152,6 +154,6 @@ def _described(entry: APIResource) -> dict[str, Any]:
     for name in entry.subresources:
         api_version, kind, verbs = SUBRESOURCES.get(name, ("", "", CHANGES))
         group, _, version = api_version.rpartition("/")
-        answer = {"group": group, "version": version, "kind": kind or entry.kind}
-        parts.append({"subresource": name, "responseKind": answer, "verbs": list(verbs)})
-    return about | ({"subresources": parts} if parts else {})
+        response_kind = {"group": group, "version": version, "kind": kind or entry.kind}
+        parts.append({"subresource": name, "responseKind": response_kind, "verbs": list(verbs)})
+    return fields | ({"subresources": parts} if parts else {})

@@ -72,13 +72,13 @@ PATCH_TYPES = ("json-patch+json", "merge-patch+json", "strategic-merge-patch+jso
 
 def schema_name(kind: str) -> str:
     """Return the OpenAPI schema name of a built-in type."""
-    home = kind.partition(".")[0]
+    group = kind.partition(".")[0]
     prefix = {
         "meta": "io.k8s.apimachinery.pkg.apis.",
         "apiextensions": "io.k8s.apiextensions-apiserver.pkg.apis.",
         "apiregistration": "io.k8s.kube-aggregator.pkg.apis.",
     }
-    return prefix.get(home, "io.k8s.api.") + kind
+    return prefix.get(group, "io.k8s.api.") + kind
 
 
 def schema_of(kind: str, found: dict[str, Schema]) -> Schema:
@@ -108,9 +108,9 @@ def _struct(kind: str, found: dict[str, Schema]) -> Schema:
     if kind == "meta.v1.ObjectMeta":
         for name, field in out["properties"].items():
             field["description"] = METADATA_DESCRIPTIONS.get(name, "")
-    needed = [name for name, item in sorted(items.items()) if item.always and not item.is_struct]
-    if needed and not kind.endswith("Status"):
-        out["required"] = needed
+    required = [name for name, item in sorted(items.items()) if item.always and not item.is_struct]
+    if required and not kind.endswith("Status"):
+        out["required"] = required
     if is_atomic(kind):
         out["x-kubernetes-map-type"] = "atomic"
     return out
@@ -129,8 +129,11 @@ def _field(item: Field, found: dict[str, Schema]) -> Schema:
     elif item.keys == ("atomic",):
         out["x-kubernetes-map-type"] = "atomic"
     if item.merge is not None:
-        ways = [*(["merge"] if item.kind[:2] == "[]" else []), *(["retainKeys"] * item.retain)]
-        out["x-kubernetes-patch-strategy"] = ",".join(ways) or "replace"
+        strategies = [
+            *(["merge"] if item.kind[:2] == "[]" else []),
+            *(["retainKeys"] * item.retain),
+        ]
+        out["x-kubernetes-patch-strategy"] = ",".join(strategies) or "replace"
         if item.merge:
             out["x-kubernetes-patch-merge-key"] = item.merge
     return out
@@ -165,8 +168,8 @@ def document(entries: Iterable[APIResource], schemas: Mapping[str, Schema]) -> d
 
 def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str, Any]:
     root = f"/apis/{entry.api_version}" if "/" in entry.api_version else f"/api/{entry.api_version}"
-    where = "/namespaces/{namespace}" if entry.namespaced else ""
-    base = f"{root}{where}/{entry.plural}"
+    scope = "/namespaces/{namespace}" if entry.namespaced else ""
+    base = f"{root}{scope}/{entry.plural}"
     media = {"application/json": {"schema": ref}}
 
     def operation(verb: str) -> dict[str, Any]:
@@ -182,10 +185,14 @@ def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str,
             "x-kubernetes-group-version-kind": gvk,
         }
         if verb == "patch":
-            ways = [f"application/{way}" for way in PATCH_TYPES if _strategic(entry, way)]
+            strategies = [
+                f"application/{patch_type}"
+                for patch_type in PATCH_TYPES
+                if _strategic(entry, patch_type)
+            ]
             body = {"schema": {"type": "object"}}
-            ways.append("application/apply-patch+yaml")
-            out["requestBody"] = {"content": dict.fromkeys(ways, body), "required": True}
+            strategies.append("application/apply-patch+yaml")
+            out["requestBody"] = {"content": dict.fromkeys(strategies, body), "required": True}
         elif verb in ("create", "update"):
             out["requestBody"] = {"content": {"*/*": {"schema": ref}}, "required": True}
         return out
@@ -201,9 +208,9 @@ def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str,
     return out
 
 
-def _strategic(entry: APIResource, way: str) -> bool:
+def _strategic(entry: APIResource, patch_type: str) -> bool:
     """Whether a kind supports a patch type. Custom resources lack strategic merge patch."""
-    return "strategic" not in way or bool(type_of(entry.api_version, entry.kind))
+    return "strategic" not in patch_type or bool(type_of(entry.api_version, entry.kind))
 
 
 @cache
@@ -226,9 +233,9 @@ def index(versions: Mapping[str, str]) -> dict[str, Any]:
     """
     paths = {}
     for version, text in versions.items():
-        place = f"{'apis' if '/' in version else 'api'}/{version}"
+        path = f"{'apis' if '/' in version else 'api'}/{version}"
         digest = hashlib.sha256(text.encode()).hexdigest().upper()
-        paths[place] = {"serverRelativeURL": f"/openapi/v3/{place}?hash={digest}"}
+        paths[path] = {"serverRelativeURL": f"/openapi/v3/{path}?hash={digest}"}
     return {"paths": paths}
 
 
@@ -261,9 +268,9 @@ def version_two(texts: Iterable[str]) -> str:
     paths: dict[str, Any] = {}
     definitions: dict[str, Any] = {}
     for text in texts:
-        one = json.loads(text.replace("#/components/schemas/", "#/definitions/"))
-        paths |= one["paths"]
-        for name, schema in one["components"]["schemas"].items():
+        document = json.loads(text.replace("#/components/schemas/", "#/definitions/"))
+        paths |= document["paths"]
+        for name, schema in document["components"]["schemas"].items():
             definitions[name] = in_version_two(schema) if _is_custom(schema) else schema
     whole = {"swagger": "2.0", "info": INFO, "paths": paths, "definitions": definitions}
     return json.dumps(whole, separators=(",", ":"))

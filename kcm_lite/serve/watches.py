@@ -27,7 +27,7 @@ BOOKMARKS = 60.0
 _MAX_BACKLOG = 1000
 """The number of events that can wait for a client, as in upstream's largest watch buffer."""
 
-_PATIENCE = 5.0
+_BACKLOG_GRACE_PERIOD = 5.0
 """Seconds in which a client with a longer backlog must reduce it."""
 
 _STALLED = 30.0
@@ -112,7 +112,7 @@ async def stream(
 
 
 async def _send_ready(
-    watch: Watch, show: Show, send: Callable[[bytes], Awaitable[None]], end: float
+    watch: Watch, encode: Show, send: Callable[[bytes], Awaitable[None]], end: float
 ) -> None:
     """Send the buffered events until there are none, or the watch times out at ``end``.
 
@@ -131,15 +131,15 @@ async def _send_ready(
         if falling_behind or time.monotonic() - last_sent > _STALLED:
             limit.reschedule(loop.time())
         else:
-            timer = loop.call_later(_PATIENCE, check, backlog)
+            timer = loop.call_later(_BACKLOG_GRACE_PERIOD, check, backlog)
 
     async with asyncio.timeout(None) as limit:
-        timer = loop.call_later(_PATIENCE, check, math.inf)
+        timer = loop.call_later(_BACKLOG_GRACE_PERIOD, check, math.inf)
         try:
             while watch.ready and last_sent < end:
                 batch = iter(watch.ready.popleft())
                 for event in batch:
-                    await send(show(event))
+                    await send(encode(event))
                     last_sent = time.monotonic()
         finally:
             timer.cancel()

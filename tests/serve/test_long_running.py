@@ -163,7 +163,12 @@ def test_deleted_crds_leave_no_informers_or_schemas_behind(monkeypatch):
 
 @pytest.mark.parametrize("limit", [{"_MAX_BACKLOG": 10}, {"_STALLED": 0.1}], ids=str)
 def test_a_watch_that_is_not_read_is_closed(monkeypatch, limit):
-    for name, value in {"_PATIENCE": 0.05, "_STALLED": 1e9, "_MAX_BACKLOG": 1e9, **limit}.items():
+    for name, value in {
+        "_BACKLOG_GRACE_PERIOD": 0.05,
+        "_STALLED": 1e9,
+        "_MAX_BACKLOG": 1e9,
+        **limit,
+    }.items():
         monkeypatch.setattr(watches, name, value)
 
     async def main():
@@ -186,7 +191,7 @@ def test_a_watch_that_is_not_read_is_closed(monkeypatch, limit):
 
 
 def test_a_slow_reader_that_catches_up_keeps_its_watch(monkeypatch):
-    monkeypatch.setattr(watches, "_PATIENCE", 0.01)
+    monkeypatch.setattr(watches, "_BACKLOG_GRACE_PERIOD", 0.01)
     monkeypatch.setattr(watches, "_MAX_BACKLOG", 1)
     cluster, received = without_controllers(), []
     watch = _live.GuardedLive(cluster, 0).watch(ConfigMap, "test")

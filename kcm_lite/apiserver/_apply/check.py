@@ -59,9 +59,9 @@ def check_manifest(request: Request) -> None:
     if errors:
         name = f"{request.namespace}/{request.name}"
         group, _, short = (version or kind.API_VERSION).rpartition("/")
-        about = f"{name}; {group}/{short}, Kind={kind.KIND}"
+        subject = f"{name}; {group}/{short}, Kind={kind.KIND}"
         text = errors[0] if len(errors) == 1 else "\n  ".join(["errors:", *errors])
-        raise StatusError(f"failed to create typed patch object ({about}): {text}")
+        raise StatusError(f"failed to create typed patch object ({subject}): {text}")
 
 
 def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
@@ -77,13 +77,13 @@ def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
             else:
                 yield from _errors(item, field_type(part.type, key), f"{at}.{key}")
     elif isinstance(value, list | tuple):
-        seen: set[str] = set()
+        steps: set[str] = set()
         for i, item in enumerate(value):
             keyed = children([item], part)
             step = format_path(tuple(keyed)) if keyed else f"[{i}]"
-            if step in seen:
+            if step in steps:
                 yield f"{at}: duplicate entries for key {step}"
-            seen.add(step)
+            steps.add(step)
             yield from _errors(item, item_type(part), at + step)
 
 
@@ -96,19 +96,19 @@ def _mismatch(value: Any, part: FieldType) -> str:
         name = "array" if name[:2] == "[]" else "object"
     elif name == "object":  # a field that holds any JSON value
         return ""
-    shown = value if isinstance(value, str) else to_json(value)
+    text = value if isinstance(value, str) else to_json(value)
     match name:
         case "string" | "bytes" if not isinstance(value, str):
-            return f"expected string, got &value.valueUnstructured{{Value:{shown}}}"
+            return f"expected string, got &value.valueUnstructured{{Value:{text}}}"
         case "int32" | "int64" | "integer" | "number" if type(value) not in (int, float):
-            found = {str: "string", bool: "bool"}.get(type(value), shown)
+            found = {str: "string", bool: "bool"}.get(type(value), text)
             return f"expected numeric (int or float), got {found}"
         case "bool" | "boolean" if not isinstance(value, bool):
-            return f"expected boolean, got &{{{shown}}}"
+            return f"expected boolean, got &{{{text}}}"
         case "array" if not isinstance(value, list | tuple):
-            return f"expected list, got &{{{shown}}}"
+            return f"expected list, got &{{{text}}}"
         case "object" if not isinstance(value, Mapping):
-            return f"expected map, got &{{{shown}}}"
+            return f"expected map, got &{{{text}}}"
     return ""
 
 

@@ -93,10 +93,10 @@ class FieldManager:
         entries = new.metadata.managed_fields or (old.metadata.managed_fields if old else ())
         if old is not None and self.request.subresource:
             entries = old.metadata.managed_fields
-        was = owners_of(entry for entry in entries if entry)
+        previous = owners_of(entry for entry in entries if entry)
         before = ABSENT if old is None else self._writable(old)
-        owners = owners_after_update(was, self.manager, before, self._writable(new), self.root)
-        entries = entries_of(self._with_unwritable(owners, was), entries, self.now)
+        owners = owners_after_update(previous, self.manager, before, self._writable(new), self.root)
+        entries = entries_of(self._with_unwritable(owners, previous), entries, self.now)
         return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
     def apply(self, live: Object | None) -> Object:
@@ -111,16 +111,20 @@ class FieldManager:
         config = specified_fields(self._writable(manifest), request.body)
         before = None if live is None else self._writable(live)
         entries = () if live is None else live.metadata.managed_fields
-        me = self.manager  # an applier keeps its fields when it switches to another API version
-        was = {
-            me if who._replace(api_version=me.api_version) == me else who: paths
+        manager = (
+            self.manager
+        )  # an applier keeps its fields when it switches to another API version
+        previous = {
+            manager if who._replace(api_version=manager.api_version) == manager else who: paths
             for who, paths in owners_of(entries).items()
         }
-        merged, owners = apply(before, config, was, me, self.root, force=bool(request.force))
+        merged, owners = apply(
+            before, config, previous, manager, self.root, force=bool(request.force)
+        )
         if live is not None and before is not None:
             merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
         new = decode(merged, request.type)
-        owners = self._with_unwritable(owners, was)
+        owners = self._with_unwritable(owners, previous)
         if owners != owners_of(entries):
             entries = entries_of(owners, entries, self.now)
         name = new.metadata.name or request.name
@@ -138,14 +142,14 @@ class FieldManager:
     def _with_unwritable(self, owners: Owners, before: Owners) -> Owners:
         """Restore the owners of the fields that the request's endpoint cannot change."""
         out = dict(owners)
-        for who, paths in before.items():
+        for manager, paths in before.items():
             if self.request.subresource not in ("", "scale"):
                 kept = {path for path in paths if path[:1] not in (("f:metadata",), ("f:status",))}
             elif self.resource.has_status:
                 kept = {path for path in paths if path[:1] == ("f:status",)}
             else:
                 break
-            out[who] = out.get(who, frozenset()) | kept
+            out[manager] = out.get(manager, frozenset()) | kept
         return out
 
 
@@ -181,8 +185,8 @@ def specified_fields(wire: Any, manifest: Any) -> Any:
     """Return only those fields of a serialized object that its manifest specifies."""
     if isinstance(wire, Mapping) and isinstance(manifest, Mapping):
         return {
-            key: specified_fields(one, manifest[key])
-            for key, one in wire.items()
+            key: specified_fields(item, manifest[key])
+            for key, item in wire.items()
             if key in manifest
         }
     if isinstance(wire, list) and isinstance(manifest, list) and len(wire) == len(manifest):
@@ -197,10 +201,10 @@ def owners_after_update(
     owners: Owners, who: Manager, old: Any, new: JSON, root: FieldType
 ) -> Owners:
     """Return the owners after a non-apply write. The writer owns the fields that it changed."""
-    mine = ownable(changed_paths(old, new, root))
-    there = frozenset(paths_in(new, root))
-    out = {other: (paths - mine) & there for other, paths in owners.items()}
-    out[who] = out.get(who, frozenset()) | mine
+    changed = ownable(changed_paths(old, new, root))
+    existing = frozenset(paths_in(new, root))
+    out = {other: (paths - changed) & existing for other, paths in owners.items()}
+    out[who] = out.get(who, frozenset()) | changed
     return out
 
 
@@ -220,12 +224,12 @@ def apply(
     Raises:
         Conflict: The manifest would change fields that other managers own.
     """
-    wanted = ownable(applied_paths(config, root))
+    applied = ownable(applied_paths(config, root))
     before = owners.get(who, frozenset())
     if live is None:
-        return config, {who: wanted}
+        return config, {who: applied}
     merged = merge(live, config, root)
-    differing = frozenset(changed_paths(live, merged, root)) & wanted
+    differing = frozenset(changed_paths(live, merged, root)) & applied
     others = {other: paths for other, paths in owners.items() if other != who}
     conflicts = [
         (other, path) for other, paths in others.items() for path in sorted(paths & differing)
@@ -233,12 +237,12 @@ def apply(
     if conflicts and not force:
         raise _conflict(conflicts)
     kept = frozenset[Path]().union(*others.values())
-    gone = before - wanted - kept
-    gone = frozenset(p for p in gone if not any(o[: len(p)] == p for o in wanted | kept))
-    merged = _with_nulls(without(merged, gone, root), config)
-    there = frozenset(paths_in(merged, root))
-    out = {other: (paths - differing) & there for other, paths in others.items()}
-    return merged, out | {who: wanted}
+    removed = before - applied - kept
+    removed = frozenset(p for p in removed if not any(o[: len(p)] == p for o in applied | kept))
+    merged = _with_nulls(without(merged, removed, root), config)
+    existing = frozenset(paths_in(merged, root))
+    out = {other: (paths - differing) & existing for other, paths in others.items()}
+    return merged, out | {who: applied}
 
 
 def merge(live: Any, config: Any, part: FieldType) -> Any:
@@ -250,22 +254,25 @@ def merge(live: Any, config: Any, part: FieldType) -> Any:
         return config
     if isinstance(config, Mapping):
         out = dict(live)
-        for step, (one, of) in inner.items():
+        for step, (item, child_type) in inner.items():
             name = step[2:]
-            out[name] = merge(live[name], one, of) if live.get(name) is not None else one
+            out[name] = merge(live[name], item, child_type) if live.get(name) is not None else item
         return out
-    there = {step: one for step, (one, _) in (children(live, part) or {}).items()}
-    new = {s: merge(there[s], one, of) if s in there else one for s, (one, of) in inner.items()}
-    items = {**there, **new}
-    return [items[step] for step in _merged_order(there, new)]
+    existing = {step: item for step, (item, _) in (children(live, part) or {}).items()}
+    new = {
+        s: merge(existing[s], item, child_type) if s in existing else item
+        for s, (item, child_type) in inner.items()
+    }
+    items = {**existing, **new}
+    return [items[step] for step in _merged_order(existing, new)]
 
 
 def _with_nulls(merged: Any, config: Any) -> Any:
     """Restore a manifest's nulls where the apply has removed the live value."""
     if not (isinstance(merged, Mapping) and isinstance(config, Mapping)):
         return merged
-    nulls = {key: None for key, one in config.items() if one is None}
-    return nulls | {key: _with_nulls(one, config.get(key)) for key, one in merged.items()}
+    nulls = {key: None for key, item in config.items() if item is None}
+    return nulls | {key: _with_nulls(item, config.get(key)) for key, item in merged.items()}
 
 
 def _merged_order(live: JSON, config: JSON) -> Iterator[str]:
@@ -287,34 +294,36 @@ def without(value: Any, gone: frozenset[Path], part: FieldType) -> Any:
     if not gone or inner is None:
         return value
     out: dict[str, Any] = {}
-    for step, (one, of) in inner.items():
+    for step, (item, child_type) in inner.items():
         below = frozenset(path[1:] for path in gone if path[0] == step)
         if () in below:
             continue
-        left = without(one, below, of)
-        if below and not left and one:  # it contained only removed fields
+        remaining = without(item, below, child_type)
+        if below and not remaining and item:  # it contained only removed fields
             continue
-        out[step] = left
+        out[step] = remaining
     if isinstance(value, Mapping):
-        return {step[2:]: one for step, one in out.items()}
+        return {step[2:]: item for step, item in out.items()}
     return list(out.values())
 
 
 def _conflict(conflicts: list[tuple[Manager, Path]]) -> Conflict:
     causes = tuple(
         Cause(
-            reason="FieldManagerConflict", message=f"conflict with {who}", field=format_path(path)
+            reason="FieldManagerConflict",
+            message=f"conflict with {manager}",
+            field=format_path(path),
         )
-        for who, path in conflicts
+        for manager, path in conflicts
     )
     if len(conflicts) == 1:
-        who, path = conflicts[0]
-        text = f"Apply failed with 1 conflict: conflict with {who}: {format_path(path)}"
+        manager, path = conflicts[0]
+        text = f"Apply failed with 1 conflict: conflict with {manager}: {format_path(path)}"
         return Conflict(text, causes=causes)
     lines = []
-    for who in sorted({who for who, _ in conflicts}):
-        lines.append(f"conflicts with {who}:")
-        lines += [f"- {format_path(path)}" for other, path in conflicts if other == who]
+    for manager in sorted({manager for manager, _ in conflicts}):
+        lines.append(f"conflicts with {manager}:")
+        lines += [f"- {format_path(path)}" for other, path in conflicts if other == manager]
     text = f"Apply failed with {len(conflicts)} conflicts: " + "\n".join(lines)
     return Conflict(text, causes=causes)
 
@@ -371,20 +380,20 @@ def children(value: Any, part: FieldType) -> dict[str, tuple[Any, FieldType]] | 
     if part.keys == ATOMIC:
         return None
     if isinstance(value, Mapping):
-        return {f"f:{key}": (one, field_type(part.type, key)) for key, one in value.items()}
+        return {f"f:{key}": (item, field_type(part.type, key)) for key, item in value.items()}
     if not isinstance(value, list | tuple) or not part.keys:
         return None
     inner = item_type(part)
     if part.keys == ("set",):
-        return {f"v:{_dumped(one)}": (one, FieldType(inner.type, ATOMIC)) for one in value}
-    if not all(isinstance(one, Mapping) for one in value):
+        return {f"v:{_dumped(item)}": (item, FieldType(inner.type, ATOMIC)) for item in value}
+    if not all(isinstance(item, Mapping) for item in value):
         return None  # validation comes later, and rejects the list
-    return {f"k:{_dumped(item_key(one, part.keys, inner.type))}": (one, inner) for one in value}
+    return {f"k:{_dumped(item_key(item, part.keys, inner.type))}": (item, inner) for item in value}
 
 
-def item_key(item: Any, keys: tuple[str, ...], whole: Type = "") -> dict[str, Any]:
+def item_key(item: Any, keys: tuple[str, ...], parent: Type = "") -> dict[str, Any]:
     """Return the key fields that identify a list item."""
-    fields = {} if isinstance(whole, str) else properties(whole)
+    fields = {} if isinstance(parent, str) else properties(parent)
     defaults = {key: fields[key].get("default") for key in keys if key in fields} or KEY_DEFAULTS
     return {key: item.get(key, defaults.get(key)) for key in sorted(keys)}
 
@@ -398,8 +407,8 @@ def applied_paths(value: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
     inner = children(value, part)
     if at and (not inner or at[-1][0] in "kv"):
         yield at
-    for step, (one, of) in (inner or {}).items():
-        yield from applied_paths(one, of, (*at, step))
+    for step, (item, child_type) in (inner or {}).items():
+        yield from applied_paths(item, child_type, (*at, step))
 
 
 def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
@@ -412,15 +421,17 @@ def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterato
     before = children(old, part) if old is not ABSENT else {}
     if at and (before is None or (old is ABSENT and not part.always)):
         yield at
-    for step, (one, of) in inner.items():
-        yield from changed_paths((before or {}).get(step, (ABSENT,))[0], one, of, (*at, step))
+    for step, (item, child_type) in inner.items():
+        yield from changed_paths(
+            (before or {}).get(step, (ABSENT,))[0], item, child_type, (*at, step)
+        )
 
 
 def paths_in(value: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
     """Yield every path in an object."""
     yield at
-    for step, (one, of) in (children(value, part) or {}).items():
-        yield from paths_in(one, of, (*at, step))
+    for step, (item, child_type) in (children(value, part) or {}).items():
+        yield from paths_in(item, child_type, (*at, step))
 
 
 def ownable(paths: Iterable[Path]) -> frozenset[Path]:
@@ -435,31 +446,33 @@ def owners_of(entries: Iterable[JSON]) -> Owners:
     """Read ``metadata.managedFields``."""
     out: Owners = {}
     for entry in entries:
-        who = Manager(
+        manager = Manager(
             entry.get("manager", ""),
             entry.get("operation", ""),
             entry.get("apiVersion", ""),
             entry.get("subresource", ""),
         )
-        out[who] = frozenset(from_fields(entry.get("fieldsV1") or {}))
+        out[manager] = frozenset(from_fields(entry.get("fieldsV1") or {}))
     return out
 
 
 def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, ...]:
     """Build ``metadata.managedFields``. Unchanged entries keep their timestamps."""
-    was = {tuple(owners_of([entry]).items()): entry.get("time", now) for entry in before}
+    previous = {tuple(owners_of([entry]).items()): entry.get("time", now) for entry in before}
     out = []
-    for who, paths in owners.items():
+    for manager, paths in owners.items():
         if paths:
             entry = {
-                "manager": who.name,
-                "operation": who.operation,
-                "apiVersion": who.api_version,
-                "time": was.get(((who, paths),), now),
+                "manager": manager.name,
+                "operation": manager.operation,
+                "apiVersion": manager.api_version,
+                "time": previous.get(((manager, paths),), now),
                 "fieldsType": "FieldsV1",
                 "fieldsV1": to_fields(paths),
             }
-            out.append(entry | ({"subresource": who.subresource} if who.subresource else {}))
+            out.append(
+                entry | ({"subresource": manager.subresource} if manager.subresource else {})
+            )
     return tuple(sorted(out, key=lambda e: (e["operation"], e["time"], e["manager"])))
 
 
@@ -478,7 +491,7 @@ def _without_dots(node: dict[str, Any]) -> dict[str, Any]:
     """Remove the ``.`` marker from leaf nodes."""
     if set(node) == {"."}:
         return {}
-    return {key: _without_dots(one) if key != "." else {} for key, one in node.items()}
+    return {key: _without_dots(item) if key != "." else {} for key, item in node.items()}
 
 
 def from_fields(fields: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:

@@ -61,10 +61,13 @@ def check_escalation(
         return
     else:
         rules = fields.get("rules") or ()
-    request, own = request._replace(name=new.metadata.name), list(grants(store, user, namespace))
-    held = [rule for grant in own for rule in grant.rules]
+    request, user_grants = (
+        request._replace(name=new.metadata.name),
+        list(grants(store, user, namespace)),
+    )
+    held = [rule for grant in user_grants for rule in grant.rules]
     if missing := _missing(held, rules):
-        errors = " ".join(grant.error for grant in own if grant.error)
+        errors = " ".join(grant.error for grant in user_grants if grant.error)
         raise Denied(
             request,
             f"user {quote(user.name)} (groups={_go_list(user.groups)}) is attempting to grant RBAC"
@@ -82,9 +85,9 @@ def _without_gc_fields(obj: OpenObject) -> object:
     return meta.labels, meta.annotations, replace(obj, metadata=type(meta)())
 
 
-def _missing(held: Sequence[Rule], wanted: Iterable[Rule]) -> list[Attributes]:
-    """Return the single permissions in ``wanted`` that no held rule allows."""
-    permissions = (permission for rule in wanted for permission in _permissions(rule))
+def _missing(held: Sequence[Rule], requested: Iterable[Rule]) -> list[Attributes]:
+    """Return the single permissions in ``requested`` that no held rule allows."""
+    permissions = (permission for rule in requested for permission in _permissions(rule))
     # A rule for the empty name does not stand in for a rule without names.
     unnamed = [rule for rule in held if not rule.get("resourceNames")]
     return [p for p in permissions if not any(allows(r, p) for r in (held if p.name else unnamed))]

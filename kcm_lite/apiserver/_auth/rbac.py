@@ -137,10 +137,10 @@ def grants(store: Store, user: User, namespace: str) -> Iterator[Grant]:
         local = _objects(store, "RoleBinding").values()
         bindings += [binding for binding in local if binding.metadata.namespace == namespace]
     for binding in bindings:
-        home, subjects = binding.metadata.namespace, binding.extra.get("subjects") or ()
-        if subject := next((s for s in subjects if _is_user(s, home, user)), None):
+        scope, subjects = binding.metadata.namespace, binding.extra.get("subjects") or ()
+        if subject := next((s for s in subjects if _is_user(s, scope, user)), None):
             try:
-                yield Grant(binding, subject, role_rules(store, binding.extra["roleRef"], home))
+                yield Grant(binding, subject, role_rules(store, binding.extra["roleRef"], scope))
             except NotFound as error:
                 yield Grant(binding, subject, error=error.message)
 
@@ -168,18 +168,18 @@ def _is_user(subject: Mapping[str, str], namespace: str, user: User) -> bool:
         case "Group":
             return subject["name"] in user.groups
         case "ServiceAccount":
-            home = subject.get("namespace") or namespace
-            return account_username(home, subject["name"]) == user.name
+            scope = subject.get("namespace") or namespace
+            return account_username(scope, subject["name"]) == user.name
         case _:
             return subject["name"] == user.name
 
 
 def _describe(grant: Grant) -> str:
     meta, subject, role = grant.binding.metadata, grant.subject, grant.binding.extra["roleRef"]
-    binding, who = f"{meta.name}/{meta.namespace}".rstrip("/"), subject["name"]
+    binding, subject_name = f"{meta.name}/{meta.namespace}".rstrip("/"), subject["name"]
     if subject["kind"] == "ServiceAccount":
-        who += f"/{subject.get('namespace') or meta.namespace}"
+        subject_name += f"/{subject.get('namespace') or meta.namespace}"
     return (
         f"{grant.binding.KIND} {quote(binding)} of {role['kind']} {quote(role['name'])}"
-        f" to {subject['kind']} {quote(who)}"
+        f" to {subject['kind']} {quote(subject_name)}"
     )

@@ -176,10 +176,10 @@ def authenticate(
     return user, valid_for
 
 
-def _common(own: Sequence[str], wanted: Sequence[str]) -> list[str]:
-    if found := [audience for audience in own if audience in wanted]:
+def _common(own: Sequence[str], requested: Sequence[str]) -> list[str]:
+    if found := [audience for audience in own if audience in requested]:
         return found
-    ours, theirs = (" ".join(map(quote, audiences)) for audiences in (own, wanted))
+    ours, theirs = (" ".join(map(quote, audiences)) for audiences in (own, requested))
     raise Unauthorized(f"token audiences [{ours}] is invalid for the target audiences [{theirs}]")
 
 

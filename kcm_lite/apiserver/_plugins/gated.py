@@ -116,36 +116,38 @@ def disabled_fields(is_on: Callable[[str], bool]) -> Plugin | None:
     Args:
         is_on: Takes a feature gate or release, and returns whether its features are enabled.
     """
-    off = {
+    disabled = {
         struct: [name for name, source in fields.items() if not is_on(source)]
         for struct, fields in GATED.items()
     }
-    kinds = frozenset(kind for struct, names in off.items() if names for kind in HOLDERS[struct])
+    kinds = frozenset(
+        kind for struct, names in disabled.items() if names for kind in HOLDERS[struct]
+    )
     if not kinds:
         return None
     return Plugin(
-        "DisabledFields", WRITE, kinds, admit=lambda reg, request, new, old: _without(new, off)
+        "DisabledFields", WRITE, kinds, admit=lambda reg, request, new, old: _without(new, disabled)
     )
 
 
-def _without(part: S, off: Mapping[type[msgspec.Struct], list[str]]) -> S:
+def _without(part: S, disabled: Mapping[type[msgspec.Struct], list[str]]) -> S:
     """Return a struct without its disabled fields, or the same instance if none are set."""
     kind, changes = type(part), dict[str, Any]()
     blank = kind()
-    for name in off.get(kind, ()):
+    for name in disabled.get(kind, ()):
         if getattr(part, name) != getattr(blank, name):
             changes[name] = getattr(blank, name)
     for name in PARTS.get(kind, ()):
         inner = getattr(part, name)
         if isinstance(inner, tuple):
-            less: Any = tuple(_without(item, off) for item in inner)
-            same = all(map(operator.is_, less, inner))
+            stripped: Any = tuple(_without(item, disabled) for item in inner)
+            same = all(map(operator.is_, stripped, inner))
         else:
-            less = inner if inner is None else _without(inner, off)
-            same = less is inner
+            stripped = inner if inner is None else _without(inner, disabled)
+            same = stripped is inner
         if not same:
-            changes[name] = less
-    if isinstance(part, JobSpec) and "backoff_limit_per_index" in off[JobSpec]:
+            changes[name] = stripped
+    if isinstance(part, JobSpec) and "backoff_limit_per_index" in disabled[JobSpec]:
         changes |= _without_indexes(part, changes)
     return replace(part, **changes) if changes else part
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
+from itertools import product
 from typing import Any
 
 from kcm_lite.api._objects.memo import by_identity
@@ -50,9 +51,9 @@ def _filled(
 ) -> tuple[PodSpec, str]:
     """Return the defaulted spec and its annotation value, cached so that pods share them."""
     notes: list[str] = []
-    asked, capped = dict(requests), dict(limits)
-    containers = tuple(_fill(c, asked, capped, "container", notes) for c in spec.containers)
-    init = tuple(_fill(c, asked, capped, "init container", notes) for c in spec.init_containers)
+    defaults = dict(requests), dict(limits)
+    containers = tuple(_fill(c, *defaults, "container", notes) for c in spec.containers)
+    init = tuple(_fill(c, *defaults, "init container", notes) for c in spec.init_containers)
     if not notes:
         return spec, ""
     filled = replace(spec, containers=containers, init_containers=init)
@@ -63,14 +64,16 @@ def _fill(
     container: Container, requests: Amounts, limits: Amounts, what: str, notes: list[str]
 ) -> Container:
     own = container.resources
-    asked = {name: amount for name, amount in requests.items() if name not in own.requests}
-    capped = {name: amount for name, amount in limits.items() if name not in own.limits}
-    for kind, added in (("request", asked), ("limit", capped)):
+    new_requests = {name: amount for name, amount in requests.items() if name not in own.requests}
+    new_limits = {name: amount for name, amount in limits.items() if name not in own.limits}
+    for kind, added in (("request", new_requests), ("limit", new_limits)):
         if added:
             notes.append(f"{', '.join(sorted(added))} {kind} for {what} {container.name}")
-    if not asked and not capped:
+    if not new_requests and not new_limits:
         return container
-    filled = replace(own, requests={**own.requests, **asked}, limits={**own.limits, **capped})
+    filled = replace(
+        own, requests={**own.requests, **new_requests}, limits={**own.limits, **new_limits}
+    )
     return replace(container, resources=filled)
 
 
@@ -84,56 +87,57 @@ def violations(pod: Pod, ranges: Sequence[LimitRange]) -> str:
 
 def _violations(pod: Pod, found: LimitRange) -> Iterator[str]:
     for item in found.spec.limits:
-        parties: list[tuple[Quantities, Quantities]] = []
+        subjects: list[tuple[Quantities, Quantities]] = []
         if item.type == "Container":
-            every = (*pod.spec.containers, *pod.spec.init_containers)
-            parties = [(read(c.resources.requests), read(c.resources.limits)) for c in every]
+            containers = (*pod.spec.containers, *pod.spec.init_containers)
+            subjects = [(read(c.resources.requests), read(c.resources.limits)) for c in containers]
         elif item.type == "Pod":
-            parties = [(container_requests(pod.spec), container_limits(pod.spec))]
-        for requests, limits in parties:
-            for name, least in sorted(item.min.items()):
-                yield from _below(item.type, name, parse_quantity(least), requests, limits)
-            for name, most in sorted(item.max.items()):
-                yield from _above(item.type, name, parse_quantity(most), requests, limits)
-            for name, ratio in sorted(item.max_limit_request_ratio.items()):
-                yield from _apart(item.type, name, parse_quantity(ratio), requests, limits)
+            subjects = [(container_requests(pod.spec), container_limits(pod.spec))]
+        checks = (
+            (_check_minimum, item.min),
+            (_check_maximum, item.max),
+            (_check_ratio, item.max_limit_request_ratio),
+        )
+        for (requests, limits), (check, bounds) in product(subjects, checks):
+            for name, bound in sorted(bounds.items()):
+                yield from check(item.type, name, parse_quantity(bound), requests, limits)
 
 
-def _below(
-    of: str, name: str, least: Quantity, requests: Quantities, limits: Quantities
+def _check_minimum(
+    subject: str, name: str, minimum: Quantity, requests: Quantities, limits: Quantities
 ) -> Iterator[str]:
-    head = f"minimum {name} usage per {of} is {least}"
+    prefix = f"minimum {name} usage per {subject} is {minimum}"
     request, limit = requests.get(name), limits.get(name)
     if request is None:
-        yield f"{head}.  No request is specified"
-    elif request < least:
-        yield f"{head}, but request is {request}"
-    elif limit is not None and limit < least:
-        yield f"{head}, but limit is {limit}"
+        yield f"{prefix}.  No request is specified"
+    elif request < minimum:
+        yield f"{prefix}, but request is {request}"
+    elif limit is not None and limit < minimum:
+        yield f"{prefix}, but limit is {limit}"
 
 
-def _above(
-    of: str, name: str, most: Quantity, requests: Quantities, limits: Quantities
+def _check_maximum(
+    subject: str, name: str, maximum: Quantity, requests: Quantities, limits: Quantities
 ) -> Iterator[str]:
-    head = f"maximum {name} usage per {of} is {most}"
+    prefix = f"maximum {name} usage per {subject} is {maximum}"
     request, limit = requests.get(name), limits.get(name)
     if limit is None:
-        yield f"{head}.  No limit is specified"
-    elif limit > most:
-        yield f"{head}, but limit is {limit}"
-    elif request is not None and request > most:
-        yield f"{head}, but request is {request}"
+        yield f"{prefix}.  No limit is specified"
+    elif limit > maximum:
+        yield f"{prefix}, but limit is {limit}"
+    elif request is not None and request > maximum:
+        yield f"{prefix}, but request is {request}"
 
 
-def _apart(
-    of: str, name: str, ratio: Quantity, requests: Quantities, limits: Quantities
+def _check_ratio(
+    subject: str, name: str, ratio: Quantity, requests: Quantities, limits: Quantities
 ) -> Iterator[str]:
-    head = f"{name} max limit to request ratio per {of} is {ratio}"
+    prefix = f"{name} max limit to request ratio per {subject} is {ratio}"
     request, limit = requests.get(name), limits.get(name)
     if not request:
-        yield f"{head}, but no request is specified or request is 0"
+        yield f"{prefix}, but no request is specified or request is 0"
     elif not limit:
-        yield f"{head}, but no limit is specified or limit is 0"
+        yield f"{prefix}, but no limit is specified or limit is 0"
     elif limit.nanos * 10**9 > ratio.nanos * request.nanos:
         provided = Decimal(limit.nanos) / request.nanos  # a quantity can overflow a float
-        yield f"{head}, but provided ratio is {provided:.6f}"
+        yield f"{prefix}, but provided ratio is {provided:.6f}"

@@ -69,7 +69,7 @@ def allocate_addresses(reg: Registry, request: Request, obj: Object, old: Object
         cluster_ips=spec.cluster_ips or (address,),
         ip_families=families,
         ip_family_policy=policy,
-        ports=_on_nodes(reg, obj, before, others) if spec.type in OUTSIDE else spec.ports,
+        ports=_with_node_ports(reg, obj, before, others) if spec.type in OUTSIDE else spec.ports,
     )
     if _has_health_check(spec) and not spec.extra.get(_HEALTH_PORT):
         port = before.extra.get(_HEALTH_PORT) or _free_port(reg, obj, _node_ports([spec, *others]))
@@ -94,16 +94,16 @@ def _address(
         addresses = (str(NETWORK[number]) for number in numbers)
         return next(free for free in addresses if free not in taken and free not in reg.reserved)
     if before.cluster_ip and before.type != "ExternalName" and address != before.cluster_ip:
-        wrong = invalid_value("spec.clusterIPs[0]", (address,), "may not change once set")
-        raise invalid(Service, name, [wrong])
+        cause = invalid_value("spec.clusterIPs[0]", (address,), "may not change once set")
+        raise invalid(Service, name, [cause])
     if address != HEADLESS and address in taken:
         why = f"failed to allocate IP {address}: provided IP is already allocated"
-        wrong = invalid_value("spec.clusterIPs", spec.cluster_ips or (address,), why)
-        raise invalid(Service, name, [wrong])
+        cause = invalid_value("spec.clusterIPs", spec.cluster_ips or (address,), why)
+        raise invalid(Service, name, [cause])
     return address
 
 
-def _on_nodes(
+def _with_node_ports(
     reg: Registry, service: Service, before: ServiceSpec, others: list[ServiceSpec]
 ) -> tuple[ServicePort, ...]:
     """Give each port its requested node port, its existing one, or a newly allocated one."""
@@ -111,13 +111,13 @@ def _on_nodes(
     for i, port in enumerate(spec.ports):
         if port.node_port in taken:
             why = "provided port is already allocated"
-            wrong = invalid_value(f"spec.ports[{i}].nodePort", port.node_port, why)
-            raise invalid(Service, service.metadata.name, [wrong])
+            cause = invalid_value(f"spec.ports[{i}].nodePort", port.node_port, why)
+            raise invalid(Service, service.metadata.name, [cause])
     if spec.type == "LoadBalancer" and not spec.allocate_load_balancer_node_ports:
         return spec.ports
-    asked = {p.node_port for p in spec.ports}
-    had = {p.name: p.node_port for p in before.ports if p.node_port not in asked}
-    ports = [replace(p, node_port=p.node_port or had.get(p.name, 0)) for p in spec.ports]
+    requested = {p.node_port for p in spec.ports}
+    previous = {p.name: p.node_port for p in before.ports if p.node_port not in requested}
+    ports = [replace(p, node_port=p.node_port or previous.get(p.name, 0)) for p in spec.ports]
     taken.update(p.node_port for p in ports)
     # TCP and UDP entries with the same port number share a node port.
     shared = {p.port: p.node_port for p in reversed(ports) if p.node_port}
@@ -135,8 +135,8 @@ def _node_ports(specs: list[ServiceSpec]) -> set[int]:
 
 
 def _free_port(reg: Registry, service: Service, taken: set[int]) -> int:
-    wide = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
-    for number in chain((n for n in wide if n not in reg.reserved), NODE_PORTS):
+    dynamic = _candidates(service, range(FIRST_PORT, NODE_PORTS.stop))
+    for number in chain((n for n in dynamic if n not in reg.reserved), NODE_PORTS):
         if number not in taken:
             return number
     raise InternalError("Internal error occurred: failed to allocate a nodePort: range is full")

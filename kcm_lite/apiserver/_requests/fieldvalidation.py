@@ -83,10 +83,10 @@ def unknown_fields_in_patch(
     return unknown
 
 
-def _preview(old: Object, how: str, body: Any) -> Mapping[str, Any] | None:
+def _preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | None:
     """Return the result of a patch, or None if it has none; the server then reports why."""
     try:
-        result = PATCHES[how](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
+        result = PATCHES[patch_type](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
     except (ValueError, StatusError):
         return None
     return result if isinstance(result, Mapping) else None
@@ -108,11 +108,11 @@ def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     return refusal
 
 
-def _invalid_patch(how: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
+def _invalid_patch(patch_type: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
     """Build the error. It quotes a strategic merge patch, or the result of any other patch."""
-    strategic = how == "strategic"
-    shown = go_text(body) if strategic else to_json({key: result[key] for key in sorted(result)})
-    cause = invalid("patch", shown, problem)
+    strategic = patch_type == "strategic"
+    text = go_text(body) if strategic else to_json({key: result[key] for key in sorted(result)})
+    cause = invalid("patch", text, problem)
     return Invalid(f' "" is invalid: {aggregate([cause])}', causes=(cause,))
 
 

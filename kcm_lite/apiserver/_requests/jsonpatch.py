@@ -63,11 +63,11 @@ def list_index(items: Sequence[Any], part: str, *, end: bool) -> int:
         part: A number, or ``-`` for the position after the last item.
         end: Whether the position after the last item is valid, as it is for an insertion.
     """
-    places = len(items) + end
-    index = len(items) if part == "-" else int(part) if INDEX.fullmatch(part) else places
-    if not -places <= index < places:
+    size = len(items) + end
+    index = len(items) if part == "-" else int(part) if INDEX.fullmatch(part) else size
+    if not -size <= index < size:
         raise JSONPatchError(f"invalid index {part}")
-    return index % places
+    return index % size
 
 
 INDEX = re.compile(r"-?\d{1,9}", re.ASCII)
@@ -132,13 +132,15 @@ def edit_wire_form(old: Object, edit: Callable[[Any], Any]) -> Any:
 
     Unchanged top-level fields keep their stored form, so that they do not count as changes.
     """
-    shown, stored = wire_form(old), encode(old)
-    new = edit(shown)
+    document, stored = wire_form(old), encode(old)
+    new = edit(document)
     if not isinstance(new, Mapping):
         return new
     changed = {
         key: value
         for key, value in new.items()
-        if key not in shown or not json_equal(value, shown[key])
+        if key not in document or not json_equal(value, document[key])
     }
-    return {key: value for key, value in stored.items() if key in new or key not in shown} | changed
+    return {
+        key: value for key, value in stored.items() if key in new or key not in document
+    } | changed

@@ -123,8 +123,8 @@ def resource_version_error(text: str) -> str:
     if not text or (digits and len(text) <= 20 and int(text) < 2**64):
         return ""
     why = "value out of range" if digits else "invalid syntax"
-    shown = quote(text)
-    return f"resourceVersion: Invalid value: {shown}: strconv.ParseUint: parsing {shown}: {why}"
+    quoted = quote(text)
+    return f"resourceVersion: Invalid value: {quoted}: strconv.ParseUint: parsing {quoted}: {why}"
 
 
 def encode_continue(version: int, key: str) -> str:

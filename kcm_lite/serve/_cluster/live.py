@@ -247,14 +247,14 @@ class ErrorLog:
     """
 
     def __init__(self) -> None:
-        self._seen: set[tuple[str, int | None]] = set()
+        self._logged: set[tuple[str, int | None]] = set()
 
     def report(self, error: Exception, during: str) -> InternalError:
         """Log an exception, and return the error to send to the client, if there is a client."""
         frame = traceback.extract_tb(error.__traceback__)[-1]
-        place = frame.filename, frame.lineno
-        details = None if place in self._seen else error
-        self._seen.add(place)
+        location = frame.filename, frame.lineno
+        details = None if location in self._logged else error
+        self._logged.add(location)
         log.error("kcm-lite: internal error in %s: %.300r", during, error, exc_info=details)
         return InternalError(
             f"Internal error occurred: {error!r:.300} (this is a bug in kcm-lite;"

@@ -15,7 +15,7 @@ from kcm_lite.sim.cluster import Cluster
 
 def restore_node_leases(cluster: Cluster) -> None:
     """Start watching for deletions. Polling would slow down a clock that skips idle time."""
-    server, clock, hearts = cluster.server, cluster.clock, cluster.kubelets.hearts
+    server, clock, heartbeats = cluster.server, cluster.clock, cluster.kubelets.hearts
     tables, restoring = server.store.tables, False
 
     def on_event(event: WatchEvent) -> None:
@@ -33,14 +33,14 @@ def restore_node_leases(cluster: Cluster) -> None:
     async def restore() -> None:
         nonlocal restoring
         while without_lease() or NODE_LEASES not in tables[Namespace].objects:
-            await clock.sleep(hearts.interval, background=True)
+            await clock.sleep(heartbeats.interval, background=True)
             if NODE_LEASES not in tables[Namespace].objects:
                 server.create(Namespace(metadata=ObjectMeta(name=NODE_LEASES)))
             for node in without_lease():
                 machine = cluster.kubelets.machines.by_name.get(node.metadata.name)
                 if machine is not None and not machine.frozen:
-                    hearts._since.pop(machine.name, None)
-                    hearts.begin(node)
+                    heartbeats._since.pop(machine.name, None)
+                    heartbeats.begin(node)
         restoring = False
 
     server.subscribe(Lease, on_event)

@@ -53,7 +53,7 @@ def expire_events(server: APIServer, clock: Clock) -> None:
     """Delete each Event an hour after its last write."""
     table, deadlines = server.store.tables[Event], OrderedDict[str, float]()
 
-    def seen(change: WatchEvent) -> None:
+    def on_event(change: WatchEvent) -> None:
         key = object_key(change.object)
         deadlines.pop(key, None)
         if change.type != "DELETED":
@@ -67,7 +67,7 @@ def expire_events(server: APIServer, clock: Clock) -> None:
             else:  # upstream uses an etcd lease, which bypasses admission and finalizers
                 commit(server.store, table, key, table.objects[key], None)
 
-    server.subscribe(Event, seen)
+    server.subscribe(Event, on_event)
     clock.call_soon(lambda: clock.spawn(expire(), name="event-ttl"))  # only if the clock ever runs
 
 

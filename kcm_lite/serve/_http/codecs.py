@@ -154,14 +154,14 @@ def repeated_keys(body: bytes, content_type: str) -> list[str]:
 
 def go_syntax_error(error: json.JSONDecodeError) -> str:
     """Return Go's message for a JSON syntax error."""
-    places = {
+    contexts = {
         "Expecting property name": "looking for beginning of object key string",
         "Expecting value": "looking for beginning of value",
         "Expecting ':'": "after object key",
         "Expecting ','": "after object key:value pair",
         "Extra data": "after top-level value",
     }
-    where = next((text for start, text in places.items() if error.msg.startswith(start)), "")
+    where = next((text for start, text in contexts.items() if error.msg.startswith(start)), "")
     if error.pos >= len(error.doc.rstrip()) or not where:
         return "unexpected end of JSON input"
     return f"invalid character {error.doc[error.pos]!r} {where}"
@@ -201,9 +201,9 @@ def check_patch_structure(how: str, body: Any) -> None:
     if how != "json" and isinstance(body, Mapping):
         return
     found = {dict: "object", list: "array", str: "string", bool: "bool"}.get(type(body), "number")
-    wanted = "[]handlers.jsonPatchOp" if how == "json" else "map[string]interface {}"
+    expected = "[]handlers.jsonPatchOp" if how == "json" else "map[string]interface {}"
     about = "" if how == "strategic" else "error decoding patch: "
-    raise BadRequest(f"{about}json: cannot unmarshal {found} into Go value of type {wanted}")
+    raise BadRequest(f"{about}json: cannot unmarshal {found} into Go value of type {expected}")
 
 
 # ---- responses

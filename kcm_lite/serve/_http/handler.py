@@ -147,14 +147,14 @@ class ApiHandler:
                 raise NotFound(NOT_FOUND)
             return _json_response(listed)
         legacy_watch = parts[0] == "watch" and len(parts) > 1
-        place = request_info(self.kinds, version, parts[1:] if legacy_watch else parts)
-        verb = verb_of(request.method, place)
-        if (version, place.resource.kind) in REVIEWS:  # they are not stored, so have no columns
+        info = request_info(self.kinds, version, parts[1:] if legacy_watch else parts)
+        verb = verb_of(request.method, info)
+        if (version, info.resource.kind) in REVIEWS:  # they are not stored, so have no columns
             form = negotiate(accept, ("PartialObjectMetadata",))
         agent = sanitize(request.headers.get("User-Agent", "")).partition("/")[0] or "user"
         query = {key: request.query[key] for key in request.query}
         media = request.headers.get("Content-Type", "")
-        call = Call(place, verb, query, b"", media, agent, self.token, user)
+        call = Call(info, verb, query, b"", media, agent, self.token, user)
         if legacy_watch:
             return await self._watch(request, _legacy_watch(call), form)
         if verb == "list" and boolean(query, "watch"):
@@ -182,8 +182,8 @@ class ApiHandler:
         if head == "/apis":
             if group not in (known := self.kinds.groups()):
                 raise UnknownPath
-            about = discovery.group_of(group, known[group])
-            return _json_response({"kind": "APIGroup", "apiVersion": "v1", **about})
+            description = discovery.group_of(group, known[group])
+            return _json_response({"kind": "APIGroup", "apiVersion": "v1", **description})
         return None
 
     def _openapi(self, path: str) -> web.Response:
@@ -272,7 +272,7 @@ class ApiHandler:
             watch.stop()
             raise
 
-        def show(event: WatchEvent) -> bytes:
+        def encode_event(event: WatchEvent) -> bytes:
             key = event.type, id(event.object), form.shape, call.place.api_version, include
             if (known := self._lines.get(key)) is None:
                 if len(self._lines) >= MAX_CACHED_EVENTS:
@@ -281,14 +281,14 @@ class ApiHandler:
             return known[1]
 
         def line(event: WatchEvent) -> Mapping[str, Any]:
-            shown = _in_requested_version(event.object, call)
+            document = _in_requested_version(event.object, call)
             if form.shape == "Table" and event.type != "BOOKMARK":
-                shown = self._table([event.object], call, {})
+                document = self._table([event.object], call, {})
             elif form.shape:
-                shown = partial_metadata(shown)
-            return {"type": event.type, "object": shown}
+                document = partial_metadata(document)
+            return {"type": event.type, "object": document}
 
-        await stream(self.live, watch, call, show, response.write)
+        await stream(self.live, watch, call, encode_event, response.write)
         await response.write_eof()
         return response
 

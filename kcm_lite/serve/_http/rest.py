@@ -126,11 +126,11 @@ async def dispatch(live: Live, call: Call) -> Reply:
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
     warnings += conversion_warnings(live, call)
 
-    def answer(request: Request) -> Response:
+    def handle(request: Request) -> Response:
         live.snapshots.check(request)
         return live.skipped.respond(live.server, request)
 
-    response: Response = await live.call(request, answer)
+    response: Response = await live.call(request, handle)
     result = response.result
     if request.verb == "create" and request.subresource:
         result = success(201)
@@ -143,8 +143,8 @@ async def dispatch(live: Live, call: Call) -> Reply:
 
 def conversion_warnings(live: Live, call: Call) -> list[str]:
     """Announce a conversion webhook that a request needs."""
-    place = call.place
-    return live.skipped.announce(skipped_conversion(live.server, place.resource, place.api_version))
+    info = call.place
+    return live.skipped.announce(skipped_conversion(live.server, info.resource, info.api_version))
 
 
 def _parse(call: Call) -> tuple[Request, list[str]]:
