@@ -94,7 +94,7 @@ def test_a_pod_starts_without_a_secret_that_a_job_might_have_created(role, argum
     assert cluster.object("pod/p").status.phase == "Pending"
     cluster.run_for(30)
     assert cluster.object("pod/p").status.phase == phase
-    assert ('without the Secret "default/tls"' in str(skipped._log.take())) == (phase == "Running")
+    assert ('without the Secret "default/tls"' in str(skipped.log.take())) == (phase == "Running")
 
 
 def test_a_pod_stays_pending_if_its_namespace_is_deleted_before_it_is_bound():

@@ -12,10 +12,10 @@ from kcm_lite.api.core import ConfigMap, Event, ObjectReference, Pod, PodSpec
 from kcm_lite.api.errors import Expired, StatusError
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.serve import watches
 from kcm_lite.serve._cluster import live as _live
 from kcm_lite.serve._cluster import retention
 from kcm_lite.serve._cluster.retention import Compactor
+from kcm_lite.serve._http import watches
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.serve import served

@@ -53,6 +53,7 @@ def running(wire):
 )
 def test_an_exception_fails_only_its_request(place, monkeypatch, caplog):
     async def test(wire):
+        await until(lambda: wire.live.clock.time() > 1)  # the cluster creates objects at startup
         with monkeypatch.context() as patch:
             patch.setattr(f"kcm_lite.{place}", broken)
             for _ in range(2):

@@ -24,7 +24,8 @@ from kcm_lite.clock import RealClock
 from kcm_lite.manager import _gc
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.serve import command, watches
+from kcm_lite.serve import command
+from kcm_lite.serve._http import watches
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import Scenario
 

@@ -55,7 +55,7 @@ from kcm_lite.serve._http.rest import (
     split_path,
     verb_of,
 )
-from kcm_lite.serve.watches import Broken, begin, stream
+from kcm_lite.serve._http.watches import Broken, begin, stream
 from kcm_lite.sim.cluster import Cluster
 
 MAX_BODY_BYTES = 3 << 20
