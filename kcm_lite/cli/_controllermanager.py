@@ -19,11 +19,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
-from kcm_lite.cli._terminal import (
-    escape,
-    print_error,
-    print_line,
-)
+from kcm_lite.cli._terminal import escape, print_error, print_line
 from kcm_lite.manager.command import ParsedCommand, answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -197,7 +193,11 @@ def command(
         _check_use(own)
         scenario = _scenario(own)
         if own.real_time:
-            return _live(own, said.config, scenario, say), True
+            with _logging(said.config):
+                status = live(
+                    said.config, scenario, say=say, token=own.token, endless=not own.until
+                )
+            return _ended(*status), True
         # In simulated time, the report shows the failures, so the log is optional.
         with _logging(said.config) if said.config.config._given_flags.get("v") else nullcontext():
             done, why = manage(said.config, scenario)
@@ -218,14 +218,6 @@ def command(
             say(line)
         raise Refused(why)
     return lines, done.ok
-
-
-def _live(
-    own: OwnFlags, completed: CompletedConfig, scenario: Scenario, say: Callable[[str], None]
-) -> list[str]:
-    """Run in real time and return the exit message."""
-    with _logging(completed):
-        return _ended(*live(completed, scenario, say=say, token=own.token, endless=not own.until))
 
 
 def _logging(completed: CompletedConfig) -> AbstractContextManager[None]:

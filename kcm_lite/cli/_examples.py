@@ -6,10 +6,7 @@ import argparse
 import re
 from pathlib import Path
 
-from kcm_lite.cli._terminal import (
-    print_error,
-    print_line,
-)
+from kcm_lite.cli._terminal import print_error, print_line
 from kcm_lite.sim._loader.examples import FOLDER, PREFIX, names
 
 

@@ -15,10 +15,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from kcm_lite import __version__
-from kcm_lite.cli._terminal import (
-    escape,
-)
-from kcm_lite.sim.scenario.parse import MOST_NODES
+from kcm_lite.cli._terminal import escape
 
 TOP_LEVEL_EPILOG = """\
 try:
@@ -150,21 +147,18 @@ def parser() -> argparse.ArgumentParser:
         "example:web",
     )
     examples.set_defaults(run=partial(run_command, "examples"))
-    _add(
-        examples, "--write", "DIR", "copy the examples to this directory so that you can edit them"
-    )
+    _add(examples, "--write DIR", "copy the examples to this directory so that you can edit them")
     return top
 
 
 def _add(
     group: argparse._ActionsContainer,
-    flag: str,
-    metavar: str,
+    usage: str,
     text: str,
     convert: Callable[[str], Any] = str,
     **more: Any,
 ) -> None:
-    """Add an option whose converter's error message is shown for invalid values."""
+    """Add an option such as ``--seed N``. The converter's error is shown for an invalid value."""
 
     def check(text: str) -> Any:
         try:
@@ -172,7 +166,8 @@ def _add(
         except ValueError as error:
             raise argparse.ArgumentTypeError(str(error)) from None
 
-    group.add_argument(flag, metavar=metavar, type=check, help=text, **more)
+    flag, _, metavar = usage.partition(" ")
+    group.add_argument(flag, metavar=metavar or None, type=check, help=text, **more)
 
 
 # ---- option values
@@ -233,11 +228,11 @@ def whole_number(
     return int(text)
 
 
-def node_count(text: str) -> int:
+def node_count(text: str, *, noun: str = "whole number") -> int:
     """Parse a node count and check that it is within the supported range."""
     from kcm_lite.sim.scenario.parse import MOST_NODES
 
-    return whole_number(text, MOST_NODES, f"a whole number from 0 to {MOST_NODES}")
+    return whole_number(text, MOST_NODES, f"a {noun} from 0 to {MOST_NODES}")
 
 
 def release(text: str) -> str:
@@ -259,15 +254,34 @@ def exit_code(text: str) -> int:
     return whole_number(text, 255, "a whole number from 0 to 255")
 
 
+def _up_to(maximum: int) -> Callable[[str], int]:
+    return partial(whole_number, most=maximum, want=f"a number from 0 to {maximum}")
+
+
+def _real_number(text: str) -> float:
+    """Parse a number. Anything else is NaN, which fails every range check."""
+    try:
+        return float(text)
+    except ValueError:
+        return math.nan
+
+
 def rate(text: str) -> float:
     """Parse a rate in requests per second."""
-    try:
-        rate = float(text)
-    except ValueError:
-        rate = -1.0
-    if not 0 <= rate < 1e9:
+    if not 0 <= _real_number(text) < 1e9:
         raise ValueError(f'got "{text}", want a number >= 0')
-    return rate
+    return float(text)
+
+
+MAX_SPEED = 1000.0
+
+
+def _speed(text: str) -> float:
+    if text == "max":
+        return 0.0
+    if not 0.01 <= _real_number(text) <= MAX_SPEED:
+        raise ValueError(f'got "{text}", want a number from 0.01 to {MAX_SPEED}')
+    return float(text)
 
 
 _CHECKS = ("stuck", "rejected", "outage")
@@ -292,19 +306,17 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
         "scenario; use - for standard input and example:NAME for a built-in example",
     )
-    sim.add_argument(
-        "--apply",
+    add = partial(_add, sim)
+    add(
+        "--apply PATH",
+        "once the cluster has settled, apply these files or directories as kubectl apply "
+        "does, and report on the change; use - for standard input; can be repeated",
         nargs="+",
         action="extend",
         default=[],
-        metavar="PATH",
-        help="once the cluster has settled, apply these files or directories as kubectl apply "
-        "does, and report on the change; use - for standard input; can be repeated",
     )
-    _add(
-        sim,
-        "--fail-on",
-        "CHECK[,CHECK...]",
+    add(
+        "--fail-on CHECK[,CHECK...]",
         "exit with status 1 if a check fails: stuck (a workload, drain or node upgrade does not "
         "finish, a Job fails, or pods are in a crash loop), rejected (the API server rejects a "
         "change), outage (a Service loses all ready endpoints or never gets one, or a workload "
@@ -313,111 +325,88 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         action="extend",
         default=[],
     )
-    _add(sim, "--scenario", "FILE", "scenario file to run against the manifests")
-    _add(
-        sim,
-        "--until",
-        "TIME",
+    add("--scenario FILE", "scenario file to run against the manifests")
+    add(
+        "--until TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
         "(default: the scenario's duration). Without a scenario, the "
         "default is to run until the workloads settle, for up to one simulated hour. That "
         "limit is extended if a setting such as --duration needs more time",
         duration,
     )
-    _add(
-        sim,
-        "--seed",
-        "N",
-        "random seed; the same seed reproduces the same run (default: 0)",
-        whole_number,
-    )
-    _add(sim, "--nodes", "N", "number of nodes (default: 3)", node_count)
-    _add(sim, "--release", "X.Y", _RELEASE_HELP, release)
-    qps = (
+    add("--seed N", "random seed; the same seed reproduces the same run (default: 0)", whole_number)
+    add("--nodes N", "number of nodes (default: 3)", node_count)
+    add("--release X.Y", _RELEASE_HELP, release)
+    add(
+        "--qps N",
         "maximum API requests per second for each controller; 0 disables rate limiting "
         "(default: 20, as in Kubernetes). With a scenario, the default is 1000 unless the "
-        "scenario sets its own limit"
+        "scenario sets its own limit",
+        rate,
     )
-    _add(sim, "--qps", "N", qps, rate)
-    _add(
-        sim,
-        "--burst",
-        "N",
+    add(
+        "--burst N",
         "maximum burst of API requests for each controller (default: 30). With a scenario, the "
         "default is 1000 unless the scenario sets its own limit",
         burst,
     )
-    _add(
-        sim,
-        "--explain",
-        "KIND/NAME",
+    add(
+        "--explain KIND/NAME",
         "explain the controllers' decisions about this object, e.g. deployment/web",
         object_reference,
     )
     sim.add_argument("--all", action="store_true", help="print the full output without truncation")
-    _add(
-        sim,
-        "--json",
-        "FILE",
+    add(
+        "--json FILE",
         "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
         "to standard output and the text report to standard error. An existing file is "
         "overwritten only if it is a kcm-lite report",
     )
-    _add(
-        sim,
-        "--html",
-        "FILE",
-        "also write an HTML report with plots to FILE; use - for standard output",
-    )
+    add("--html FILE", "also write an HTML report with plots to FILE; use - for standard output")
+    _add_node_options(sim)
+    _add_what_if_options(sim)
+
+
+def _add_node_options(sim: argparse.ArgumentParser) -> None:
     group = sim.add_argument_group("node options (for full control, provide Node manifests)")
-    _add(group, "--node-cpu", "N", "allocatable CPUs per node (default: 64)", quantity)
-    _add(
-        group,
-        "--node-memory",
-        "SIZE",
-        "allocatable memory per node, e.g. 8Gi (default: 256Gi)",
-        quantity,
-    )
-    _add(
-        group,
-        "--node-pods",
-        "N",
-        "maximum number of pods per node (default: unlimited)",
-        quantity,
-    )
-    several = (
+    add = partial(_add, group)
+    add("--node-cpu N", "allocatable CPUs per node (default: 64)", quantity)
+    add("--node-memory SIZE", "allocatable memory per node, e.g. 8Gi (default: 256Gi)", quantity)
+    add("--node-pods N", "maximum number of pods per node (default: unlimited)", quantity)
+    add(
+        "--node-label KEY=VALUE[,VALUE...]",
         "add a label to every node; multiple values are assigned round-robin, e.g. zone=a,b,c; "
-        "can be repeated"
+        "can be repeated",
+        label,
+        action="append",
+        default=[],
     )
-    labels = "KEY=VALUE[,VALUE...]"
-    _add(group, "--node-label", labels, several, label, action="append", default=[])
+
+
+def _add_what_if_options(sim: argparse.ArgumentParser) -> None:
     group = sim.add_argument_group(
         "what-if options (apply to one workload; cannot be used with a scenario)"
     )
-    _add(
-        group,
-        "--target",
-        "KIND/NAME",
+    add = partial(_add, group)
+    add(
+        "--target KIND/NAME",
         "workload to act on if the manifests contain several, e.g. deployment/web",
     )
-    group.add_argument(
-        "--set-image",
+    add(
+        "--set-image [NAME=]IMAGE",
+        "update a container's image, e.g. web=app:2; can be repeated for other containers",
         action="append",
         default=[],
-        metavar="[NAME=]IMAGE",
-        help="update a container's image, e.g. web=app:2; can be repeated for other containers",
     )
-    group.add_argument(
-        "--do",
+    add(
+        "--do ACTION",
+        'run a scenario action or inject a fault, e.g. "undo", "pause, at: 40" or '
+        '"nodeDeath, node: 1"; the time defaults to the value of --at; can be repeated',
         action="append",
         default=[],
-        metavar="ACTION",
-        help="run a scenario action or inject a fault, e.g. "
-        '"undo", "pause, at: 40" or '
-        '"nodeDeath, node: 1"; the time defaults to the value of --at; can be repeated',
     )
     for flag, metavar, convert, text in WHAT_IF_OPTIONS:
-        _add(group, flag, metavar, text, convert)
+        add(f"{flag} {metavar}", text, convert)
     group.add_argument(
         "--fail-pull",
         action="store_const",
@@ -477,12 +466,7 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "exit code of Job or CronJob pods; with --fail, applies only to the failing pods "
         "(default: 0, or 1 with --fail)",
     ),
-    (
-        "--fail",
-        "PERCENT",
-        percentage,
-        "percentage of Job or CronJob pods that fail, e.g. 30%%",
-    ),
+    ("--fail", "PERCENT", percentage, "percentage of Job or CronJob pods that fail, e.g. 30%%"),
 )
 """The what-if options, as (flag, metavar, converter, help) tuples."""
 
@@ -490,96 +474,62 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
 # ---- serve
 
 
-MAX_SPEED = 1000.0
-
-
 def add_serve_options(command: argparse.ArgumentParser) -> None:
     """Add the ``serve`` options to an argument parser."""
     command.add_argument(
         "paths",
         nargs="*",
-        metavar="FILE|DIR|-",
+        metavar=_PATHS,
         help="manifests to apply at startup, or one scenario; use example:NAME for a built-in "
         "example (default: an empty cluster)",
     )
-    add = command.add_argument
+    add = partial(_add, command)
     add(
-        "--scenario",
-        metavar="FILE",
-        help="scenario file with actions and faults to run; faults also affect connected "
-        "clients, and the kubelet section controls pod behavior (default: Job pods succeed "
-        "after 10s)",
+        "--scenario FILE",
+        "scenario file with actions and faults to run; faults also affect connected clients, and "
+        "the kubelet section controls pod behavior (default: Job pods succeed after 10s)",
     )
     add(
-        "--port",
-        metavar="N",
-        type=_number_between(int, 0, 65535),
+        "--port N",
+        "port to listen on; the server binds to 127.0.0.1 (default: any free port)",
+        _up_to(65535),
         default=0,
-        help="port to listen on; the server binds to 127.0.0.1 (default: any free port)",
     )
     add(
-        "--speed",
-        metavar="N|max",
-        type=_speed,
-        default=1.0,
-        help="simulated seconds per real second; max skips idle time and runs as fast as clients "
+        "--speed N|max",
+        "simulated seconds per real second; max skips idle time and runs as fast as clients "
         "can keep up (default: 1)",
+        _speed,
+        default=1.0,
     )
     add(
-        "--kubeconfig",
-        metavar="FILE",
-        type=Path,
-        help="where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
+        "--kubeconfig FILE",
+        "where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
         "wrote it (default: a temporary file)",
+        Path,
     )
     add(
-        "--controllers",
-        metavar="LIST",
-        default="*",
-        help="controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
+        "--controllers LIST",
+        "controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
         "one, and '-*' disables all so that you can run your own (default: all)",
+        default="*",
     )
     add(
-        "--disable",
-        metavar="COMPONENT",
+        "--disable COMPONENT",
+        "turn off the simulated scheduler, provisioner, attacher or loadbalancer so that you "
+        "can run your own; can be repeated",
         action="append",
         default=[],
         choices=("scheduler", "provisioner", "attacher", "loadbalancer"),
-        help="turn off the simulated scheduler, provisioner, attacher or loadbalancer so that you "
-        "can run your own; can be repeated",
     )
     add(
         "--skipped-checks",
-        choices=("warn", "error"),
-        default="warn",
-        help="how to respond to a request that a webhook, an admission policy or an unsupported "
+        "how to respond to a request that a webhook, an admission policy or an unsupported "
         "CEL rule applies to, because kcm-lite does not run them: warn the client, or reject the "
         "request (default: warn)",
+        choices=("warn", "error"),
+        default="warn",
     )
-    add("--nodes", metavar="N", type=_serve_node_count, help="number of nodes (default: 3)")
-    _add(command, "--release", "X.Y", _RELEASE_HELP, release)
-    add("--seed", metavar="N", type=_number_between(int, 0, 2**63), help="random seed (default: 0)")
-
-
-def _number_between(read: Callable[[str], Any], least: float, most: float) -> Callable[[str], Any]:
-    def number(text: str) -> Any:
-        try:
-            if least <= (found := read(text)) <= most:
-                return found
-        except ValueError:
-            pass
-        raise argparse.ArgumentTypeError(f'got "{text}", want a number from {least} to {most}')
-
-    return number
-
-
-def _serve_node_count(text: str) -> int:
-    nodes: int = _number_between(int, 0, MOST_NODES)(text)
-    return nodes
-
-
-def _speed(text: str) -> float:
-    if text == "max":
-        return 0.0
-    speed: float = _number_between(float, 0.01, MAX_SPEED)(text)
-    return speed
+    add("--nodes N", "number of nodes (default: 3)", partial(node_count, noun="number"))
+    add("--release X.Y", _RELEASE_HELP, release)
+    add("--seed N", "random seed (default: 0)", _up_to(2**63))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from textwrap import wrap
 from typing import TextIO
@@ -80,9 +80,7 @@ PLAIN = OutputStyle()
 
 def detect_style(out: TextIO | None, environ: Mapping[str, str]) -> OutputStyle:
     """Detect the capabilities of an output stream."""
-    if out is None:
-        return PLAIN
-    if not out.isatty():
+    if out is None or not out.isatty():
         return PLAIN
     columns = min(shutil.get_terminal_size().columns, MAX_COLUMNS)
     colours = not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
@@ -111,18 +109,13 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     ending: list[str] = []
     for change in changes_of(cluster, every_line=every_line):
         ending += map(look.bold, look.wrapped(change.line))
-        ending += [part for fact in change.facts for part in look.wrapped(f"  {fact}")]
+        ending += _wrap_all((f"  {fact}" for fact in change.facts), look)
     ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
-    ending += [part for line in findings(run, found) for part in look.wrapped(line)]
-    expected = assertion_lines(run.outcomes, lines) if run.outcomes else []
-    said = [
-        part for paragraph in notes(run) for line in ("", *paragraph) for part in look.wrapped(line)
-    ]
-    happened = [
-        part
-        for line in digest(lines, len(lines) if every_line else MAX_LINES)
-        for part in look.wrapped(line, TIMESTAMP_WIDTH)
-    ]
+    ending += _wrap_all(findings(run, found), look)
+    assertions = assertion_lines(run.outcomes, lines) if run.outcomes else []
+    remarks = _wrap_all((line for paragraph in notes(run) for line in ("", *paragraph)), look)
+    shown = digest(lines, len(lines) if every_line else MAX_LINES)
+    events = ["", *_wrap_all(shown, look, TIMESTAMP_WIDTH)]
     state = ["", look.bold(f"after {stamp(scenario.until)}")]
     tables = final_state(cluster)
     for name, table in tables if every_line else tables[:MAX_TABLES]:
@@ -131,17 +124,21 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
         state += ["", name, *truncate(str(fit_table(escaped, look)).splitlines(), every_line)]
     if len(tables) > MAX_TABLES and not every_line:
         state += ["", f"... {len(tables) - MAX_TABLES} tables omitted; use --all to show them"]
-    answer = [line for part in (ending, expected) if part for line in ("", *part)]
-    parts = [answer, said, ["", *happened], state]
-    if not look.terminal:
-        parts = [["", *happened], said, state, answer]
+    results = [line for part in (ending, assertions) if part for line in ("", *part)]
     out = [look.bold(f"{title}  ({describe_settings(scenario)})")]
-    out += [line for part in parts for line in part]
+    if look.terminal:
+        out += [*results, *remarks, *events, *state]
+    else:
+        out += [*events, *remarks, *state, *results]
     if scenario.lesson:
         out += ["", *wrap(scenario.lesson, 80)]
     if scenario.reference:
         out += ["", f"reported: {scenario.reference}"]
     return [escape(line) for line in out]
+
+
+def _wrap_all(lines: Iterable[str], style: OutputStyle, indent: int = 4) -> list[str]:
+    return [part for line in lines for part in style.wrapped(line, indent)]
 
 
 def fit_table(table: Table, look: OutputStyle) -> Table:
@@ -184,8 +181,7 @@ def common_state(answer: WorkloadOutcome) -> str:
     """Return a workload's state in terms that apply to every kind."""
     if answer.data.get("stuck") or answer.data.get("crashLoop"):
         return "stuck"
-    state = COMMON_STATES.get(answer.state, answer.state)
-    return "failed" if state == "finished" and answer.data.get("crashLoop") else state
+    return COMMON_STATES.get(answer.state, answer.state)
 
 
 def outcome_lines(
@@ -206,7 +202,7 @@ def outcome_lines(
         first, *facts = answer.lines()
         colour = STATE_COLORS.get(common_state(answer), YELLOW)
         out += [look.paint(part, colour) for part in look.wrapped(first)]
-        out += [part for fact in facts for part in look.wrapped(fact)]
+        out += _wrap_all(facts, look)
         if answer.course is not None and plots < MAX_PLOTS:
             plot = chart(answer.course, end, columns=look.columns, blocks=look.blocks)
             plots += bool(plot)

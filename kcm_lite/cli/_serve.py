@@ -13,11 +13,7 @@ from dataclasses import replace
 from kcm_lite._extras import install_hint
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.cli._terminal import (
-    escape,
-    print_error,
-    print_line,
-)
+from kcm_lite.cli._terminal import escape, print_error, print_line
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.manager.registry import (
     disabled_by_default,

@@ -20,11 +20,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._custom.patterns import PatternSkippedWarning
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._report import detect_style, report
-from kcm_lite.cli._terminal import (
-    escape_json,
-    escape_page,
-    print_error,
-)
+from kcm_lite.cli._terminal import escape_json, escape_page, print_error
 from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
 from kcm_lite.sim._loader.inputs import Options, read_input
@@ -161,14 +157,8 @@ def check_outputs(json_path: str | None, html_path: str | None) -> dict[str, str
         if path is not None
     }
     if len(targets) == 2 and same_target(*targets.values()):
-        raise BadInput(
-            [
-                Problem(
-                    "--json and --html",
-                    f"the two options cannot both write to {json_path}; use different paths",
-                )
-            ]
-        )
+        text = f"the two options cannot both write to {json_path}; use different paths"
+        raise BadInput([Problem("--json and --html", text)])
     for flag, target in targets.items():
         if target != "-":
             _check_output(flag, target)

@@ -1,4 +1,4 @@
-"""Only the real command changes process-wide settings to start the server faster."""
+"""What the command does at startup: the modules that it loads, and the settings that it changes."""
 
 import os
 import subprocess
@@ -29,3 +29,15 @@ def test_a_program_that_calls_main_keeps_its_ca_bundle(tmp_path, module, trusted
         text=True,
     )
     assert output == f"{trusted} {bundle}\n"
+
+
+@pytest.mark.parametrize("command", [[], ["simulate"], ["serve"], ["examples"]])
+def test_help_does_not_load_the_simulator(command):
+    program = (
+        "import atexit, sys; from kcm_lite.cli import main; "
+        "atexit.register(lambda: print(*sys.modules)); main()"
+    )
+    output = subprocess.check_output([sys.executable, "-c", program, *command, "--help"], text=True)
+    loaded = output.splitlines()[-1].split()
+    assert output.startswith("usage: kcm-lite") and "kcm_lite.cli._parser" in loaded
+    assert [name for name in loaded if name.startswith(("kcm_lite.sim", "kcm_lite.api"))] == []
