@@ -37,8 +37,72 @@ class RequestMetrics(Protocol):
         """Record a request's total latency, including throttling and retries."""
 
 
-class Caller:
-    """Sends rate-limited API requests on behalf of one user agent.
+MAX_RETRIES = 10
+
+
+def pause_before_retry(request: Request, error: Exception) -> float:
+    """Return the retry delay in seconds, or 0 if the error should be raised to the caller.
+
+    The server sets the delay with Retry-After. Reads are also retried after a connection reset.
+    """
+    if isinstance(error, StatusError):
+        return error.retry_after if error.code == 429 or error.code >= 500 else 0.0
+    retriable = isinstance(error, ConnectionResetError) and request.verb in ("get", "list")
+    return 1.0 if retriable else 0.0
+
+
+async def counted(transport: Transport, request: Request, metrics: RequestMetrics) -> Any:
+    """Send a request and record its status code."""
+    try:
+        response = await transport.call(request)
+    except (StatusError, OSError) as error:
+        metrics.request(request.verb, code_of(error))
+        raise
+    metrics.request(request.verb, 201 if request.verb == "create" else 200)
+    return response
+
+
+def code_of(error: Exception) -> int:
+    """Return an error's HTTP status code, or 0 if the server did not respond."""
+    return error.code if isinstance(error, StatusError) else 0
+
+
+async def timed(
+    sent: Coroutine[Any, Any, Any], verb: str, clock: Clock, metrics: RequestMetrics
+) -> Any:
+    """Await a request and record its latency, whether it succeeds or fails."""
+    start = clock.time()
+    try:
+        return await sent
+    finally:
+        metrics.took(verb, round(clock.time() - start, 9))
+
+
+async def send(caller: Client, request: Request) -> Any:
+    """Send a request, retrying if appropriate. Each attempt waits for the rate limiter."""
+    left, metrics = MAX_RETRIES, caller.metrics
+    while True:
+        delay = caller.bucket.reserve() if caller.bucket is not None else 0.0
+        if caller.bucket is not None and metrics is not None:
+            metrics.throttled(request.verb, delay)
+        if delay:
+            await caller.clock.sleep(delay)
+        try:
+            if metrics is None:
+                return await caller.transport.call(request)
+            return await counted(caller.transport, request, metrics)
+        except (StatusError, OSError) as error:
+            pause = pause_before_retry(request, error)
+            if not (left and pause):
+                raise
+            if metrics is not None:
+                metrics.retried(request.verb, code_of(error))
+        left -= 1
+        await caller.clock.sleep(pause)
+
+
+class Client:
+    """An API client for one user agent. All requests except watches share one token bucket.
 
     Args:
         transport: The connection to the API server.
@@ -77,74 +141,6 @@ class Caller:
         sent = send(self, request)
         return sent if self.metrics is None else timed(sent, verb, self.clock, self.metrics)
 
-
-MAX_RETRIES = 10
-
-
-def pause_before_retry(request: Request, error: Exception) -> float:
-    """Return the retry delay in seconds, or 0 if the error should be raised to the caller.
-
-    The server sets the delay with Retry-After. Reads are also retried after a connection reset.
-    """
-    if isinstance(error, StatusError):
-        return error.retry_after if error.code == 429 or error.code >= 500 else 0.0
-    again = isinstance(error, ConnectionResetError) and request.verb in ("get", "list")
-    return 1.0 if again else 0.0
-
-
-async def counted(transport: Transport, request: Request, metrics: RequestMetrics) -> Any:
-    """Send a request and record its status code."""
-    try:
-        answer = await transport.call(request)
-    except (StatusError, OSError) as error:
-        metrics.request(request.verb, code_of(error))
-        raise
-    metrics.request(request.verb, 201 if request.verb == "create" else 200)
-    return answer
-
-
-def code_of(error: Exception) -> int:
-    """Return an error's HTTP status code, or 0 if the server did not respond."""
-    return error.code if isinstance(error, StatusError) else 0
-
-
-async def timed(
-    sent: Coroutine[Any, Any, Any], verb: str, clock: Clock, metrics: RequestMetrics
-) -> Any:
-    """Await a request and record its latency, whether it succeeds or fails."""
-    start = clock.time()
-    try:
-        return await sent
-    finally:
-        metrics.took(verb, round(clock.time() - start, 9))
-
-
-async def send(caller: Caller, request: Request) -> Any:
-    """Send a request, retrying if appropriate. Each attempt waits for the rate limiter."""
-    left, metrics = MAX_RETRIES, caller.metrics
-    while True:
-        delay = caller.bucket.reserve() if caller.bucket is not None else 0.0
-        if caller.bucket is not None and metrics is not None:
-            metrics.throttled(request.verb, delay)
-        if delay:
-            await caller.clock.sleep(delay)
-        try:
-            if metrics is None:
-                return await caller.transport.call(request)
-            return await counted(caller.transport, request, metrics)
-        except (StatusError, OSError) as error:
-            pause = pause_before_retry(request, error)
-            if not (left and pause):
-                raise
-            if metrics is not None:
-                metrics.retried(request.verb, code_of(error))
-        left -= 1
-        await caller.clock.sleep(pause)
-
-
-class Reader(Caller):
-    """The client's read operations: get, list and watch."""
-
     async def get(self, kind: type[T], namespace: str, name: str) -> T:
         """Fetch the current state of an object from the API server.
 
@@ -181,10 +177,6 @@ class Reader(Caller):
             **rest,
         )
 
-
-class Writer(Reader):
-    """The client's create and update operations. Each returns the stored object."""
-
     async def create(self, obj: T) -> T:
         """Create an object.
 
@@ -195,10 +187,10 @@ class Writer(Reader):
             Invalid: The object failed validation.
         """
         meta = obj.metadata
-        made = await self.call(
+        created = await self.call(
             "create", type(obj), namespace=meta.namespace, name=meta.name, body=obj
         )
-        return cast(T, made)
+        return cast(T, created)
 
     async def update(self, obj: T, *, subresource: str = "") -> T:
         """Replace an object.
@@ -214,10 +206,6 @@ class Writer(Reader):
     async def update_status(self, obj: T) -> T:
         """Replace only an object's status. Raises the same errors as `update`."""
         return await self.update(obj, subresource="status")
-
-
-class Client(Writer):
-    """An API client for one user agent. All requests except watches share one token bucket."""
 
     async def patch(
         self,

@@ -18,7 +18,7 @@ import msgspec
 
 from kcm_lite.api.core import Event, EventSource, ObjectReference
 from kcm_lite.api.errors import NotFound, StatusError
-from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.ratelimit import TokenBucket
 from kcm_lite.clock import Clock
@@ -141,16 +141,10 @@ def combine(correlator: Correlator, told: Occurrence) -> tuple[Occurrence, Hasha
     if len(record.messages) < MAX_SIMILAR:
         return told, (*group, told.message)
     del record.messages[next(iter(record.messages))]
-    combined = Occurrence(
-        told.about,
-        told.obj,
-        told.type,
-        told.reason,
-        f"(combined from similar events): {told.message}",
-        "",  # count() assigns a name on the first occurrence
-        correlator.clock.timestamp(),
-        combined=True,
-    )
+    message = f"(combined from similar events): {told.message}"
+    stamp = correlator.clock.timestamp()
+    # count() assigns a name on the first occurrence.
+    combined = replace(told, message=message, name="", stamp=stamp, combined=True)
     return combined, group
 
 

@@ -14,8 +14,12 @@ from kcm_lite.sim.scenario.filters import ASIDE, controller_agents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite
+from kcm_lite.viz._plotting.parts import (
+    stacked_axes,
+    step_line,
+)
 from kcm_lite.viz.figures import COLOURS
-from kcm_lite.viz.frames import pod_states
+from kcm_lite.viz.rows import pod_states
 from kcm_lite.viz.show import WIDTH
 
 STATES = {
@@ -49,9 +53,9 @@ def read_cases(folder: str | Path) -> dict[str, Scenario]:
 
 def pods_over_time(run: Run) -> dict[str, Steps]:
     """Return the number of ready, unready, terminating and finished pods over time."""
-    spans = pod_states(run.cluster.trace, end=run.scenario.until)
+    spans = pod_states(run.cluster.trace, end=run.scenario.until).values
     changes: dict[str, list[tuple[float, int]]] = {}
-    for state, start, end in zip(spans["state"], spans["start"], spans["end"], strict=True):
+    for *_, state, start, end in spans:
         marks = changes.setdefault(STATES[state][0], [])
         marks += [(start, 1), *([(end, -1)] if end < run.scenario.until else [])]
     return {name: summed(sorted(marks), run.scenario.until) for name, marks in changes.items()}
@@ -84,16 +88,9 @@ def case_figure(run: Run) -> go.Figure:
     """Plot a run's pod counts and controller writes over time."""
     rows = [(pods_over_time(run), STATES.values()), (writes_over_time(run), ANSWERS.values())]
     lines = [
-        {
-            "x": [t for t, _ in curves.get(name, [])],
-            "y": [count for _, count in curves.get(name, [])],
-            "name": _LEGEND.get(name, name),
-            "mode": "lines",
-            "line": {"shape": "hv", "color": color, "width": 2},
-            "yaxis": axis,
-        }
-        for axis, (curves, looks) in zip(("y", "y2"), rows, strict=True)
-        for name, color in dict(looks).items()
+        step_line(curves.get(name, []), _LEGEND.get(name, name), {"color": c, "width": 2}, yaxis=y)
+        for y, (curves, colors) in zip(("y", "y2"), rows, strict=True)
+        for name, c in dict(colors).items()
     ]
     # One constructor call is several times faster than make_subplots and the update methods.
     layout = {
@@ -103,8 +100,7 @@ def case_figure(run: Run) -> go.Figure:
         "template": "none",
         "font": {"size": 13},
         "xaxis": {"title": {"text": "seconds"}, "range": [0, run.scenario.until], "anchor": "y2"},
-        "yaxis": {"title": {"text": "pods"}, "rangemode": "tozero", "domain": [0.54, 1]},
-        "yaxis2": {"title": {"text": "total writes"}, "rangemode": "tozero", "domain": [0, 0.46]},
+        **stacked_axes({"": (0.54, 1), "2": (0, 0.46)}, ["pods", "total writes"]),
     }
     return go.Figure(lines, layout)
 

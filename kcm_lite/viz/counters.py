@@ -44,15 +44,15 @@ def counters(trace: Trace, key: str) -> pd.DataFrame:
         if isinstance(record, ApiWrite) and record.code < 300:
             obj = record.new or record.old
             if isinstance(obj, Pod) and _owner(obj) == key:
-                lives = record.new is not None and obj.metadata.deletion_timestamp is None
-                alive[obj.metadata.resource_version] = lives
-                _keep(stored, object_key(obj), lives)
+                active = record.new is not None and obj.metadata.deletion_timestamp is None
+                alive[obj.metadata.resource_version] = active
+                _set_membership(stored, object_key(obj), active)
             elif isinstance(obj, ReplicaSet) and object_key(obj) == key:
                 replicas = obj.spec.replicas if record.new is not None else 0
                 now["wanted"] = 1 if replicas is None else replicas
         elif isinstance(record, Delivery) and record.resource == "pods" and record.key:
-            lives = record.type != "DELETED" and alive.get(record.resource_version, False)
-            _keep(cached, record.key, lives)
+            active = record.type != "DELETED" and alive.get(record.resource_version, False)
+            _set_membership(cached, record.key, active)
         elif isinstance(record, ExpectationChange) and record.key == key:
             now["adds"], now["dels"] = max(record.add, 0), max(record.dele, 0)
         now["stored"], now["cached"] = len(stored), len(cached)
@@ -66,8 +66,8 @@ def _owner(pod: Pod) -> str:
     return f"{pod.metadata.namespace}/{ref.name}" if ref is not None else ""
 
 
-def _keep(pods: set[str], pod: str, lives: bool) -> None:
-    if lives:
+def _set_membership(pods: set[str], pod: str, active: bool) -> None:
+    if active:
         pods.add(pod)
     else:
         pods.discard(pod)
@@ -84,4 +84,4 @@ def notes(runs: Mapping[str, Trace], key: str, end: float) -> go.Figure:
     tables = [counters(trace, key).assign(workload=title) for title, trace in runs.items()]
     table = pd.concat(tables)
     table = table[table["t"] <= end]
-    return stepped(table, {name: look for name, look in LINES.items() if table[name].any()}, end)
+    return stepped(table, {name: style for name, style in LINES.items() if table[name].any()}, end)

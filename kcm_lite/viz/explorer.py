@@ -253,9 +253,9 @@ class Explorer:
         return {"text/plain": repr(self), MIME: self._static}
 
 
-def _number(seen: dict[str, int], part: object) -> int:
+def _number(indexes: dict[str, int], part: object) -> int:
     """Return the index of a trace or layout in a deduplicated collection."""
-    return seen.setdefault(json.dumps(part, separators=(",", ":")), len(seen))
+    return indexes.setdefault(json.dumps(part, separators=(",", ":")), len(indexes))
 
 
 def _as_html(text: str) -> str:

@@ -20,8 +20,15 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite, Note, Trace
+from kcm_lite.viz._plotting.parts import (
+    Json,
+    accepted_writes,
+    axis_number,
+    step_line,
+    until,
+)
 from kcm_lite.viz.cases import clipped
-from kcm_lite.viz.frames import pod_state
+from kcm_lite.viz.rows import pod_state
 
 FAULT, BAND = "#d1495b", "rgba(209, 73, 91, 0.20)"
 LINES = {
@@ -41,7 +48,6 @@ JOB_NAMES = {
 AWAY = frozenset({"terminating", "succeeded", "failed"})
 MOMENTS = frozenset({"callError", "dropWatch"})
 """Faults that are instantaneous unless the trace records their end. All others have a duration."""
-Drawn = dict[str, Any]
 SHOWN = 4
 """The maximum number of distinct fault messages in a readout."""
 
@@ -94,32 +100,29 @@ def pod_counts(run: Run, subject: str) -> pd.DataFrame:
     rows = [{"t": 0.0, **now}]
     states: dict[str, str] = {}
     succeeded: set[str] = set()
-    seen: set[str] = set()
-    for w in run.cluster.trace.of(ApiWrite):
-        obj: Any = w.new if w.new is not None else w.old
-        if w.code >= 300 or obj is None:
-            continue
+    workloads: set[str] = set()
+    for w, obj in accepted_writes(run.cluster.trace):
         name = f"{obj.KIND}/{obj.metadata.name}"
         if isinstance(obj, Pod):
             uid = obj.metadata.uid
             if w.new is None:
                 states.pop(uid, None)
-            elif (state := pod_state(obj)) is not None:
-                states[uid] = state
-                if state == "succeeded":
+            else:
+                states[uid] = pod_state(obj)
+                if states[uid] == "succeeded":
                     succeeded.add(uid)
             counts = Counter(states.values())
             now["pods"] = len(states) - sum(counts[state] for state in AWAY)
             now["good"] = len(succeeded) if subject.startswith("Job/") else counts["ready"]
         elif hasattr(obj, "spec") and hasattr(obj, "status"):
-            seen.add(name)
+            workloads.add(name)
             if name == subject:
                 now["wanted"], now["said"] = _desired(obj), _reported(obj)
                 now["done"] = verdict_of(obj) == "complete"
         if now != {key: rows[-1][key] for key in now}:
             rows.append({"t": w.t, **now})
-    if subject not in seen:
-        known = sorted(seen)
+    if subject not in workloads:
+        known = sorted(workloads)
         want = f"want one of {', '.join(known)}{nearest(subject, known)}"
         raise BadInput([Problem("subject", f"got {show(subject)}, {want}")])
     return pd.DataFrame(rows)
@@ -157,26 +160,26 @@ def fault_figure(
     several = len(runs) > 1
     rows = -(-len(runs) // columns)
     height = 105 * rows if several else 220
-    tall, wide = 1 / rows, 1 / columns
+    panel_height, panel_width = 1 / rows, 1 / columns
     close = columns > 2  # a long title would run into its neighbour on a phone
-    gap, aside = (36 if close else 26) / height if several else 0.0, 0.02 if columns > 1 else 0.0
+    gap, spacing = (36 if close else 26) / height if several else 0.0, 0.02 if columns > 1 else 0.0
     names = JOB_NAMES if subject.startswith("Job/") else NAMES
-    data: list[Drawn] = []
-    marks: list[Drawn] = []
-    titles: list[Drawn] = []
-    layout: Drawn = {}
+    data: list[Json] = []
+    marks: list[Json] = []
+    titles: list[Json] = []
+    layout: Json = {}
     tables = [pod_counts(run, subject) for run in runs.values()]
-    most = max(int(table[[*LINES]].max().max()) for table in tables)
+    highest = max(int(table[[*LINES]].max().max()) for table in tables)
     for number, (title, run) in enumerate(runs.items()):
         row, column = divmod(number, columns)
-        axis, top, left = f"{number + 1}" if number else "", 1 - row * tall, column * wide
-        under = f"{column + 1}" if column else ""  # the panels in a column share a time axis
+        axis, top, left = axis_number(number), 1 - row * panel_height, column * panel_width
+        under = axis_number(column)  # the panels in a column share a time axis
         data += _lines(tables[number], (under, axis), names, end)
         marks += _marks(fault_spans(run.cluster.trace, end), (under, axis), end)
         layout[f"yaxis{axis}"] = {
-            "domain": [max(top - tall, 0), top - gap],
+            "domain": [max(top - panel_height, 0), top - gap],
             "anchor": f"x{under}",
-            "range": [0, 1.08 * most + 0.1],
+            "range": [0, 1.08 * highest + 0.1],
             "showticklabels": not column,
             **({} if column else {"title": {"text": "pods"}}),
         }
@@ -187,10 +190,10 @@ def fault_figure(
         )
     for column in range(min(columns, len(runs))):
         lowest = column + columns * ((len(runs) - 1 - column) // columns)
-        layout[f"xaxis{column + 1 if column else ''}"] = {
-            "domain": [column * wide, (column + 1) * wide - aside],
+        layout[f"xaxis{axis_number(column)}"] = {
+            "domain": [column * panel_width, (column + 1) * panel_width - spacing],
             "range": [0, end],
-            "anchor": f"y{lowest + 1 if lowest else ''}",
+            "anchor": f"y{axis_number(lowest)}",
             "title": {"text": "seconds"},
         }
     legend = {"orientation": "h", "y": 1 + 8 / height, "yanchor": "bottom", "x": 0}
@@ -210,37 +213,29 @@ def fault_figure(
 
 def _lines(
     table: pd.DataFrame, axes: tuple[str, str], names: Mapping[str, str], end: float
-) -> Iterator[Drawn]:
+) -> Iterator[Json]:
     table = table[table["t"] <= end]
-    for column, (colour, width, dash) in LINES.items():
+    for column, (color, width, dash) in LINES.items():
         changed = table[table[column] != table[column].shift()]
-        yield {
-            "type": "scatter",
-            "mode": "lines",
-            "x": [*(round(t, 2) for t in changed["t"]), end],
-            "y": [*map(int, changed[column]), int(table[column].iloc[-1])],
-            "name": names[column],
-            "legendgroup": column,
-            "showlegend": not axes[1],
-            "line": {"shape": "hv", "color": colour, "width": width, "dash": dash},
-            "xaxis": f"x{axes[0]}",
-            "yaxis": f"y{axes[1]}",
-        }
+        points = zip((round(t, 2) for t in changed["t"]), map(int, changed[column]), strict=True)
+        style = {"color": color, "width": width, "dash": dash}
+        line = step_line(until(points, end), names[column], style, legendgroup=column)
+        yield line | {"showlegend": not axes[1], "xaxis": f"x{axes[0]}", "yaxis": f"y{axes[1]}"}
 
 
-def _marks(spans: list[Span], axes: tuple[str, str], end: float) -> Iterator[Drawn]:
+def _marks(spans: list[Span], axes: tuple[str, str], end: float) -> Iterator[Json]:
     """Draw bands for lasting faults and lines for instant ones, merging nearby lines."""
     drawn: set[float] = set()
     for _, begin, stop in spans:
         x0, x1 = round(begin, 2), round(min(stop, end), 2)
         if begin > end or (begin == stop and round(begin, 1) in drawn):
             continue
-        look: Drawn = {"type": "rect", "fillcolor": BAND, "line": {"width": 0}, "layer": "below"}
+        shape: Json = {"type": "rect", "fillcolor": BAND, "line": {"width": 0}, "layer": "below"}
         if begin == stop:
             drawn.add(round(begin, 1))
-            look = {"type": "line", "line": {"color": FAULT, "width": 1.5}}
+            shape = {"type": "line", "line": {"color": FAULT, "width": 1.5}}
         refs = {"xref": f"x{axes[0]}", "yref": f"y{axes[1]} domain"}
-        yield {"x0": x0, "x1": x1, "y0": 0, "y1": 1, **refs, **look}
+        yield {"x0": x0, "x1": x1, "y0": 0, "y1": 1, **refs, **shape}
 
 
 # ---- text summary
@@ -317,8 +312,8 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
     Raises:
         BadInput: The workload never existed.
     """
-    hurt, still = pod_counts(run, subject), pod_counts(calm, subject)
-    behind = _shortfall(hurt, still)
+    faulty, baseline = pod_counts(run, subject), pod_counts(calm, subject)
+    behind = _shortfall(faulty, baseline)
     missing = max(int(behind.max()), 0)
     texts: dict[str, list[float]] = {}
     for note in run.cluster.trace.of(Note, source="fault"):
@@ -330,8 +325,8 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
         missing=missing,
         missing_at=float(behind.index[behind == missing][0]) if missing else 0.0,
         lost=round(_lost_pod_seconds(behind, run.scenario.until), 1),
-        whole=_recovered_at(hurt, subject),
-        whole_without=_recovered_at(still, subject),
+        whole=_recovered_at(faulty, subject),
+        whole_without=_recovered_at(baseline, subject),
         writes=writes,
         refused=sum(w.code >= 300 for w in run.cluster.trace.of(ApiWrite)),
         more=writes - calm.cluster.transport.writes,
@@ -340,9 +335,9 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
     )
 
 
-def _shortfall(hurt: pd.DataFrame, calm: pd.DataFrame) -> pd.Series[Any]:
+def _shortfall(faulty: pd.DataFrame, calm: pd.DataFrame) -> pd.Series[Any]:
     """Return the shortfall of ready or succeeded pods relative to the baseline, over time."""
-    ends = {i: table.groupby("t")["good"].last() for i, table in enumerate((hurt, calm))}
+    ends = {i: table.groupby("t")["good"].last() for i, table in enumerate((faulty, calm))}
     both = pd.DataFrame(ends).sort_index().ffill()
     return (both[1] - both[0]).astype(int)
 

@@ -9,6 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite.viz._plotting.parts import (
+    axis_number,
+    bars,
+    step_line,
+    until,
+)
 from kcm_lite.viz.rows import STATES, Row
 
 Figure = dict[str, Any]
@@ -46,8 +52,8 @@ JOB = {
 AGENTS = ("#2a78b5", "#d9822b", "#2f9e62", "#9b6bd1", "#d1495b", "#8d99a8", "#2a9d9d", "#b08d57")
 SETS = ("#8d99a8", "#2a78b5", "#c2571a", "#9b6bd1")
 """Colours of ReplicaSets by age. The oldest is grey, like the naive version in a comparison."""
-MOST_PODS = 120  # rows in the plot of pod states
-MOST_WORKLOADS = 6
+MAX_PODS = 120  # rows in the plot of pod states
+MAX_WORKLOADS = 6
 TITLE = 22  # the height of a panel title in pixels
 STEPS = (
     *(60 * minutes for minutes in (5, 10, 15, 30, 60, 120, 180, 360, 720)),
@@ -57,15 +63,11 @@ STEPS = (
 UNITS = ((86400, "days", "d"), (3600, "hours", "h"), (60, "minutes", "min"), (1, "seconds", "s"))
 
 
-def time_axis(end: float) -> dict[str, Any]:
+def time_axis(end: float, start: float = 0) -> dict[str, Any]:
     """Return the title and ticks of a time axis, in a unit that suits its length.
 
     If the axis spans twenty minutes or less, the unit is seconds and plotly.js chooses the ticks.
     """
-    return _time_axis(0, end)
-
-
-def _time_axis(start: float, end: float) -> dict[str, Any]:
     span = end - start
     unit, name, _ = next((u for u in UNITS if span > 3 * u[0] and span > 1200), UNITS[-1])
     axis: dict[str, Any] = {"title": {"text": name}}
@@ -76,22 +78,11 @@ def _time_axis(start: float, end: float) -> dict[str, Any]:
     return axis
 
 
-def _start_at(figure: Figure, start: float) -> Figure:
-    """Move the start of a figure's time axes. Earlier data stays, so a reader can pan to it."""
-    for name, axis in figure["layout"].items():
-        if name.startswith("xaxis"):
-            axis["range"][0] = start
-            if "tickvals" in axis:
-                del axis["tickvals"], axis["ticktext"]
-                axis.update(_time_axis(*axis["range"]))
-    return figure
-
-
 def laid_out(
     end: float, *, height: int, narrow: int, title: str, panels: int = 1
 ) -> dict[str, Any]:
     """Return a layout: the axes of each panel, the margins and the legend."""
-    numbers = ["", *map(str, range(2, panels + 1))]
+    numbers = [axis_number(panel) for panel in range(panels)]
     return {
         "height": height,
         "margin": {"l": narrow + 30, "r": 16, "t": 8, "b": 44},
@@ -115,26 +106,19 @@ def _single(data: list[dict[str, Any]], layout: dict[str, Any], **more: Any) -> 
 
 def lives(spans: Sequence[Row], end: float) -> Figure:
     """Plot `kcm_lite.viz.rows.pod_states` as a timeline with one bar per pod."""
-    shown = _names(spans, "pod")[:MOST_PODS]
-    seen = set(shown)
+    shown = _names(spans, "pod")[:MAX_PODS]
+    included = set(shown)
     data = []
     for state in STATES:
-        part = [span for span in spans if span["state"] == state and span["pod"] in seen]
-        if part:
-            data.append(
-                {
-                    "type": "bar",
-                    "orientation": "h",
-                    "name": state,
-                    "y": [span["pod"] for span in part],
-                    "base": [span["start"] for span in part],
-                    "x": [span["end"] - span["start"] for span in part],
-                    "customdata": [[span["start"], span["end"], span["owner"]] for span in part],
-                    "hovertemplate": "%{y}<br>" + state + " from %{customdata[0]:.2f} s to "
-                    "%{customdata[1]:.2f} s<br>%{customdata[2]}<extra></extra>",
-                    "marker": {"color": COLOURS[state], "line": {"width": 0}},
-                }
+        if part := [s for s in spans if s["state"] == state and s["pod"] in included]:
+            details = [[s["start"], s["end"], s["owner"]] for s in part]
+            hover = (
+                "%{y}<br>" + state + " from %{customdata[0]:.2f} s to "
+                "%{customdata[1]:.2f} s<br>%{customdata[2]}<extra></extra>"
             )
+            extents = [(s["pod"], s["start"], s["end"] - s["start"]) for s in part]
+            trace = bars(extents, COLOURS[state], name=state)
+            data.append(trace | {"customdata": details, "hovertemplate": hover})
     longest = max(map(len, shown))
     height = 110 + max(4, len(shown)) * (24 if len(shown) <= 30 else 12)
     layout = laid_out(end, height=height, narrow=min(150, 8 + 7 * longest), title="")
@@ -151,15 +135,11 @@ def lives_caption(spans: Sequence[Row]) -> str:
     """Return the caption for `lives`."""
     count = len(_names(spans, "pod"))
     text = "The state of each pod over time, in order of creation."
-    return f"{text} The first {MOST_PODS} of {count:,} pods." if count > MOST_PODS else text
+    return f"{text} The first {MAX_PODS} of {count:,} pods." if count > MAX_PODS else text
 
 
-def writes(made: Sequence[Row], end: float) -> Figure:
+def writes(made: Sequence[Row], end: float, start: float = 0) -> Figure:
     """Plot `kcm_lite.viz.rows.writes` as a histogram with 60 bins."""
-    return _writes(made, 0, end)
-
-
-def _writes(made: Sequence[Row], start: float, end: float) -> Figure:
     width = (end - start) / 60
     data = [
         {
@@ -181,18 +161,10 @@ def queues(steps: Sequence[Row], end: float) -> Figure:
     """Plot `kcm_lite.viz.rows.queues`."""
     data = []
     for i, name in enumerate(_names(steps, "queue")):
-        part = [step for step in steps if step["queue"] == name]
-        data.append(
-            {
-                "type": "scatter",
-                "x": [*(step["t"] for step in part), end],
-                "y": [*(step["depth"] for step in part), part[-1]["depth"]],
-                "name": name,
-                "mode": "lines",
-                "line": {"shape": "hv", "color": AGENTS[i % len(AGENTS)], "width": 2},
-                "hovertemplate": "%{y} keys at %{x:.3f} s<extra>" + name + "</extra>",
-            }
-        )
+        points = until(((s["t"], s["depth"]) for s in steps if s["queue"] == name), end)
+        style = {"color": AGENTS[i % len(AGENTS)], "width": 2}
+        hover = "%{y} keys at %{x:.3f} s<extra>" + name + "</extra>"
+        data.append(step_line(points, name, style, hovertemplate=hover))
     layout = laid_out(end, height=280, narrow=40, title="keys")
     if max(step["depth"] for step in steps) < 8:
         layout["yaxis"]["dtick"] = 1
@@ -203,52 +175,32 @@ def stepped(
     table: Sequence[Row], lines: Mapping[str, tuple[str, float, str, str]], end: float
 ) -> Figure:
     """Plot the given columns as step lines, with one panel per workload."""
-    names, data = _names(table, "workload")[:MOST_WORKLOADS], []
+    names, data = _names(table, "workload")[:MAX_WORKLOADS], []
     for panel, name in enumerate(names):
         part = [row for row in table if row["workload"] == name]
-        for column, (colour, width, dash, label) in lines.items():
-            data.append(
-                {
-                    "type": "scatter",
-                    "x": [*(row["t"] for row in part), end],
-                    "y": [*(row[column] for row in part), part[-1][column]],
-                    "name": label,
-                    "legendgroup": label,
-                    "showlegend": panel == 0,
-                    "line": {"shape": "hv", "color": colour, "width": width, "dash": dash},
-                    "mode": "lines",
-                    "hovertemplate": "%{y} " + label + " at %{x:.2f} s<extra>" + name + "</extra>",
-                    **_axes(panel),
-                }
-            )
+        for column, (color, width, dash, label) in lines.items():
+            points = until(((row["t"], row[column]) for row in part), end)
+            style = {"color": color, "width": width, "dash": dash}
+            hover = "%{y} " + label + " at %{x:.2f} s<extra>" + name + "</extra>"
+            line = step_line(points, label, style, hovertemplate=hover, **_axes(panel))
+            data.append(line | {"legendgroup": label, "showlegend": panel == 0})
     return _panels(data, names, end, (row[column] for row in table for column in lines))
 
 
 def set_sizes(sizes: Sequence[Row], end: float) -> Figure:
     """Plot `kcm_lite.viz.rows.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
-    names, data = _names(sizes, "workload")[:MOST_WORKLOADS], []
+    names, data = _names(sizes, "workload")[:MAX_WORKLOADS], []
     for panel, name in enumerate(names):
         part = [row for row in sizes if row["workload"] == name]
         times = sorted({row["t"] for row in part} | {end})
         for i, rs in enumerate(_names(part, "set")):
             known = {row["t"]: row["size"] for row in part if row["set"] == rs}
-            size, course = 0, []
-            for t in times:
-                size = known.get(t, size)
-                course.append(size)
-            data.append(
-                {
-                    "type": "scatter",
-                    "x": times,
-                    "y": course,
-                    "name": rs,
-                    "stackgroup": name,
-                    "line": {"shape": "hv", "width": 1, "color": AGENTS[i % len(AGENTS)]},
-                    "mode": "lines",
-                    "hovertemplate": "%{y} desired replicas at %{x:.2f} s<extra>" + rs + "</extra>",
-                    **_axes(panel),
-                }
-            )
+            size = 0
+            points = [(t, size := known.get(t, size)) for t in times]
+            style = {"width": 1, "color": AGENTS[i % len(AGENTS)]}
+            hover = "%{y} desired replicas at %{x:.2f} s<extra>" + rs + "</extra>"
+            line = step_line(points, rs, style, hovertemplate=hover, **_axes(panel))
+            data.append(line | {"stackgroup": name})
     return _panels(data, names, end, (row["size"] for row in sizes))
 
 
@@ -257,8 +209,7 @@ def _names(table: Iterable[Row], column: str) -> list[str]:
 
 
 def _axes(panel: int) -> dict[str, str]:
-    number = str(panel + 1) if panel else ""
-    return {"xaxis": f"x{number}", "yaxis": f"y{number}"}
+    return {"xaxis": f"x{axis_number(panel)}", "yaxis": f"y{axis_number(panel)}"}
 
 
 def _panels(
@@ -293,7 +244,7 @@ def _panels(
                 "x": 0.5,
                 "xanchor": "center",
                 "xref": "paper",
-                "y": layout[f"yaxis{_axes(panel)['yaxis'][1:]}"]["domain"][1],
+                "y": layout[f"yaxis{axis_number(panel)}"]["domain"][1],
                 "yanchor": "bottom",
                 "yref": "paper",
             }

@@ -8,26 +8,11 @@ import pandas as pd
 
 from kcm_lite.trace import Decision, Delivery, SyncEnd, SyncStart, Trace
 from kcm_lite.viz import rows
-from kcm_lite.viz.rows import STATES, Rows, pod_state
-
-__all__ = [
-    "STATES",
-    "decisions",
-    "deliveries",
-    "jobs",
-    "pod_state",
-    "pod_states",
-    "queues",
-    "replicas",
-    "rollouts",
-    "set_sizes",
-    "syncs",
-    "writes",
-]
+from kcm_lite.viz.rows import Rows
 
 
-def _frame(made: Rows) -> pd.DataFrame:
-    return pd.DataFrame(made.values, columns=list(made.columns))
+def _frame(table: Rows) -> pd.DataFrame:
+    return pd.DataFrame(table.values, columns=list(table.columns))
 
 
 def writes(trace: Trace) -> pd.DataFrame:
@@ -98,7 +83,7 @@ def set_sizes(trace: Trace, *, end: float) -> pd.DataFrame:
 
 
 def pod_states(trace: Trace, *, end: float) -> pd.DataFrame:
-    """Return the intervals that each pod spent in each of the `STATES`.
+    """Return the intervals that each pod spent in each of the `rows.STATES`.
 
     Args:
         trace: The trace of the run.

@@ -17,22 +17,22 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
 
     All other objects are omitted, because a cluster has many of them.
     """
-    every = list(nodes)
-    linked = [n for n in every if n.owners or n.dependents]
+    all_nodes = list(nodes)
+    linked = [n for n in all_nodes if n.owners or n.dependents]
     kinds = {(n.identity.kind, n.identity.namespace) for n in linked}
-    shown = [n for n in every if (n.identity.kind, n.identity.namespace) in kinds]
+    shown = [n for n in all_nodes if (n.identity.kind, n.identity.namespace) in kinds]
     by_uid = {n.identity.uid: n for n in shown}
     depth = {uid: generation(node, by_uid) for uid, node in by_uid.items()}
-    place: dict[str, tuple[float, int]] = {}
+    positions: dict[str, tuple[float, int]] = {}
     for level in sorted(set(depth.values())):
         row = [uid for uid in by_uid if depth[uid] == level]
         for i, uid in enumerate(row):
-            place[uid] = (i - (len(row) - 1) / 2, -level)
+            positions[uid] = (i - (len(row) - 1) / 2, -level)
     figure = go.Figure()
     for uid, node in by_uid.items():
         for ref in node.owners:
-            if ref.uid in place:
-                (x, y), (ax, ay) = place[ref.uid], place[uid]
+            if ref.uid in positions:
+                (x, y), (ax, ay) = positions[ref.uid], positions[uid]
                 figure.add_annotation(
                     x=x, y=y, ax=ax, ay=ay, xref="x", yref="y", axref="x", ayref="y", text="",
                     showarrow=True, arrowhead=2, arrowwidth=1.6, arrowcolor=LIVE, standoff=24,
@@ -40,8 +40,8 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
                 )  # fmt: skip
     inside = all(len(node.identity.name) <= FITS for node in shown)
     figure.add_scatter(
-        x=[place[uid][0] for uid in by_uid],
-        y=[place[uid][1] for uid in by_uid],
+        x=[positions[uid][0] for uid in by_uid],
+        y=[positions[uid][1] for uid in by_uid],
         mode="markers+text",
         text=[node.identity.name for node in shown],
         textposition="middle center" if inside else [beside(node) for node in shown],
@@ -51,8 +51,8 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
         hovertemplate="%{customdata}<extra></extra>",
         showlegend=False,
     )
-    span = max((abs(x) for x, _ in place.values()), default=0) + 1
-    floor = min((y for _, y in place.values()), default=0) - (0 if inside else 0.2)
+    span = max((abs(x) for x, _ in positions.values()), default=0) + 1
+    floor = min((y for _, y in positions.values()), default=0) - (0 if inside else 0.2)
     hidden = {"visible": False, "showgrid": False, "zeroline": False}
     figure.update_layout(
         height=round(150 + 100 * -floor),

@@ -24,56 +24,34 @@ def meter(total: int, *, after: float) -> Iterator[Callable[[], None]]:
         A function to call after each step.
     """
     start, done = time.perf_counter(), 0
-    bar: _Widget | _Line | None = None
+    line = ProgressLine(sys.stderr)
+    widget: Any = None
 
     def step() -> None:
-        nonlocal done, bar
+        nonlocal done, widget
         done += 1
-        if bar is None and time.perf_counter() - start >= after:
-            bar = _bar(total)
-        if bar is not None:
-            bar.show(done)
+        if time.perf_counter() - start < after:
+            return
+        if _has_kernel() and not is_static():
+            widget = widget or _show_widget(total)
+            widget.value = done
+        elif sys.stderr.isatty():
+            line.show(f"{100 * done // total:3}% of {total}")
 
     try:
         yield step
     finally:
-        if bar is not None:
-            bar.close()
+        line.clear()
+        if widget is not None:
+            widget.close()
 
 
-class _Line:
-    """A progress line that is updated in place, and only if stderr is a terminal."""
+def _show_widget(total: int) -> Any:
+    import ipywidgets
+    from IPython.display import display
 
-    def __init__(self, total: int) -> None:
-        self.total, self.line = total, ProgressLine(sys.stderr)
-
-    def show(self, done: int) -> None:
-        if sys.stderr.isatty():
-            self.line.show(f"{100 * done // self.total:3}% of {self.total}")
-
-    def close(self) -> None:
-        self.line.clear()
-
-
-class _Widget:
-    """A progress bar widget for notebooks."""
-
-    def __init__(self, total: int) -> None:
-        import ipywidgets
-        from IPython.display import display
-
-        self.bar: Any = ipywidgets.IntProgress(max=total, description=f"of {total}")
-        display(self.bar)
-
-    def show(self, done: int) -> None:
-        self.bar.value = done
-
-    def close(self) -> None:
-        self.bar.close()
-
-
-def _bar(total: int) -> _Widget | _Line:
-    return _Widget(total) if _has_kernel() and not is_static() else _Line(total)
+    display(widget := ipywidgets.IntProgress(max=total, description=f"of {total}"))
+    return widget
 
 
 def _has_kernel() -> bool:

@@ -34,7 +34,7 @@ def pictures(run: Run) -> Iterator[Picture]:
     """Yield the figures of a run, the most informative first."""
     start = _axis_start(run)
     for picture in _pictures(run, start):
-        yield picture._replace(figure=figures._start_at(picture.figure, start))
+        yield picture._replace(figure=_start_at(picture.figure, start))
 
 
 def _axis_start(run: Run) -> float:
@@ -53,15 +53,26 @@ def _axis_start(run: Run) -> float:
     return max(0, change - (scenario.until - change) / 10)
 
 
+def _start_at(figure: Figure, start: float) -> Figure:
+    """Move the start of a figure's time axes. Earlier data stays, so a reader can pan to it."""
+    for name, axis in figure["layout"].items():
+        if name.startswith("xaxis"):
+            axis["range"][0] = start
+            if "tickvals" in axis:
+                del axis["tickvals"], axis["ticktext"]
+                axis.update(figures.time_axis(axis["range"][1], start))
+    return figure
+
+
 def _availability(run: Run) -> list[dict[str, Any]]:
     """Return the pod counts of each workload, those with the most recent rollout first."""
     found = courses(run.cluster.trace, run.scenario.until, all_kinds=True)
-    homes = Counter((c.last.KIND, c.last.metadata.name) for c in found)
+    namesakes = Counter((c.last.KIND, c.last.metadata.name) for c in found)
     out = []
     for course in sorted(found, key=lambda c: -c.changed):  # the figure has only a few panels
         kind, meta = course.last.KIND, course.last.metadata
         name = f"{kind}/{meta.name}" + (
-            f" in {meta.namespace}" if homes[kind, meta.name] > 1 else ""
+            f" in {meta.namespace}" if namesakes[kind, meta.name] > 1 else ""
         )
         out += [{"workload": name, **point._asdict()} for point in course.points]
     return out
@@ -90,7 +101,7 @@ def _pictures(run: Run, start: float) -> Iterator[Picture]:
     writes = [w for w in rows.writes(trace).named() if w["agent"] not in QUIET and w["t"] >= start]
     if writes:
         caption = f"{len(writes):,} write requests to the API server in this period, by client."
-        yield Picture("writes", "API writes", caption, figures._writes(writes, start, end))
+        yield Picture("writes", "API writes", caption, figures.writes(writes, end, start))
     if steps := rows.queues(trace).named():
         caption = "The depth of each work queue: the number of keys waiting for a worker."
         yield Picture("queues", "Work queues", caption, figures.queues(steps, end))

@@ -9,39 +9,8 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from kcm_lite.viz import figures
-from kcm_lite.viz.figures import (
-    AGENTS,
-    COLOURS,
-    JOB,
-    LINES,
-    MOST_PODS,
-    MOST_WORKLOADS,
-    ROLLOUT,
-    TITLE,
-    Figure,
-)
+from kcm_lite.viz.figures import JOB, LINES, ROLLOUT, Figure
 from kcm_lite.viz.rows import Row
-
-__all__ = [
-    "AGENTS",
-    "COLOURS",
-    "JOB",
-    "LINES",
-    "MOST_PODS",
-    "MOST_WORKLOADS",
-    "ROLLOUT",
-    "TITLE",
-    "availability",
-    "jobs",
-    "layout",
-    "lives",
-    "lives_caption",
-    "queues",
-    "replicas",
-    "set_sizes",
-    "stepped",
-    "writes",
-]
 
 
 def _rows(table: pd.DataFrame) -> list[Row]:
@@ -50,20 +19,20 @@ def _rows(table: pd.DataFrame) -> list[Row]:
     return [{str(name): value for name, value in row.items()} for row in plain.to_dict("records")]
 
 
-def _drawn(figure: Figure) -> go.Figure:
+def _to_plotly(figure: Figure) -> go.Figure:
     return go.Figure(figure["data"], {**figure["layout"], "template": "none"})
 
 
 def layout(figure: go.Figure, end: float, *, height: int, narrow: int, title: str) -> go.Figure:
     """Set a figure's axes, margins and legend."""
     panels = max(1, sum(1 for _ in figure.select_yaxes()))
-    made = figures.laid_out(end, height=height, narrow=narrow, title=title, panels=panels)
-    return figure.update_layout(made, template="none")
+    settings = figures.laid_out(end, height=height, narrow=narrow, title=title, panels=panels)
+    return figure.update_layout(settings, template="none")
 
 
 def lives(spans: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.pod_states` as a timeline with one bar per pod."""
-    return _drawn(figures.lives(_rows(spans), end))
+    return _to_plotly(figures.lives(_rows(spans), end))
 
 
 def lives_caption(spans: pd.DataFrame) -> str:
@@ -78,12 +47,12 @@ def replicas(counts: pd.DataFrame, end: float) -> go.Figure:
 
 def writes(writes: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.writes` as a histogram with 60 bins."""
-    return _drawn(figures.writes(_rows(writes), end))
+    return _to_plotly(figures.writes(_rows(writes), end))
 
 
 def queues(steps: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.queues`."""
-    return _drawn(figures.queues(_rows(steps), end))
+    return _to_plotly(figures.queues(_rows(steps), end))
 
 
 def availability(course: pd.DataFrame, end: float) -> go.Figure:
@@ -100,9 +69,9 @@ def stepped(
     table: pd.DataFrame, lines: dict[str, tuple[str, float, str, str]], end: float
 ) -> go.Figure:
     """Plot the given columns as step lines, with one panel per workload."""
-    return _drawn(figures.stepped(_rows(table), lines, end))
+    return _to_plotly(figures.stepped(_rows(table), lines, end))
 
 
 def set_sizes(sizes: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
-    return _drawn(figures.set_sizes(_rows(sizes), end))
+    return _to_plotly(figures.set_sizes(_rows(sizes), end))

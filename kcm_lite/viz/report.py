@@ -29,9 +29,7 @@ from kcm_lite.trace import Decision
 from kcm_lite.viz import rows
 from kcm_lite.viz.pictures import QUIET, Picture, pictures
 
-__all__ = ["MOST_ROWS", "QUIET", "page"]
-
-MOST_ROWS = 2000  # the maximum number of rows per table
+MAX_ROWS = 2000  # the maximum number of rows per table
 
 
 def page(run: Run) -> str:
@@ -93,8 +91,8 @@ def _head(run: Run, title: str) -> list[str]:
         (f"{writes:,}", "API writes"),
     ]
     if run.outcomes:
-        held = sum(o.ok for o in run.outcomes)
-        tiles.append((f"{held} of {len(run.outcomes)}", "assertions passed"))
+        passed = sum(o.ok for o in run.outcomes)
+        tiles.append((f"{passed} of {len(run.outcomes)}", "assertions passed"))
     sub = describe_settings(scenario)
     return [
         f'<h1>{escape(title)}</h1><p class="sub">{escape(sub)}</p><div class="tiles">',
@@ -140,14 +138,14 @@ def _html_table(columns: Sequence[str], rows: Sequence[Sequence[str]], last: str
     """Return a table that scrolls; ``last`` is the class of its last column."""
     head = "".join(f"<th>{escape(c)}</th>" for c in columns)
     body = []
-    for row in rows[:MOST_ROWS]:
+    for row in rows[:MAX_ROWS]:
         cells = [f"<td>{escape(cell)}</td>" for cell in row]
         if last:
             cells[0] = f'<td class="time">{escape(row[0])}</td>'
             cells[-1] = f'<td class="{last}">{escape(row[-1])}</td>'
         body.append(f"<tr>{''.join(cells)}</tr>")
-    if len(rows) > MOST_ROWS:
-        text = f"{len(rows) - MOST_ROWS:,} more"
+    if len(rows) > MAX_ROWS:
+        text = f"{len(rows) - MAX_ROWS:,} more"
         body.append(f'<tr><td colspan="{len(columns)}">{text}</td></tr>')
     return (
         '<div class="scroll tall" tabindex="0"><table><thead><tr>'
@@ -161,8 +159,8 @@ def _timeline(run: Run) -> list[str]:
 
 
 def _decisions(run: Run) -> list[str]:
-    made = run.cluster.trace.of(Decision)
-    rows = [(stamp(d.t), d.what, d.subject, d.reason) for d in made]
+    decisions = run.cluster.trace.of(Decision)
+    rows = [(stamp(d.t), d.what, d.subject, d.reason) for d in decisions]
     if not rows:
         return []
     head = ("TIME", "DECISION", "SUBJECT", "REASON")

@@ -9,16 +9,21 @@ import plotly.graph_objects as go
 
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
-from kcm_lite.viz import frames
+from kcm_lite.viz._plotting.parts import (
+    Json,
+    bars,
+    stacked_axes,
+    step_line,
+    until,
+)
 from kcm_lite.viz.figures import COLOURS, SETS
+from kcm_lite.viz.rows import pod_states
 
 AVAILABLE, PROMISED = COLOURS["ready"], COLOURS["failed"]
 STATES = {state: COLOURS[state] for state in ("pending", "running", "ready", "terminating")}
 """The pod states that are drawn, and their colours. Finished pods are not drawn."""
 ROWS = {"": (0.73, 1.0), "2": (0.46, 0.66), "3": (0.0, 0.35)}
 """The vertical extent of each panel, measured from the bottom, by the number of its y axis."""
-
-Drawn = dict[str, Any]
 
 _LIMIT_LINE = {"color": PROMISED, "dash": "dot", "width": 2}
 
@@ -67,9 +72,7 @@ def rollout_figure(trace: Trace, measured: Measured, *, start: float, end: float
             "title": {"text": "seconds after the change"},
         },
     }
-    for row, domain in ROWS.items():
-        axis = {"domain": list(domain), "title": {"text": "pods"}, "rangemode": "tozero"}
-        layout[f"yaxis{row}"] = axis
+    layout |= stacked_axes(ROWS, ["pods"] * 3)
     layout["yaxis3"] |= {"showticklabels": False, "showgrid": False, "autorange": "reversed"}
     return go.Figure(data=data, layout=layout)
 
@@ -80,23 +83,14 @@ def _steps(values: Iterable[tuple[float, Any]], start: float, end: float) -> lis
     for t, value in values:
         if not corners or (t <= end and value != corners[-1][1]):
             corners.append((round(t - start, 2), value))
-    return [*corners, (round(end - start, 2), corners[-1][1])]
+    return until(corners, round(end - start, 2))
 
 
-def _line(corners: list[tuple[float, int]], name: str, axis: str, style: Drawn) -> Drawn:
-    return {
-        "type": "scatter",
-        "mode": "lines",
-        "x": [x for x, _ in corners],
-        "y": [y for _, y in corners],
-        "name": name,
-        "hoverinfo": "x+y",
-        "line": {"shape": "hv", **style},
-        "yaxis": axis,
-    }
+def _line(corners: list[tuple[float, int]], name: str, axis: str, style: Json) -> Json:
+    return step_line(corners, name, style, hoverinfo="x+y", yaxis=axis)
 
 
-def _replica_sets(measured: Measured, start: float, end: float) -> Iterator[Drawn]:
+def _replica_sets(measured: Measured, start: float, end: float) -> Iterator[Json]:
     """Yield one stacked area per ReplicaSet. Stacking requires that they share their x values."""
     corners = _steps(measured.sizes, start, end)
     names = list(measured.sizes[-1][1])
@@ -107,7 +101,7 @@ def _replica_sets(measured: Measured, start: float, end: float) -> Iterator[Draw
         yield _line(counts, label, "y", style) | {"stackgroup": "replicas"}
 
 
-def _stack_labels(stack: list[Drawn]) -> Iterator[Drawn]:
+def _stack_labels(stack: list[Json]) -> Iterator[Json]:
     """Label each area in the middle of the largest rectangle that fits inside it."""
     for n, area in enumerate(stack):
         xs = area["x"]
@@ -125,38 +119,32 @@ def _stack_labels(stack: list[Drawn]) -> Iterator[Drawn]:
             yield _label(area["name"].removesuffix(" set"), x=round(x, 2), y=y)
 
 
-def _title(row: str, text: str) -> Drawn:
+def _title(row: str, text: str) -> Json:
     position = {"xref": "paper", "yref": "paper", "x": 0, "y": ROWS[row][1]}
     return _label(text, **position, xanchor="left", yanchor="bottom", align="left", xshift=-30)
 
 
-def _limit_label(name: str, value: int, axis: str, *, above: bool) -> Drawn:
+def _limit_label(name: str, value: int, axis: str, *, above: bool) -> Json:
     position = {"xref": "paper", "yref": axis, "x": 1, "y": value}
     return _label(f"{name}: {value}", **position, yanchor="bottom" if above else "top")
 
 
-def _label(text: str, **position: Any) -> Drawn:
+def _label(text: str, **position: Any) -> Json:
     return {"text": text, "showarrow": False, "font": {"size": 12}, **position}
 
 
-def _pod_states(trace: Trace, first: float, start: float, end: float) -> Iterator[Drawn]:
-    states = frames.pod_states(trace, end=end)
+def _pod_states(trace: Trace, first: float, start: float, end: float) -> Iterator[Json]:
     spans = [
         (pod, "pending" if state == "unscheduled" else state, max(begin, first), min(stop, end))
-        for pod, _, state, begin, stop in states.itertuples(index=False)
+        for pod, _, state, begin, stop in pod_states(trace, end=end).values
         if stop > first and begin < end
     ]
     rows = {pod: i for i, pod in enumerate(dict.fromkeys(pod for pod, *_ in spans))}
-    for state, colour in STATES.items():
-        part = [span for span in spans if span[1] == state]
-        yield {
-            "type": "bar",
-            "orientation": "h",
-            "name": state,
-            "y": [rows[pod] for pod, *_ in part],
-            "base": [round(begin - start, 2) for *_, begin, _ in part],
-            "x": [round(stop - begin, 2) for *_, begin, stop in part],
-            "marker": {"color": colour, "line": {"width": 0}},
-            "hovertemplate": f"{state} from %{{base}} s<extra></extra>",
-            "yaxis": "y3",
-        }
+    for state, color in STATES.items():
+        extents = [
+            (rows[pod], round(begin - start, 2), round(stop - begin, 2))
+            for pod, its_state, begin, stop in spans
+            if its_state == state
+        ]
+        hover = f"{state} from %{{base}} s<extra></extra>"
+        yield bars(extents, color, name=state, hovertemplate=hover, yaxis="y3")

@@ -16,6 +16,9 @@ from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.sim.report.deployments import Point, courses
 from kcm_lite.trace import ApiWrite, QueueOp, Trace
+from kcm_lite.viz._plotting.parts import (
+    accepted_writes,
+)
 
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")
 """The states in a pod's lifecycle, in order."""
@@ -59,9 +62,8 @@ def _counts(
     """Return the counts that ``read`` extracts from each workload, whenever they change."""
     rows: list[Sequence[Any]] = []
     last: dict[str, list[int | None]] = {}
-    for w in trace.of(ApiWrite):
-        obj = w.new if w.new is not None else w.old
-        if w.code < 300 and isinstance(obj, kinds):
+    for w, obj in accepted_writes(trace):
+        if isinstance(obj, kinds):
             name = f"{obj.KIND}/{obj.metadata.name}"
             counts: list[int | None] = [None] * len(columns)
             if w.new is not None:
@@ -79,8 +81,8 @@ def replicas(trace: Trace) -> Rows:
     """
 
     def read(obj: Any) -> list[int | None]:
-        wanted, status = 1 if obj.spec.replicas is None else obj.spec.replicas, obj.status
-        return [wanted, status.replicas, status.ready_replicas, status.available_replicas]
+        desired, status = 1 if obj.spec.replicas is None else obj.spec.replicas, obj.status
+        return [desired, status.replicas, status.ready_replicas, status.available_replicas]
 
     kinds = ReplicaSet, ReplicationController
     return _counts(trace, kinds, ["wanted", "replicas", "ready", "available"], read)
@@ -131,9 +133,8 @@ def pod_states(trace: Trace, *, end: float) -> Rows:
     """
     rows: list[Sequence[Any]] = []
     current: dict[str, list[Any]] = {}  # by uid, in order of creation
-    for w in trace.of(ApiWrite, resource="pods"):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300 or not isinstance(obj, Pod):
+    for w, obj in accepted_writes(trace, resource="pods"):
+        if not isinstance(obj, Pod):
             continue
         span = current.get(obj.metadata.uid)
         state = pod_state(obj) if w.new is not None else None

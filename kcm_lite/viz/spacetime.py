@@ -102,15 +102,15 @@ def steps(
 
     A record is included only if the ``keep`` filter accepts it.
     """
-    wanted = (r for r in records if start <= r.t <= end and keep(r))
-    return [step for step in map(step_of, wanted) if step is not None]
+    selected = (r for r in records if start <= r.t <= end and keep(r))
+    return [step for step in map(step_of, selected) if step is not None]
 
 
 def lanes_of(arrows: Sequence[Arrow]) -> list[str]:
     """Return the lanes in reading order: user, API server, cache, queue, then all others."""
-    seen = dict.fromkeys(lane for s in arrows for lane in (s.source, s.target))
-    fixed = [lane for lane in (USER, API, CACHE, QUEUE) if lane in seen]
-    return fixed + [lane for lane in seen if lane not in fixed]
+    used = dict.fromkeys(lane for s in arrows for lane in (s.source, s.target))
+    fixed = [lane for lane in (USER, API, CACHE, QUEUE) if lane in used]
+    return fixed + [lane for lane in used if lane not in fixed]
 
 
 def space_time(arrows: Sequence[Arrow], *, lanes: Sequence[str] = ()) -> go.Figure:
@@ -126,8 +126,8 @@ def space_time(arrows: Sequence[Arrow], *, lanes: Sequence[str] = ()) -> go.Figu
     for arrow in arrows:
         lines = textwrap.wrap(arrow.text, TEXT, break_on_hyphens=False) or [""]
         height += _STEP_GAP + _LINE_HEIGHT * len(lines)
-        centre = ((at[arrow.source] + at[arrow.target]) / 2 + 0.5) / len(order)
-        labels.append(_label(lines, centre, height))
+        center = ((at[arrow.source] + at[arrow.target]) / 2 + 0.5) / len(order)
+        labels.append(_label(lines, center, height))
         rows.append(height + _MARKER_SIZE / 2)
         height += _MARKER_SIZE
     height += _STEP_GAP
@@ -152,14 +152,14 @@ def space_time(arrows: Sequence[Arrow], *, lanes: Sequence[str] = ()) -> go.Figu
         },
         hoverinfo="skip",
     )
-    colours = [SELF if a.source == a.target else ARROW for a in arrows]
+    colors = [SELF if a.source == a.target else ARROW for a in arrows]
     figure.add_scatter(
         x=[at[a.source] for a in arrows],
         y=rows,
         mode="markers+text",
         text=[str(number) for number in range(1, len(arrows) + 1)],
         textfont={"color": "white", "size": 11},
-        marker={"size": _MARKER_SIZE, "color": colours},
+        marker={"size": _MARKER_SIZE, "color": colors},
         customdata=[f"{a.t:.3f} s, {_route(a)}" for a in arrows],
         hovertemplate="%{customdata}<extra></extra>",
     )
@@ -201,14 +201,14 @@ def _lane(index: int) -> dict[str, Any]:
     }
 
 
-def _label(lines: Sequence[str], centre: float, bottom: float) -> dict[str, Any]:
-    """Return a label at ``centre``, a fraction of the width, shifted inwards to fit on a phone."""
+def _label(lines: Sequence[str], center: float, bottom: float) -> dict[str, Any]:
+    """Return a label at ``center``, a fraction of the width, shifted inwards to fit on a phone."""
     half = _CHARACTER_WIDTH * max(map(len, lines)) / 2
-    x = centre * _PHONE_WIDTH
+    x = center * _PHONE_WIDTH
     return {
         "text": "<br>".join(escape(line, quote=False) for line in lines),
         "xref": "paper",
-        "x": centre,
+        "x": center,
         "xanchor": "center",
         "xshift": round(min(max(x, half), _PHONE_WIDTH - half) - x),
         "y": bottom,

@@ -106,11 +106,11 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
             "call sweep() without an executor to use them",
             stacklevel=2,
         )
-    with meter(len(points), after=LOOK) as tell:
+    with meter(len(points), after=LOOK) as on_progress:
         if executor is None:
-            values = _run_adaptively(fn, points, tell)
+            values = _run_adaptively(fn, points, on_progress)
         else:
-            values = _run_on_executor(executor, fn, points, tell)
+            values = _run_on_executor(executor, fn, points, on_progress)
     return _frame(points, values)
 
 
@@ -196,48 +196,45 @@ def check_points(fn: Callable[..., Any], points: Iterable[Point]) -> None:
         try:
             signature.bind(**dict.fromkeys(names))
         except TypeError as error:
-            raise BadInput([_misfit(signature, names, error)]) from None
+            raise BadInput([_mismatch(signature, names, error)]) from None
 
 
-def _misfit(signature: inspect.Signature, names: Sequence[str], error: TypeError) -> Problem:
+def _mismatch(signature: inspect.Signature, names: Sequence[str], error: TypeError) -> Problem:
     takes = [
         p.name
         for p in signature.parameters.values()
         if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)
     ]
+    takes_any = any(p.kind is p.VAR_KEYWORD for p in signature.parameters.values())
     for name in names:
-        if name not in takes and not _takes_any(signature):
+        if name not in takes and not takes_any:
             text = f"the function has no such parameter{nearest(name, takes)}; it takes {signature}"
             return Problem(f"grid.{name}", text)
     return Problem("grid", f"{error}; the function takes {signature}")
-
-
-def _takes_any(signature: inspect.Signature) -> bool:
-    return any(p.kind is p.VAR_KEYWORD for p in signature.parameters.values())
 
 
 # ---- running
 
 
 def _run_adaptively(
-    fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]
+    fn: Callable[..., Any], points: list[Point], on_progress: Callable[[], None]
 ) -> list[Any]:
     """Evaluate points in this process, and switch to a process pool if that would be faster."""
     values: list[Any] = []
-    start, looking = time.perf_counter(), True
+    start, may_start_pool = time.perf_counter(), True
     for i, point in enumerate(points):
         values.append(_run_in_process(fn, point))
-        tell()
-        rest = points[i + 1 :] if looking else []
+        on_progress()
+        rest = points[i + 1 :] if may_start_pool else []
         if rest and is_worth(time.perf_counter() - start, i + 1, len(rest)):
             try:
-                pool = _started(fn, rest)
+                pool = _start_pool(fn, rest)
             except _PoolUnavailable as why:
                 warnings.warn(f"the sweep continues in this process: {why}", stacklevel=3)
-                looking = False
+                may_start_pool = False
                 continue
             try:
-                return [*values, *_run_on_executor(pool, fn, rest, tell)]
+                return [*values, *_run_on_executor(pool, fn, rest, on_progress)]
             finally:
                 pool.shutdown(cancel_futures=True)
     return values
@@ -278,7 +275,7 @@ def _run_in_process(fn: Callable[..., Any], point: Point) -> Any:
 
 
 def _run_on_executor(
-    executor: Executor, fn: Callable[..., Any], points: list[Point], tell: Callable[[], None]
+    executor: Executor, fn: Callable[..., Any], points: list[Point], on_progress: Callable[[], None]
 ) -> list[Any]:
     """Evaluate points on an executor, and cancel the pending ones if a point fails."""
     futures: list[Future[Any]] = []
@@ -289,7 +286,7 @@ def _run_on_executor(
             if future.exception() is not None:
                 break
             _checked(points[numbers[future]], future.result())
-            tell()
+            on_progress()
         else:
             return [future.result() for future in futures]
     finally:
@@ -315,7 +312,7 @@ class _PoolUnavailable(Exception):
     """A process pool cannot be used. The message gives the reason."""
 
 
-def _started(fn: Callable[..., Any], points: list[Point]) -> Executor:
+def _start_pool(fn: Callable[..., Any], points: list[Point]) -> Executor:
     """Start one worker process per core, at most one per point, and wait for the first response.
 
     Raises:

@@ -10,6 +10,7 @@ from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.reconcile._startup.monitors import unreliable
 from tests.support.mockserver import against, status
 
 ADDED = {
@@ -53,6 +54,38 @@ def test_an_informer_waits_and_resumes_its_watch_without_a_relist(code, delays):
 
     against(handler, test)
     assert (requests[:4], delays) == (["list", "7", "7", "8"], [4])
+
+
+def test_the_garbage_collector_distrusts_a_cache_until_its_watch_is_retried(monkeypatch):
+    stale, watches = [], []
+
+    async def handler(request):
+        if "watch" not in request.query:
+            return web.json_response({"metadata": {"resourceVersion": "7"}, "items": []})
+        watches.append(request)
+        if len(watches) == 1:
+            return web.Response(status=429, headers={"Retry-After": "4"})
+        return web.Response(text=json.dumps(ADDED) + "\n")
+
+    async def test(client):
+        factory = SharedInformerFactory(client, client.clock, watch_list=False)
+        added = asyncio.Event()
+
+        async def sleep(seconds):
+            stale.append(unreliable(factory, [ConfigMap]))
+
+        def on_add(*_):
+            stale.append(unreliable(factory, [ConfigMap]))
+            added.set()
+
+        monkeypatch.setattr("kcm_lite.remote.watch.sleep", sleep)
+        factory.informer(ConfigMap).add_event_handler(on_add)
+        factory.start()
+        await asyncio.wait_for(added.wait(), 60)
+        factory.stop()
+
+    against(handler, test)
+    assert stale == [["configmaps"], []]
 
 
 @pytest.mark.parametrize(

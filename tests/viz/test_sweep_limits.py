@@ -15,7 +15,7 @@ def test_pool_size_on_a_large_machine(platform, points, workers, monkeypatch):
     monkeypatch.setattr("concurrent.futures.process.ProcessPoolExecutor", pool)
     monkeypatch.setattr(module, "sys", SimpleNamespace(platform=platform, modules={"__main__": 0}))
     monkeypatch.setattr(module, "cores", lambda: 128)
-    module._started(dict, [{}] * points)
+    module._start_pool(dict, [{}] * points)
     assert pool.call_args.args[0] == workers
 
 

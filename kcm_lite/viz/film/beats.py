@@ -139,15 +139,15 @@ def absorb(drafts: Iterable[Draft]) -> list[Draft]:
 
     If there is no preceding step, the draft is merged into the first step.
     """
-    told: list[Draft] = []
+    narrated: list[Draft] = []
     early: list[Change] = []
     for draft in drafts:
         if draft.kind:
-            told.append(draft)
-        elif told:
-            told[-1].changes += draft.changes
+            narrated.append(draft)
+        elif narrated:
+            narrated[-1].changes += draft.changes
         else:
             early += draft.changes
-    if told:
-        told[0].changes[:0] = early
-    return told
+    if narrated:
+        narrated[0].changes[:0] = early
+    return narrated

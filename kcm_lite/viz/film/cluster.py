@@ -17,7 +17,7 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.trace import ApiWrite, Delivery, Note, Record, SyncStart, Trace
 from kcm_lite.viz.film.beats import Change, Draft, Way, absorb, drop, fold, gather, mark, put
-from kcm_lite.viz.frames import pod_state
+from kcm_lite.viz.rows import pod_state
 
 WITHIN = 0.25
 """Similar messages within this many seconds are shown as one."""
@@ -76,7 +76,7 @@ def drafts_of(trace: Trace, start: float) -> tuple[list[Change], list[Draft]]:
 
 def _drafts(reading: Reading, record: Record) -> Iterator[Draft]:
     if isinstance(record, Delivery):
-        yield from _heard(reading, record)
+        yield from _on_watch_event(reading, record)
     elif isinstance(record, SyncStart) and record.controller in LANES:
         lane = LANES[record.controller]
         t, news = reading.news
@@ -86,19 +86,19 @@ def _drafts(reading: Reading, record: Record) -> Iterator[Draft]:
         facts = {"news": news, "key": str(record.key)}
         reading.awake[lane] = Draft(record.t, "wake", lane, [way], facts=facts)
     elif isinstance(record, Note) and isinstance(record.data, dict):
-        yield from _broken(reading, record)
+        yield from _on_fault(reading, record)
     elif isinstance(record, ApiWrite) and record.code < 300:
         lane = LANES.get(record.agent, "")
         sender = f"{lane}.worker" if lane else record.agent
         if not lane and sender not in ("user", "scheduler"):
             sender = "manager"  # a controller without a lane; kubelet messages start at the node
-        for draft in _written(reading, record, sender):
+        for draft in _on_write(reading, record, sender):
             if draft.kind and lane in reading.awake:
                 yield reading.awake.pop(lane)
             yield draft
 
 
-def _heard(reading: Reading, d: Delivery) -> Iterator[Draft]:
+def _on_watch_event(reading: Reading, d: Delivery) -> Iterator[Draft]:
     """Handle a watch event that reached the cache."""
     if d.resource not in WORDS:
         return
@@ -111,7 +111,7 @@ def _cache(reading: Reading) -> Change:
     return put("cache", "cached", f"{reading.cached['pods']} pods", "text")
 
 
-def _broken(reading: Reading, note: Note) -> Iterator[Draft]:
+def _on_fault(reading: Reading, note: Note) -> Iterator[Draft]:
     """Handle the start or end of a fault."""
     over = note.data.get("over", False)
     if note.data.get("fault") == "nodeDeath":
@@ -128,7 +128,7 @@ def _broken(reading: Reading, note: Note) -> Iterator[Draft]:
             yield Draft(note.t, "crash", changes=[mark("manager", "down"), drop("cached")])
 
 
-def _written(reading: Reading, w: ApiWrite, sender: str) -> Iterator[Draft]:
+def _on_write(reading: Reading, w: ApiWrite, sender: str) -> Iterator[Draft]:
     """Handle a write that the API server accepted."""
     obj = w.new if w.new is not None else w.old
     if isinstance(obj, Pod):
@@ -150,18 +150,18 @@ def _pod(reading: Reading, w: ApiWrite, pod: Pod, sender: str) -> Iterator[Draft
     if before == state:
         return
     owner = controller_of(pod)
-    family = owner.name if owner else ""
-    facts = {"had": reading.pods[family], "who": WHO.get(w.agent, w.agent)}
-    reading.pods[family] += (state in ACTIVE) - (before in ACTIVE)
+    owner_name = owner.name if owner else ""
+    facts = {"had": reading.pods[owner_name], "who": WHO.get(w.agent, w.agent)}
+    reading.pods[owner_name] += (state in ACTIVE) - (before in ACTIVE)
     name, node = pod.metadata.name, pod.spec.node_name
     kind, way = _step(w.agent, before, state, sender, node)
-    if kind == "create" and family not in reading.sizes:
+    if kind == "create" and owner_name not in reading.sizes:
         kind = "spawn"  # there is no desired count to compare with
     new = put(node or "waiting", name, tag_of(pod), state)
-    about = family if kind in ("create", "delete") else ""
+    about = owner_name if kind in ("create", "delete") else ""
     change = drop(name) if state == "gone" else new
     ways = [way] if kind else []
-    yield Draft(w.t, kind, about, ways, [change], facts, reading.sizes[family])
+    yield Draft(w.t, kind, about, ways, [change], facts, reading.sizes[owner_name])
 
 
 def state_of(pod: Pod) -> str:

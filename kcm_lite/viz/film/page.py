@@ -10,8 +10,8 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.viz.figures import COLOURS
 from kcm_lite.viz.film.beats import Run
-from kcm_lite.viz.plots import COLOURS
 from kcm_lite.viz.show import is_static
 
 SCRIPTS = ("stage.js", "parts.js", "player.js")

@@ -50,7 +50,7 @@ def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:
     """Yield an animation step for each operation on a work queue, in chronological order."""
     dirty: set[str] = set()
     held: set[str] = set()
-    told: set[str] = set()
+    explained: set[str] = set()
     for step in steps:
         key = str(step.key)
         if step.op == "add":
@@ -65,12 +65,12 @@ def beats_of(steps: Iterable[QueueOp]) -> Iterator[Beat]:
             held.discard(key)
         else:
             continue
-        words = STEPS[kind]
-        say = (words.later if kind in told else words.first).format(key=key)
+        narration = STEPS[kind]
+        say = (narration.later if kind in explained else narration.first).format(key=key)
         ways, changes = _moves(kind, key)
-        flights = [Flight(way, words.label.format(key=key)) for way in ways]
-        yield Beat(step.t, display_time(say, 1, new=kind not in told), say, flights, changes)
-        told.add(kind)
+        flights = [Flight(way, narration.label.format(key=key)) for way in ways]
+        yield Beat(step.t, display_time(say, 1, new=kind not in explained), say, flights, changes)
+        explained.add(kind)
 
 
 def _moves(kind: str, key: str) -> tuple[list[Way], list[Change]]:

@@ -1,22 +1,27 @@
-"""A figure of a long run: ready pods, active Jobs, nodes, user actions and faults.
-
->>> day_figure(run.cluster.trace, end=86_400)                         # doctest: +SKIP
-"""
+"""The released ``kcm_lite.viz.day``: a figure of a long run, with its user actions and faults."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
-
-import plotly.graph_objects as go
+from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
-from kcm_lite.api.core import Node
 from kcm_lite.api.meta import controller_of
 from kcm_lite.trace import ApiWrite, Note, Trace
-from kcm_lite.viz.plots import AGENTS
+from kcm_lite.viz._plotting.parts import (
+    Json,
+    accepted_writes,
+    bars,
+    stacked_axes,
+    step_line,
+    until,
+)
+from kcm_lite.viz.figures import AGENTS
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go
 
 HOUR = 3600.0
 ROWS = {"": (0.42, 1.0), "2": (0.2, 0.36), "3": (0.0, 0.14)}
@@ -32,20 +37,22 @@ def day_figure(trace: Trace, *, end: float) -> go.Figure:
         trace: The trace of the run.
         end: The end of the time axis, in seconds.
     """
-    data = [*_lines(_ready_pods(trace), end), *_jobs(trace, end)]
-    nodes = _lines({"nodes": _ready_nodes(trace)}, end, row="3", colours=("#8d99a8",))
-    titles = {"": "ready pods", "2": "Jobs", "3": "nodes"}
+    import plotly.graph_objects as go
+
+    pods = [
+        _line(points, name, AGENTS[i % len(AGENTS)], end, yaxis="y", showlegend=True)
+        for i, (name, points) in enumerate(_ready_pods(trace).items())
+    ]
+    nodes = _line(_ready_nodes(trace), "nodes", "#8d99a8", end, yaxis="y3", showlegend=False)
     layout: dict[str, Any] = {
         "height": 520,
         "barmode": "overlay",
         "margin": {"l": 64, "r": 12, "b": 40},
         "legend": {"orientation": "h", "y": -0.12, "font": {"size": 11}},
         "xaxis": {"range": [0, end / HOUR], "anchor": "y3", "title": {"text": "hour"}},
+        **stacked_axes(ROWS, ["ready pods", "Jobs", "nodes"]),
     }
-    for row, domain in ROWS.items():
-        axis = {"domain": list(domain), "title": {"text": titles[row]}, "rangemode": "tozero"}
-        layout[f"yaxis{row}"] = axis
-    figure = go.Figure(data=[*data, *nodes], layout=layout)
+    figure = go.Figure(data=[*pods, *_jobs(trace, end), nodes], layout=layout)
     last, level, highest = -end, 0, 0
     for t, text in _from_outside(trace):
         # Only three labels fit side by side on a phone, so nearby labels are stacked.
@@ -58,22 +65,9 @@ def day_figure(trace: Trace, *, end: float) -> go.Figure:
     return figure
 
 
-def _lines(
-    steps: Steps, end: float, *, row: str = "", colours: tuple[str, ...] = AGENTS
-) -> Iterator[go.Scatter]:
-    """Yield a step line for each series."""
-    for i, (name, points) in enumerate(steps.items()):
-        hours = [t / HOUR for t, _ in points] + [end / HOUR]
-        counts = [n for _, n in points]
-        yield go.Scatter(
-            x=hours,
-            y=[*counts, *counts[-1:]],
-            name=name,
-            mode="lines",
-            line={"shape": "hv", "color": colours[i % len(colours)]},
-            yaxis=f"y{row}",
-            showlegend=not row,
-        )
+def _line(points: list[tuple[float, int]], name: str, color: str, end: float, **more: Any) -> Json:
+    hours = [(t / HOUR, count) for t, count in until(points, end)]
+    return step_line(hours, name, {"color": color}, **more)
 
 
 def _ready_pods(trace: Trace) -> Steps:
@@ -87,11 +81,9 @@ def _ready_pods(trace: Trace) -> Steps:
 def _ready_nodes(trace: Trace) -> list[tuple[float, int]]:
     ready: set[str] = set()
     out: list[tuple[float, int]] = []
-    for w in trace.of(ApiWrite, resource="nodes"):
-        if w.code < 300:
-            there = isinstance(w.new, Node) and is_ready(w.new)
-            (ready.add if there else ready.discard)(w.name)
-            _step(out, w.t, len(ready))
+    for w, node in accepted_writes(trace, resource="nodes"):
+        (ready.add if w.new is not None and is_ready(node) else ready.discard)(w.name)
+        _step(out, w.t, len(ready))
     return out
 
 
@@ -100,7 +92,7 @@ def _step(points: list[tuple[float, int]], t: float, count: int) -> None:
         points.append((t, count))
 
 
-def _jobs(trace: Trace, end: float) -> Iterator[go.Bar]:
+def _jobs(trace: Trace, end: float) -> Iterator[Json]:
     """Yield a bar for the duration of each Job, with one row per owner."""
     spans: dict[str, tuple[str, float, float]] = {}
     for w in trace.of(ApiWrite, resource="jobs"):
@@ -113,16 +105,10 @@ def _jobs(trace: Trace, end: float) -> Iterator[go.Bar]:
             last = min(last, w.t)
         spans[w.name] = name, start, last
     if spans:
-        names, starts, ends = zip(*spans.values(), strict=True)
-        yield go.Bar(
-            base=[t / HOUR for t in starts],
-            x=[(b - a) / HOUR for a, b in zip(starts, ends, strict=True)],
-            y=list(names),
-            orientation="h",
-            marker={"color": "#2a9d9d"},
-            yaxis="y2",
-            showlegend=False,
-        )
+        extents = [(name, a / HOUR, (b - a) / HOUR) for name, a, b in spans.values()]
+        jobs = bars(extents, "#2a9d9d", yaxis="y2", showlegend=False)
+        del jobs["marker"]["line"]  # the default outline separates consecutive Jobs
+        yield jobs
 
 
 def _from_outside(trace: Trace) -> Iterator[tuple[float, str]]:
