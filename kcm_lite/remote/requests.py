@@ -15,7 +15,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import NOTHING
 from kcm_lite.client.metrics import METHODS
-from kcm_lite.remote._client.content import JSON, accept_header
+from kcm_lite.remote._http.content import JSON, accept_header
 
 PATCHES = {
     "merge": "application/merge-patch+json",

@@ -32,10 +32,10 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.client._kubeconfig import Access
-from kcm_lite.remote._client.content import accept_header, decode_object, unexpected_response
-from kcm_lite.remote._client.discovery import DiscoveredKinds
-from kcm_lite.remote._client.metrics import HttpMetrics
-from kcm_lite.remote._client.proxy import proxy_for
+from kcm_lite.remote._apis.discovery import DiscoveredKinds
+from kcm_lite.remote._apis.metrics import HttpMetrics
+from kcm_lite.remote._http.content import accept_header, decode_object, unexpected_response
+from kcm_lite.remote._http.proxy import proxy_for
 from kcm_lite.remote.accounts import ServiceAccounts
 from kcm_lite.remote.credentials import Credentials, Identity, ssl_context
 from kcm_lite.remote.requests import Call, call_of, path_of, selection

@@ -11,7 +11,7 @@ from yarl import URL
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import InternalError
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, read_access
-from kcm_lite.remote._client.proxy import proxy_for
+from kcm_lite.remote._http.proxy import proxy_for
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.mockserver import against

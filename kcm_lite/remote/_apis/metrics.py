@@ -20,7 +20,7 @@ from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client.resourcemetrics import MetricsError, PodMetric
 from kcm_lite.reconcile._startup.monitors import PERIOD
-from kcm_lite.remote._client.discovery import Ask, DiscoveredKinds
+from kcm_lite.remote._apis.discovery import Ask, DiscoveredKinds
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.statuses import ServiceUnavailable
 

@@ -20,7 +20,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import BY_KIND, BY_TYPE, Resource, define
 from kcm_lite.client._log import logger
-from kcm_lite.remote._client.content import JSON
+from kcm_lite.remote._http.content import JSON
 from kcm_lite.remote.requests import Call
 
 AGENT = "controller-discovery"

@@ -1,0 +1,1 @@
+"""Clients for the APIs that serve no stored objects: discovery and metrics."""

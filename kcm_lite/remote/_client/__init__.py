@@ -1,1 +1,0 @@
-"""The parts of the HTTP client: discovery, the metrics APIs, proxies and content types."""

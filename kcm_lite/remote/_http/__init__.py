@@ -1,0 +1,1 @@
+"""Details of HTTP: content types and proxies."""
