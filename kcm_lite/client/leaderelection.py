@@ -180,18 +180,18 @@ async def try_acquire_or_renew(elector: LeaderElector) -> bool:
 async def _try(elector: LeaderElector) -> bool:
     config, lock, now = elector.config, elector.config.lock, elector.clock.time()
     wall, seconds = elector.clock.now(), int(config.lease_duration)
-    mine = LeaderElectionRecord(lock.identity, seconds, wall, wall, 0)
+    desired = LeaderElectionRecord(lock.identity, seconds, wall, wall, 0)
     if elector.is_leader and is_lease_valid(elector, now):
-        mine = _follow(mine, elector.observed_record)  # also used if the Lease is recreated
+        desired = _follow(desired, elector.observed_record)  # also used if the Lease is recreated
         try:
-            return await _write(elector, mine)
+            return await _write(elector, desired)
         except (StatusError, OSError):
             pass  # our copy may be stale, so fall back to reading the Lease
     try:
         found = await lock.get()
     except NotFound:
-        await lock.create(mine)
-        observe(elector, mine)
+        await lock.create(desired)
+        observe(elector, desired)
         return True
     if elector.observed_raw != raw(found):
         observe(elector, found)
@@ -200,17 +200,17 @@ async def _try(elector: LeaderElector) -> bool:
         return False
     if elector.is_leader and config.metrics is not None:
         config.metrics.slowpath_exercised(config.name)
-    return await _write(elector, _follow(mine, found))
+    return await _write(elector, _follow(desired, found))
 
 
 # %% book/kubernetes/02_leader_election.ipynb#b0e28e9e
-def _follow(mine: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
+def _follow(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
     """Return the successor of ``old``, counting a transition if the holder changes."""
-    if old.holder_identity == mine.holder_identity:
+    if old.holder_identity == desired.holder_identity:
         return msgspec.structs.replace(
-            mine, acquire_time=old.acquire_time, leader_transitions=old.leader_transitions
+            desired, acquire_time=old.acquire_time, leader_transitions=old.leader_transitions
         )
-    return msgspec.structs.replace(mine, leader_transitions=old.leader_transitions + 1)
+    return msgspec.structs.replace(desired, leader_transitions=old.leader_transitions + 1)
 
 
 async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> bool:
@@ -221,11 +221,12 @@ async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> bool:
 
 def report_transition(elector: LeaderElector) -> None:
     """Call ``on_new_leader`` if the leader has changed."""
-    leader, tell = elector.observed_record.holder_identity, elector.config.callbacks.on_new_leader
+    leader = elector.observed_record.holder_identity
+    callback = elector.config.callbacks.on_new_leader
     if leader != elector.reported_leader:
         elector.reported_leader = leader
-        if tell is not None:
-            elector.clock.call_soon(tell, leader)
+        if callback is not None:
+            elector.clock.call_soon(callback, leader)
 
 
 # %% book/kubernetes/02_leader_election.ipynb#d0af456a
@@ -321,12 +322,12 @@ async def run(elector: LeaderElector) -> None:
             with ending(work.cancel):
                 await renew(elector)
         except asyncio.CancelledError:
-            await _give_back(elector, work)
+            await _release_after(elector, work)
             raise
-        await _give_back(elector, work)
+        await _release_after(elector, work)
 
 
-async def _give_back(elector: LeaderElector, work: asyncio.Task[None]) -> None:
+async def _release_after(elector: LeaderElector, work: asyncio.Task[None]) -> None:
     if elector.config.release_on_cancel and not getattr(elector.clock, "crashed", False):
         await asyncio.wait([work])
         await release(elector)

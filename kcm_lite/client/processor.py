@@ -133,11 +133,11 @@ class Audience(Generic[T]):
 
     def tell(self, old: T | None, new: T) -> None:
         """Notify subscribers of an add or update, like `notify_added` and `notify_updated`."""
-        meta, everybody = new.metadata, self._processor.registrations
+        meta, current = new.metadata, self._processor.registrations
         owners = meta.owner_references
-        if owners is not self._owners or everybody is not self._of:
-            self._owners, self._of = owners, everybody
-            self._chosen = subscribers_for(everybody, owner_kind(new))
+        if owners is not self._owners or current is not self._of:
+            self._owners, self._of = owners, current
+            self._chosen = subscribers_for(current, owner_kind(new))
         if old is None:
             initial = not self._processor.synced.is_set()
             for each in self._chosen:
@@ -146,7 +146,7 @@ class Audience(Generic[T]):
             return
         was = old.metadata
         if was.owner_references != owners or was.resource_version == meta.resource_version:
-            notify_updated(everybody, old, new)
+            notify_updated(current, old, new)
             return
         for each in self._chosen:
             if (on_update := each.on_update) is not None:

@@ -181,20 +181,20 @@ class TokenBucket:
 
 
 # %% book/kubernetes/08_work_queue.ipynb#427b2dde
-def _take(bucket: TokenBucket, patience: int) -> int:
+def _take(bucket: TokenBucket, max_wait: int) -> int:
     """Reserve a token and return the wait in nanoseconds.
 
-    If the wait would exceed ``patience``, reserve nothing and return ``LONGEST``.
+    If the wait would exceed ``max_wait``, reserve nothing and return ``LONGEST``.
     """
     if bucket.qps == inf:
         return 0
     now = round(bucket._clock.time() * SECOND)
     seconds, nanoseconds = divmod(now - bucket._last, SECOND)
-    come = (seconds + nanoseconds / SECOND) * bucket.qps if bucket.qps > 0 else 0.0
-    filled = bucket._tokens + come
+    accrued = (seconds + nanoseconds / SECOND) * bucket.qps if bucket.qps > 0 else 0.0
+    filled = bucket._tokens + accrued
     tokens = (filled if filled < bucket.burst else bucket.burst) - 1.0
     delay = 0 if tokens >= 0 else _time_for(-tokens, bucket.qps)
-    if bucket.burst < 1 or delay > patience:
+    if bucket.burst < 1 or delay > max_wait:
         return LONGEST
     bucket._last, bucket._tokens = now, tokens
     return max(delay, 0)

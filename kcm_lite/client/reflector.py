@@ -177,7 +177,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
     """
     clock = reflector.clock
     while True:
-        started, seen = clock.time(), 0
+        started, received = clock.time(), 0
         if watch is None:
             watch = reflector.source.watch(reflector.last_sync_resource_version)
         reflector._watch = watch
@@ -185,7 +185,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
             while True:
                 events = await watch.next()
                 deliver(reflector, events)
-                seen += len(events)
+                received += len(events)
         except (TooManyRequests, ConnectionRefusedError) as error:
             note(reflector, f"watch failed, backing off: {error}")
             log_interruption(reflector.name, "watch", error)
@@ -195,7 +195,7 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
         except (WatchClosed, ConnectionError, TimeoutError) as error:
             note(reflector, f"watch closed: {error}")
             log_interruption(reflector.name, "watch", error)
-            if not seen and clock.time() - started < 1.0:
+            if not received and clock.time() - started < 1.0:
                 return
         finally:
             watch.stop()

@@ -71,11 +71,11 @@ def spec_of(record: LeaderElectionRecord) -> LeaseSpec:
 async def timeout(clock: Clock, seconds: float) -> AsyncIterator[None]:
     """Raise ``TimeoutError`` if the block takes longer than ``seconds`` on the given clock."""
     async with asyncio.timeout(None) as limit:
-        alarm = clock.call_later(seconds, limit.reschedule, -1.0)
+        timer = clock.call_later(seconds, limit.reschedule, -1.0)
         try:
             yield
         finally:
-            alarm.cancel()
+            timer.cancel()
 
 
 # %% book/kubernetes/02_leader_election.ipynb#328e0c46

@@ -125,7 +125,7 @@ def _wake_all(waiters: deque[asyncio.Future[None]]) -> None:
         _wake_one(waiters)
 
 
-async def _turn(waiters: deque[asyncio.Future[None]]) -> None:
+async def _wait(waiters: deque[asyncio.Future[None]]) -> None:
     """Wait to be woken. If woken and cancelled at the same instant, wake the next waiter."""
     waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     waiters.append(waiter)
@@ -146,7 +146,7 @@ class BlockingQueue(DedupQueue[T]):
     async def get(self) -> T:
         """Wait for a key, or raise ``ShutDown``. Call ``done`` after processing the key."""
         while not self.order and not self.shutting_down:
-            await _turn(self._getters)
+            await _wait(self._getters)
         return self.get_nowait()
 
     def shut_down(self) -> None:
@@ -159,7 +159,7 @@ class BlockingQueue(DedupQueue[T]):
         self._drain = True
         self._close()
         while self.processing and self._drain:
-            await _turn(self._drainers)
+            await _wait(self._drainers)
 
     def _close(self) -> None:
         self.shutting_down = True
@@ -315,7 +315,7 @@ class DelayingQueue(WorkQueue[T]):
         super()._close()
         self._heap.clear()
         self._ready_at.clear()
-        _set_alarm(self)
+        _set_timer(self)
 
 
 # %% book/kubernetes/08_work_queue.ipynb#01609ec2
@@ -335,20 +335,20 @@ def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
         queue._ready_at[item] = ready
         heappush(queue._heap, (ready, next(queue._number), item))
         if queue._heap[0][2] is item:
-            _set_alarm(queue)
+            _set_timer(queue)
 
 
-def _set_alarm(queue: DelayingQueue[T]) -> None:
+def _set_timer(queue: DelayingQueue[T]) -> None:
     """Arm the timer for the earliest entry."""
     if queue._alarm is not None:
         queue._alarm.cancel()
     queue._alarm = None
     if queue._heap:
         ready = queue._heap[0][0]
-        queue._alarm = queue._clock.call_at(ready / SECOND + queue.lag, _ring, queue, ready)
+        queue._alarm = queue._clock.call_at(ready / SECOND + queue.lag, _add_due, queue, ready)
 
 
-def _ring(queue: DelayingQueue[T], due: int) -> None:
+def _add_due(queue: DelayingQueue[T], due: int) -> None:
     """Add the keys that are due, and discard entries superseded by an earlier due time."""
     heap, ready_at = queue._heap, queue._ready_at
     now = max(due, round(queue._clock.time() * SECOND))
@@ -357,7 +357,7 @@ def _ring(queue: DelayingQueue[T], due: int) -> None:
         if ready_at.get(item) == ready:
             del ready_at[item]
             queue.add(item)
-    _set_alarm(queue)
+    _set_timer(queue)
 
 
 # %% book/kubernetes/08_work_queue.ipynb#45de75e5
