@@ -254,3 +254,20 @@ def test_creating_needs_the_create_verb(both, namespace, verb, query):
     clients = grant(both, namespace, rule("update patch", "leases", "coordination.k8s.io"))
     lease = manifest("coordination.k8s.io/v1", "Lease")
     assert write(clients, verb, lease, namespace, query=query).status == 403
+
+
+@pytest.mark.parametrize(
+    ("obj", "status"),
+    [
+        (role("a", rule("get", "pods")), 201),
+        (binding("a", "a", user("a")), 201),
+        (manifest("v1", "LimitRange", spec={"limits": []}), 201),
+        (manifest("v1", "Endpoints"), 201),
+        (manifest("v1", "Service", spec={"type": "ExternalName", "externalName": "a"}), 201),
+        (manifest("node.k8s.io/v1", "RuntimeClass", "missing", handler="a"), 201),
+        (config_map(), 404),
+    ],
+    ids=lambda value: value["kind"] if isinstance(value, dict) else "",
+)
+def test_an_update_creates_only_some_kinds(both, namespace, obj, status):
+    assert write(both, "update", obj, namespace, query="&dryRun=All").status == status

@@ -75,6 +75,7 @@ def untyped_rules(entry: APIResource) -> Rules[OpenObject]:
         prepare_for_create=with_pending_phase if entry.kind == "PersistentVolume" else None,
         validate=validate,
         validate_update=updated(check_content, lambda new, old: checks_for(*key).update(new, old)),
+        create_on_update=entry.group in ("node.k8s.io", "rbac.authorization.k8s.io"),
     )
 
 

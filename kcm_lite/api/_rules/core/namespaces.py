@@ -254,4 +254,6 @@ def _check_item(item: LimitRangeItem, path: str) -> Causes:
     return causes
 
 
-LIMIT_RANGE = Rules[LimitRange](default=defaults.default_limit_range, check=check_limit_range)
+LIMIT_RANGE = Rules[LimitRange](
+    default=defaults.default_limit_range, check=check_limit_range, create_on_update=True
+)

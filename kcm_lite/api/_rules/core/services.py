@@ -271,6 +271,7 @@ SERVICE = Rules[Service](
     prepare_for_update=prepare_service_for_update,
     validate=new(check_service, rule=is_dns1123_label),
     validate_update=updated(check_service, _same_balancer_class, _same_health_check),
+    create_on_update=True,
 )
 
 
@@ -380,6 +381,7 @@ ENDPOINTS = Rules[Endpoints](
     default=defaults._default_endpoints,
     check=check_endpoints,
     validate_update=validate_endpoints_update,
+    create_on_update=True,
 )
 ENDPOINT_SLICE = Rules[EndpointSlice](
     default=defaults._default_slice,
