@@ -7,15 +7,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kcm_lite.api.meta import (
-    Condition,
-    Int32,
-    LabelSelector,
-    Object,
-    QuantityText,
-    Struct,
-    Time,
-)
+from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, QuantityText, Struct, Time
 
 
 class ScaleSpec(Struct, frozen=True, kw_only=True):

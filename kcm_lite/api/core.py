@@ -25,9 +25,6 @@ from kcm_lite.api.meta import (
     Time,
 )
 
-_WORKLOADS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
-"""The built-in kinds that create pods from a template."""
-
 
 class ContainerPort(OpenStruct, frozen=True, kw_only=True):
     """A port that a container listens on."""

@@ -16,15 +16,7 @@ from typing import Any, Generic, Protocol, TypeVar
 
 import msgspec
 
-from kcm_lite.api import (
-    apps,
-    autoscaling,
-    batch,
-    coordination,
-    core,
-    policy,
-    services,
-)
+from kcm_lite.api import apps, autoscaling, batch, coordination, core, policy, services
 from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.api._objects.paths import has_field
 from kcm_lite.api.errors import Cause
@@ -347,13 +339,13 @@ def _check_names(resource: Resource) -> None:
 def _check_parts(resource: Resource) -> None:
     """Reject subresources and paths that refer to fields missing from the class."""
     empty = resource.type()
-    wanted: dict[str, Iterable[str]] = {
+    fields_by_option: dict[str, Iterable[str]] = {
         "has_status": ["status"] if resource.has_status else [],
         "has_scale": ["spec.replicas", "status.replicas"] if resource.has_scale else [],
         "fields": resource.fields,
         "columns": [path for _, path in resource.columns],
     }
-    for option, paths in wanted.items():
+    for option, paths in fields_by_option.items():
         for path in paths:
             if not has_field(empty, path):
                 raise ValueError(f"{resource.kind}: {option}: there is no field {path}")

@@ -12,7 +12,7 @@ import msgspec
 
 from kcm_lite.api.core import ObjectReference
 from kcm_lite.api.intstr import IntOrString
-from kcm_lite.api.meta import Condition, Int32, Object, OpenStruct, Struct, replace
+from kcm_lite.api.meta import Condition, Int32, Object, OpenStruct, Struct
 
 HEADLESS = "None"
 """The ``clusterIP`` of a headless Service, whose DNS name resolves directly to its pods."""
@@ -76,84 +76,6 @@ class Service(Object, frozen=True, kw_only=True):
 def is_headless(service: Service) -> bool:
     """Return whether a Service has no cluster IP."""
     return service.spec.cluster_ip in ("", HEADLESS)
-
-
-def _is_exposed(spec: ServiceSpec) -> bool:
-    """Return whether clients outside the cluster can reach a Service."""
-    return spec.type in OUTSIDE or (
-        spec.type == "ClusterIP" and bool(spec.extra.get("externalIPs"))
-    )
-
-
-def _has_health_check(spec: ServiceSpec) -> bool:
-    """Return whether a Service needs a ``healthCheckNodePort``."""
-    return spec.type == "LoadBalancer" and spec.extra.get("externalTrafficPolicy") == "Local"
-
-
-def default_service(service: Service) -> Service:
-    """Set defaults for a Service's type, protocols, target ports and traffic policies."""
-    spec = service.spec
-    kind = spec.type or "ClusterIP"
-    extra = dict(spec.extra)
-    if _is_exposed(replace(spec, type=kind)):
-        extra["externalTrafficPolicy"] = extra.get("externalTrafficPolicy") or "Cluster"
-    config = extra.pop("sessionAffinityConfig", None) or {}
-    if spec.session_affinity == "ClientIP":
-        timeout = {"timeoutSeconds": 10_800, **(config.get("clientIP") or {})}
-        extra["sessionAffinityConfig"] = {"clientIP": timeout}
-    nodes = True if kind == "LoadBalancer" else None
-    spec = replace(
-        spec,
-        type=kind,
-        session_affinity=spec.session_affinity or "None",
-        ports=tuple(
-            replace(p, protocol=p.protocol or "TCP", target_port=p.target_port or p.port)
-            for p in spec.ports
-        ),
-        internal_traffic_policy=None
-        if kind == "ExternalName"
-        else spec.internal_traffic_policy or "Cluster",
-        allocate_load_balancer_node_ports=(
-            nodes
-            if spec.allocate_load_balancer_node_ports is None
-            else spec.allocate_load_balancer_node_ports
-        ),
-        extra=extra,
-    )
-    return service if spec == service.spec else replace(service, spec=spec)
-
-
-def prepare_service_for_update(new: Service, old: Service) -> Service:
-    """Preserve the status, and clear server-assigned fields that the new type does not use.
-
-    Fields that the user changed in the same update are kept, so that validation rejects them.
-    """
-    spec, was = new.spec, old.spec
-    changes: dict[str, Any] = {}
-    if spec.type == "ExternalName" != was.type:
-        for field in ("cluster_ip", "cluster_ips", "ip_families", "ip_family_policy"):
-            if getattr(spec, field) == getattr(was, field):
-                changes[field] = getattr(ServiceSpec(), field)
-    same_ports = [p.node_port for p in spec.ports] == [p.node_port for p in was.ports]
-    if was.type in OUTSIDE and spec.type not in OUTSIDE and same_ports:
-        changes["ports"] = tuple(replace(p, node_port=0) for p in spec.ports)
-    if was.type == "LoadBalancer" != spec.type:
-        nodes = spec.allocate_load_balancer_node_ports
-        if nodes == was.allocate_load_balancer_node_ports:
-            changes["allocate_load_balancer_node_ports"] = None
-    unused = {
-        "externalTrafficPolicy": _is_exposed(was) and not _is_exposed(spec),
-        "healthCheckNodePort": _has_health_check(was) and not _has_health_check(spec),
-        "loadBalancerClass": was.type == "LoadBalancer" != spec.type,
-    }
-    if any(unused.values()):
-        changes["extra"] = {
-            k: v for k, v in spec.extra.items() if not unused.get(k) or v != was.extra.get(k)
-        }
-    status = old.status
-    if spec.type != "LoadBalancer" and status.load_balancer:
-        status = replace(status, load_balancer={})
-    return replace(new, spec=replace(spec, **changes), status=status)
 
 
 # --- endpoints ----------------------------------------------------------------------------------
@@ -244,17 +166,6 @@ class EndpointSlice(Object, frozen=True, kw_only=True):
     address_type: str = ""
     endpoints: tuple[Endpoint, ...] = ()
     ports: tuple[EndpointPort, ...] = ()
-
-
-def prepare_slice_for_update(new: EndpointSlice, old: EndpointSlice) -> EndpointSlice:
-    """Increment the generation if the content or labels change.
-
-    Labels count because they identify the Service that the slice belongs to.
-    """
-    now, was = new.metadata, old.metadata
-    if now.labels == was.labels and replace(new, metadata=was) == old:
-        return new
-    return replace(new, metadata=replace(now, generation=was.generation + 1))
 
 
 # --- accounts -----------------------------------------------------------------------------------

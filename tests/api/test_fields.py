@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.fieldcheck import TODAY, Reading, check_fields
+from kcm_lite.api._codec.fieldcheck import DEFAULT_READING, Reading, check_fields
 from kcm_lite.api._codec.fieldtable import (
     CRD_SCHEMA,
     field_types,
@@ -25,7 +25,7 @@ def manifest(version: str, kind: str, **rest: Any) -> dict[str, Any]:
     return {"apiVersion": version, "kind": kind, "metadata": {"name": "a"}, **rest}
 
 
-def found(raw: dict[str, Any], reading: Reading = TODAY) -> list[str]:
+def found(raw: dict[str, Any], reading: Reading = DEFAULT_READING) -> list[str]:
     return [str(error) for error in check_fields(raw, reading)]
 
 

@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.yaml import LARGEST, LARGEST_OBJECT, ManifestError, dump, load_documents
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
+from kcm_lite.api._codec.yaml import LARGEST, ManifestError, dump, load_documents
 from kcm_lite.api._codec.yamlreader import DEEPEST, allowed_copies
 
 
@@ -110,10 +111,10 @@ def test_depth_has_a_limit(form: str) -> None:
 
 
 def test_size_has_a_limit() -> None:
-    large = f"kind: ConfigMap\ndata: {{a: {'x' * LARGEST_OBJECT}}}"
+    large = f"kind: ConfigMap\ndata: {{a: {'x' * MAX_REQUEST_BYTES}}}"
     with pytest.raises(ManifestError, match=r"document 2, line 3: the object is .* is 3,145,728"):
         load_documents(f"a: 1\n---\n{large}")
-    assert load_documents(large[: LARGEST_OBJECT - 100] + "}")
+    assert load_documents(large[: MAX_REQUEST_BYTES - 100] + "}")
     with pytest.raises(ManifestError, match="the document is 32 MB, but the limit is 32 MB"):
         load_documents("a: " + "x" * LARGEST)
 

@@ -54,7 +54,7 @@ class Reading(NamedTuple):
     complete: bool = False
 
 
-TODAY = Reading()
+DEFAULT_READING = Reading()
 
 MISSING = {"pathType": "Required value: pathType must be specified"}
 """Upstream's messages for missing fields, where they differ from the standard message."""
@@ -72,7 +72,9 @@ _MAY_BE_ZERO = frozenset(
 """Fields that the OpenAPI schema requires, but whose zero value is valid."""
 
 
-def check_fields(raw: Mapping[str, Any], reading: Reading = TODAY) -> Sequence[DecodeError]:
+def check_fields(
+    raw: Mapping[str, Any], reading: Reading = DEFAULT_READING
+) -> Sequence[DecodeError]:
     """Return errors for a manifest's unknown fields and values of the wrong type.
 
     Only built-in kinds are checked. A release outside the table's range is treated as the latest.

@@ -45,7 +45,7 @@ OPEN = (OpenStruct, OpenObject)
 UNKNOWN = "unknown_fields"
 """The attribute where other types store undeclared fields when decoded with ``keep=True``."""
 
-Unknown = Literal["drop", "refuse", "keep"]
+Unknown = Literal["drop", "reject", "keep"]
 """How the decoder handles fields that a type does not declare."""
 
 PARTIAL_TYPES: dict[type[msgspec.Struct], str] = {
@@ -117,7 +117,7 @@ def decode(
     elif (version or kind.API_VERSION, name or kind.KIND) != (kind.API_VERSION, kind.KIND):
         expected = f"{kind.KIND} of {kind.API_VERSION}"
         raise BadRequest(f"expected {expected}, got {name or kind.KIND} of {version}")
-    unknown: Unknown = "refuse" if strict else "keep" if keep else "drop"
+    unknown: Unknown = "reject" if strict else "keep" if keep else "drop"
     result: Object = struct_decoder(kind, unknown)(raw)
     return result
 
@@ -134,7 +134,7 @@ def convert(raw: Any, kind: type[T]) -> T:
 
 @cache
 def struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
-    is_open, strict, keep = issubclass(cls, OPEN), unknown == "refuse", unknown == "keep"
+    is_open, strict, keep = issubclass(cls, OPEN), unknown == "reject", unknown == "keep"
     type_name = "" if keep else _type_name(cls)  # another release's server may know more fields
     carried = checks_of(type_name, Reading(strict=strict)) if type_name else {}
     known_types = field_types(type_name) if type_name else {}

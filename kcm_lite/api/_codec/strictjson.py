@@ -11,6 +11,9 @@ from typing import Any
 from kcm_lite.api._codec.yamlreader import DEEPEST, TOO_DEEP
 from kcm_lite.api.golang import quote
 
+MAX_REQUEST_BYTES = 3 << 20
+"""The maximum size of a request body that an API server accepts."""
+
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
 
@@ -68,9 +71,9 @@ def _repeated(value: Any, at: str) -> Iterator[str]:
         for i, item in enumerate(value):
             yield from _repeated(item, f"{at}[{i}]")
     elif isinstance(value, tuple):
-        seen = set()
+        keys = set()
         for key, item in value:
-            if key in seen:
+            if key in keys:
                 yield f"{at}.{key}"
-            seen.add(key)
+            keys.add(key)
             yield from _repeated(item, f"{at}.{key}")

@@ -95,8 +95,8 @@ def read_object(
         ours = f"({short}.{name}) to ({_internal(kind)}.{kind.KIND})"
         raise BadRequest(f"{cannot}converting {ours}: unknown conversion")
     if version != kind.API_VERSION:
-        place = "k8s.io/kubernetes/pkg/api/legacyscheme/scheme.go:30"
-        where = f"is registered for version {quote(str(version))} in scheme {quote(place)}"
+        scheme = "k8s.io/kubernetes/pkg/api/legacyscheme/scheme.go:30"
+        where = f"is registered for version {quote(str(version))} in scheme {quote(scheme)}"
         raise BadRequest(f"{cannot}no kind {quote(name)} {where}")
     full = {**raw, "apiVersion": version, "kind": name}
     schema = in_version(resource_of(kind), api_version).schema if kind in BY_TYPE else {}

@@ -17,7 +17,7 @@ from typing import Any, ClassVar, NamedTuple, TextIO
 
 from kcm_lite.api._codec.documents import Document, Node, Part, parts
 from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._codec.strictjson import sanitize
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
 from kcm_lite.api._codec.yamlreader import TAG, Unreadable, read_value
 from kcm_lite.api._codec.yamlreader import TOO_DEEP as TOO_DEEP
 from kcm_lite.api._codec.yamlscalars import means_itself
@@ -30,9 +30,6 @@ SUFFIXES = (".yaml", ".yml", ".json")
 
 LARGEST = 32 << 20
 """The maximum size of a YAML document, in characters."""
-
-LARGEST_OBJECT = 3 << 20
-"""The maximum size of a JSON request body that an API server accepts, in bytes."""
 
 
 class ManifestError(ValueError):
@@ -119,10 +116,10 @@ def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
                 document = Document(source, index, part.line_in_file(value.line), raw, Node(part))
                 documents += _flatten(document, Node(part), value)
         except Unreadable as error:
-            wrong = NoMap if isinstance(error, _NoMap) else ManifestError
+            error_type = NoMap if isinstance(error, _NoMap) else ManifestError
             error = explained(str(part), error)
             where = f"{source}: document {index}, line {part.line_in_file(error.line)}"
-            raise wrong(f"{where}: {error}") from None
+            raise error_type(f"{where}: {error}") from None
     return documents
 
 
@@ -148,7 +145,7 @@ def _values(part: Part) -> list[_Value]:
 
 def _load_json(part: Part) -> list[_Value]:
     """Parse one or more JSON documents. Return an empty list if the text is not JSON."""
-    decoder = json.JSONDecoder(object_pairs_hook=_unique, parse_constant=_refuse)
+    decoder = json.JSONDecoder(object_pairs_hook=_unique, parse_constant=_reject_constant)
     text, at, values = str(part), 0, []
     while match := re.compile(r"[\s\ufeff]*(\S)").match(text, at):
         start = match.start(1)
@@ -171,7 +168,7 @@ def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return out
 
 
-def _refuse(word: str) -> float:
+def _reject_constant(word: str) -> float:
     raise ValueError(f"{word} is not JSON")
 
 
@@ -199,16 +196,16 @@ def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document
             line += document.line_of(f"items[{i}]") - document.line
         full = {**inherited, **_as_map(item, line)}
         inner = Node(node.part, (*node.path, "items", i))
-        place = document.source, document.index, node.part.line_in_file(line)
-        yield from _flatten(Document(*place, full, inner), inner, value._replace(line=line))
+        position = document.source, document.index, node.part.line_in_file(line)
+        yield from _flatten(Document(*position, full, inner), inner, value._replace(line=line))
 
 
 def _check_size(raw: Mapping[str, Any], part: Part, line: int) -> None:
-    if len(part) <= LARGEST_OBJECT or "kind" not in raw:
+    if len(part) <= MAX_REQUEST_BYTES or "kind" not in raw:
         return
     size = len(json.dumps(raw, separators=(",", ":")))
-    if size > LARGEST_OBJECT:
-        limit = f"the API server's limit is {LARGEST_OBJECT:,}"
+    if size > MAX_REQUEST_BYTES:
+        limit = f"the API server's limit is {MAX_REQUEST_BYTES:,}"
         raise Unreadable(f"the object is {size:,} bytes; {limit}", line)
 
 

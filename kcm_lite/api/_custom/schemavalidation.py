@@ -102,12 +102,12 @@ def _validate_keywords(schema: Schema, path: str) -> Iterator[Cause]:
     if properties(schema) and schema.get("additionalProperties", True) is not True:
         detail = "additionalProperties and properties are mutual exclusive"
         yield forbidden(f"{path}.additionalProperties", detail)
-    for keyword, wanted, values in (
+    for keyword, expected, values in (
         (MAP_TYPE, "object", ("atomic", "granular")),
         (LIST_TYPE, "array", ("atomic", "set", "map")),
     ):
-        if keyword in schema and kind != wanted:
-            yield _must_be(f"{path}.type", kind, f"must be {wanted} if {keyword} is specified")
+        if keyword in schema and kind != expected:
+            yield _must_be(f"{path}.type", kind, f"must be {expected} if {keyword} is specified")
         if schema.get(keyword, values[0]) not in values:
             yield not_supported(f"{path}.{keyword}", schema[keyword], values)
     yield from _validate_list(schema, path)

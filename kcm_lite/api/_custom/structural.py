@@ -62,21 +62,21 @@ def _validate_root(schema: Schema, path: str) -> Iterator[Cause]:
 
 
 def _validate_head(schema: Schema, path: str) -> Iterator[Cause]:
-    for name, wanted in ("apiVersion", "string"), ("kind", "string"), ("metadata", "object"):
+    for name, expected in ("apiVersion", "string"), ("kind", "string"), ("metadata", "object"):
         if name in properties(schema):
             found = properties(schema)[name].get("type", "")
-            if found != wanted:
-                yield invalid(f"{path}.properties[{name}].type", found, f"must be {wanted}")
+            if found != expected:
+                yield invalid(f"{path}.properties[{name}].type", found, f"must be {expected}")
 
 
-def _validate_field(schema: Schema, path: str, place: str) -> Iterator[Cause]:
+def _validate_field(schema: Schema, path: str, context: str) -> Iterator[Cause]:
     kind = schema.get("type")
     if kind == "array" and schema.get("items") is None:
         yield required(f"{path}.items", "must be specified")
     if schema.get(EMBEDDED):
         yield from _validate_embedded(schema, path)
     elif not (kind or schema.get(INT_OR_STRING) or schema.get(PRESERVE)):
-        yield required(f"{path}.type", f"must not be empty {place}")
+        yield required(f"{path}.type", f"must not be empty {context}")
     for keyword in (PRESERVE, EMBEDDED):
         if schema.get(INT_OR_STRING) and schema.get(keyword):
             yield invalid(f"{path}.{keyword}", True, f"must be false if {INT_OR_STRING} is true")
@@ -118,10 +118,10 @@ def _validate_constraints(schema: Schema, path: str) -> Iterator[Cause]:
 
 def _validate_constraint(schema: Schema, path: str) -> Iterator[Cause]:
     yield from _validate_constraints(schema, path)
-    for wanted, keywords in _NOT_IN_CONSTRAINTS.items():
+    for expected, keywords in _NOT_IN_CONSTRAINTS.items():
         for keyword in keywords:
-            if schema.get(keyword) or (wanted == "undefined" and schema.get(keyword) is not None):
-                yield forbidden(f"{path}.{keyword}", f"must be {wanted} to be structural")
+            if schema.get(keyword) or (expected == "undefined" and schema.get(keyword) is not None):
+                yield forbidden(f"{path}.{keyword}", f"must be {expected} to be structural")
     if "metadata" in properties(schema):
         yield forbidden(f"{path}.properties[metadata]", "must not be specified in a nested context")
     for inner, where in declared(schema, path):

@@ -22,6 +22,7 @@ from kcm_lite.api._custom.tree import (
     join,
     properties,
 )
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.meta import replace
@@ -85,9 +86,8 @@ def _validate(value: Any, schema: Schema, at: str, old: Previous | None) -> Caus
 
 def _equal(value: Any, allowed: Any) -> bool:
     if isinstance(value, Mapping | list | tuple):
-        return identity(value) == identity(allowed)
-    same_type = isinstance(value, bool) == isinstance(allowed, bool)
-    return value is not None and same_type and bool(value == allowed)
+        return identity(value) == identity(allowed)  # in Go, a nested 1.0 differs from 1
+    return value is not None and json_equal(value, allowed)
 
 
 def _type_name(value: Any) -> str:
@@ -114,8 +114,8 @@ def _check_type(value: Any, schema: Schema, at: str) -> Iterator[Cause]:
         yield _wrong_type(at, ",".join(map(str, types)), found)
 
 
-def _wrong_type(at: str, wanted: str, found: str) -> Cause:
-    cause = invalid(at, found, f"{at} in body must be of type {wanted}: {quote(found)}")
+def _wrong_type(at: str, expected: str, found: str) -> Cause:
+    cause = invalid(at, found, f"{at} in body must be of type {expected}: {quote(found)}")
     return replace(cause, reason="FieldValueTypeInvalid")
 
 
@@ -153,10 +153,10 @@ def _pathless(detail: str) -> Cause:
 
 
 def _check_string(value: str, schema: Schema, at: str) -> Iterator[Cause]:
-    if len(value) > (most := schema.get("maxLength", len(value))):
-        yield too_long(at, most)
-    elif len(value) < (least := schema.get("minLength", 0)):
-        yield invalid(at, value, f"{at} in body should be at least {least} chars long")
+    if len(value) > (maximum := schema.get("maxLength", len(value))):
+        yield too_long(at, maximum)
+    elif len(value) < (minimum := schema.get("minLength", 0)):
+        yield invalid(at, value, f"{at} in body should be at least {minimum} chars long")
     elif (pattern := schema.get("pattern")) and not matches(pattern, value):
         yield invalid(at, value, f"{at} in body should match '{pattern}'")
     if (name := known_format(schema)) and not has_format(value, name):
@@ -204,19 +204,19 @@ def _go_number(number: float) -> str:
 def _check_list(value: Any, schema: Schema, at: str, old: Previous | None) -> Iterator[Cause]:
     for i, item, inner, path in children(value, schema, at):
         yield from _validate(item, inner, path, old and old.child(i, item))
-    if len(value) < (least := schema.get("minItems", 0)):
-        yield invalid(at, len(value), f"{at} in body should have at least {least} items")
-    if len(value) > (most := schema.get("maxItems", len(value))):
-        yield too_many(at, len(value), most)
+    if len(value) < (minimum := schema.get("minItems", 0)):
+        yield invalid(at, len(value), f"{at} in body should have at least {minimum} items")
+    if len(value) > (maximum := schema.get("maxItems", len(value))):
+        yield too_many(at, len(value), maximum)
     if schema.get("uniqueItems") and len(set(map(identity, value))) < len(value):
         yield invalid(at, value, f"{at} in body shouldn't contain duplicates")
 
 
 def _check_object(value: Any, schema: Schema, at: str, old: Previous | None) -> Iterator[Cause]:
-    if len(value) < (least := schema.get("minProperties", 0)):
-        yield invalid(at, len(value), f"{at} in body should have at least {least} properties")
-    if len(value) > (most := schema.get("maxProperties", len(value))):
-        yield too_many(at, len(value), most)
+    if len(value) < (minimum := schema.get("minProperties", 0)):
+        yield invalid(at, len(value), f"{at} in body should have at least {minimum} properties")
+    if len(value) > (maximum := schema.get("maxProperties", len(value))):
+        yield too_many(at, len(value), maximum)
     if schema.get("additionalProperties") is False:
         for key in value:
             if key not in properties(schema):

@@ -52,7 +52,6 @@ from kcm_lite.api.batch import (
     PodFailurePolicyRule,
 )
 from kcm_lite.api.core import (
-    _WORKLOADS,
     Container,
     LimitRange,
     LimitRangeItem,
@@ -67,10 +66,13 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.services import Endpoints, EndpointSlice
+from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
 S = TypeVar("S", bound=msgspec.Struct)
 T = TypeVar("T")
+
+WORKLOADS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
+"""The built-in kinds that create pods from a template."""
 
 NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
 NO_CONTEXT = frozen(PodSpec(security_context={})).security_context  # shared by all pods
@@ -110,12 +112,16 @@ def _filled(part: S, **values: Any) -> S:
 
 def _each(items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
     """Apply defaults to each item, returning the same tuple if nothing changes."""
-    _default_raw = tuple(map(fill, items))
-    return items if all(map(operator.is_, items, _default_raw)) else _default_raw
+    filled = tuple(map(fill, items))
+    return items if all(map(operator.is_, items, filled)) else filled
 
 
 def _or(value: T | None, default: T) -> T:
     return default if value is None else value
+
+
+def _default_port(port: Any) -> Any:
+    return _filled(port, protocol=port.protocol or "TCP")
 
 
 def default_container(container: Container) -> Container:
@@ -125,7 +131,7 @@ def default_container(container: Container) -> Container:
         image_pull_policy=container.image_pull_policy or _pull_policy(container.image),
         termination_message_path=container.termination_message_path or "/dev/termination-log",
         termination_message_policy=container.termination_message_policy or "File",
-        ports=_each(container.ports, lambda port: _filled(port, protocol=port.protocol or "TCP")),
+        ports=_each(container.ports, _default_port),
         extra=_default_raw(container.extra, "core.v1.Container"),
     )
 
@@ -210,7 +216,7 @@ def _default_container_of_pod(container: Container, host_network: bool) -> Conta
 def default_pod(pod: Pod) -> Pod:
     """Set a pod's defaults."""
     spec, owners = pod.spec, pod.metadata.owner_references
-    if not owners or owners[0].kind not in _WORKLOADS:  # a workload's template has had this done
+    if not owners or owners[0].kind not in WORKLOADS:  # a workload's template has had this done
         spec = as_decoded(spec)
     spec = default_spec_of_pod(spec)
     return pod if spec is pod.spec else replace(pod, spec=spec)
@@ -475,20 +481,50 @@ def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
     )
 
 
-def _default_endpoints(endpoints: Endpoints) -> Endpoints:
-    subsets = _each(
-        endpoints.subsets,
-        lambda one: _filled(
-            one, ports=_each(one.ports, lambda p: _filled(p, protocol=p.protocol or "TCP"))
-        ),
+def is_exposed(spec: ServiceSpec) -> bool:
+    """Return whether clients outside the cluster can reach a Service."""
+    return spec.type in OUTSIDE or (
+        spec.type == "ClusterIP" and bool(spec.extra.get("externalIPs"))
     )
+
+
+def default_service(service: Service) -> Service:
+    """Set defaults for a Service's type, protocols, target ports and traffic policies."""
+    spec = service.spec
+    kind = spec.type or "ClusterIP"
+    extra = dict(spec.extra)
+    if is_exposed(replace(spec, type=kind)):
+        extra["externalTrafficPolicy"] = extra.get("externalTrafficPolicy") or "Cluster"
+    config = extra.pop("sessionAffinityConfig", None) or {}
+    if spec.session_affinity == "ClientIP":
+        timeout = {"timeoutSeconds": 10_800, **(config.get("clientIP") or {})}
+        extra["sessionAffinityConfig"] = {"clientIP": timeout}
+    allocate = True if kind == "LoadBalancer" else None
+    internal = None if kind == "ExternalName" else spec.internal_traffic_policy or "Cluster"
+    spec = _filled(
+        spec,
+        type=kind,
+        session_affinity=spec.session_affinity or "None",
+        ports=tuple(
+            replace(p, protocol=p.protocol or "TCP", target_port=p.target_port or p.port)
+            for p in spec.ports
+        ),
+        internal_traffic_policy=internal,
+        allocate_load_balancer_node_ports=_or(spec.allocate_load_balancer_node_ports, allocate),
+        extra=extra,
+    )
+    return _filled(service, spec=spec)
+
+
+def default_endpoints(endpoints: Endpoints) -> Endpoints:
+    """Default the protocol of each port to TCP."""
+    subsets = _each(endpoints.subsets, lambda s: _filled(s, ports=_each(s.ports, _default_port)))
     return _filled(endpoints, subsets=subsets)
 
 
-def _default_slice(found: EndpointSlice) -> EndpointSlice:
-    ports = _each(
-        found.ports, lambda p: _filled(p, name=p.name or "", protocol=p.protocol or "TCP")
-    )
+def default_slice(found: EndpointSlice) -> EndpointSlice:
+    """Default the name and protocol of each port."""
+    ports = _each(found.ports, lambda port: _filled(_default_port(port), name=port.name or ""))
     return _filled(found, ports=ports)
 
 
@@ -625,21 +661,18 @@ SCALE_DOWN = HPAScalingRules(  # the default stabilization window comes from a c
 def default_autoscaler(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
     """Default ``minReplicas`` to 1 and the metric to CPU, and complete a partial ``behavior``."""
     spec = hpa.spec
-    changes: dict[str, Any] = {}
-    if spec.min_replicas is None:
-        changes["min_replicas"] = 1
-    if not spec.metrics:
+    metrics, behavior = spec.metrics, spec.behavior
+    if not metrics:
         target = MetricTarget(type="Utilization", average_utilization=CPU_UTILIZATION)
         cpu = ResourceMetricSource(name="cpu", target=target)
-        changes["metrics"] = (MetricSpec(type="Resource", resource=cpu),)
-    if spec.behavior is not None:
+        metrics = (MetricSpec(type="Resource", resource=cpu),)
+    if behavior is not None:
         behavior = HorizontalPodAutoscalerBehavior(
-            scale_up=_default_scaling_rules(spec.behavior.scale_up, SCALE_UP),
-            scale_down=_default_scaling_rules(spec.behavior.scale_down, SCALE_DOWN),
+            scale_up=_default_scaling_rules(behavior.scale_up, SCALE_UP),
+            scale_down=_default_scaling_rules(behavior.scale_down, SCALE_DOWN),
         )
-        if behavior != spec.behavior:
-            changes["behavior"] = behavior
-    return replace(hpa, spec=replace(spec, **changes)) if changes else hpa
+    spec = _filled(spec, min_replicas=_or(spec.min_replicas, 1), metrics=metrics, behavior=behavior)
+    return _filled(hpa, spec=spec)
 
 
 def _default_scaling_rules(
@@ -727,8 +760,10 @@ def _default_csi_driver(driver: JSON) -> None:
 
 
 def _default_role_binding(binding: JSON) -> None:
-    people = [s for s in binding.get("subjects") or () if s.get("kind") in ("User", "Group")]
-    for reference in (binding.get("roleRef") or {}, *people):
+    users_and_groups = [
+        s for s in binding.get("subjects") or () if s.get("kind") in ("User", "Group")
+    ]
+    for reference in (binding.get("roleRef") or {}, *users_and_groups):
         reference["apiGroup"] = reference.get("apiGroup") or RBAC
 
 

@@ -44,14 +44,8 @@ from kcm_lite.api.core import (
     PodStatus,
 )
 from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
-from kcm_lite.api.scheme import (
-    BY_TYPE,
-    ON_LEAVING,
-    RESOURCES,
-    Resource,
-    Rules,
-    Strategy,
-)
+from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, RESOURCES, Resource, Rules, Strategy
+from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service, ServiceSpec
 from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import (
     KUBERNETES,
@@ -248,8 +242,8 @@ def prepare_pod_for_status_update(new: Pod, old: Pod) -> Pod:
     first = status.pod_ips[0].ip if status.pod_ips else ""
     if status.pod_ip != first:  # keep podIP and podIPs consistent; podIP takes precedence
         changes |= {"pod_ips": (PodIP(ip=status.pod_ip),)} if status.pod_ip else {"pod_ip": first}
-    if seen := _observed(before.conditions):
-        changes["conditions"] = _still_observed(status.conditions, seen)
+    if generations := _observed(before.conditions):
+        changes["conditions"] = _still_observed(status.conditions, generations)
     return replace(new, status=replace(status, **changes)) if changes else new
 
 
@@ -258,11 +252,13 @@ def _observed(conditions: tuple[Condition, ...]) -> dict[str, int]:
     return {c.type: c.observed_generation for c in conditions if c.observed_generation}
 
 
-def _still_observed(now: tuple[Condition, ...], seen: dict[str, int]) -> tuple[Condition, ...]:
+def _still_observed(
+    now: tuple[Condition, ...], generations: dict[str, int]
+) -> tuple[Condition, ...]:
     return tuple(
         condition
-        if condition.observed_generation or condition.type not in seen
-        else replace(condition, observed_generation=seen[condition.type])
+        if condition.observed_generation or condition.type not in generations
+        else replace(condition, observed_generation=generations[condition.type])
         for condition in now
     )
 
@@ -333,8 +329,8 @@ def prepare_job_for_create(job: Job) -> Job:
     template = job.spec.template
     template = replace(template, metadata=replace(template.metadata, labels=labels))
     selector = job.spec.selector or LabelSelector()
-    wanted = {CONTROLLER_UID: meta.uid, **selector.match_labels}
-    selector = replace(selector, match_labels=wanted)
+    match_labels = {CONTROLLER_UID: meta.uid, **selector.match_labels}
+    selector = replace(selector, match_labels=match_labels)
     spec = replace(job.spec, template=template, selector=selector)
     return replace(job, metadata=meta, spec=spec, status=JobStatus())
 
@@ -383,3 +379,52 @@ def is_managed(new: Object, old: Object) -> bool:
     the cost of a rollout. An admission plugin checks them for all other clients.
     """
     return not any(_MANAGED.isdisjoint(obj.metadata.labels.items()) for obj in (new, old))
+
+
+def has_health_check(spec: ServiceSpec) -> bool:
+    """Return whether a Service needs a ``healthCheckNodePort``."""
+    return spec.type == "LoadBalancer" and spec.extra.get("externalTrafficPolicy") == "Local"
+
+
+def prepare_service_for_update(new: Service, old: Service) -> Service:
+    """Preserve the status, and clear server-assigned fields that the new type does not use.
+
+    Fields that the user changed in the same update are kept, so that validation rejects them.
+    """
+    spec, was = new.spec, old.spec
+    changes: dict[str, Any] = {}
+    if spec.type == "ExternalName" != was.type:
+        for field in ("cluster_ip", "cluster_ips", "ip_families", "ip_family_policy"):
+            if getattr(spec, field) == getattr(was, field):
+                changes[field] = getattr(ServiceSpec(), field)
+    same_ports = [p.node_port for p in spec.ports] == [p.node_port for p in was.ports]
+    if was.type in OUTSIDE and spec.type not in OUTSIDE and same_ports:
+        changes["ports"] = tuple(replace(p, node_port=0) for p in spec.ports)
+    if was.type == "LoadBalancer" != spec.type:
+        allocate = spec.allocate_load_balancer_node_ports
+        if allocate == was.allocate_load_balancer_node_ports:
+            changes["allocate_load_balancer_node_ports"] = None
+    unused = {
+        "externalTrafficPolicy": defaults.is_exposed(was) and not defaults.is_exposed(spec),
+        "healthCheckNodePort": has_health_check(was) and not has_health_check(spec),
+        "loadBalancerClass": was.type == "LoadBalancer" != spec.type,
+    }
+    if any(unused.values()):
+        changes["extra"] = {
+            k: v for k, v in spec.extra.items() if not unused.get(k) or v != was.extra.get(k)
+        }
+    status = old.status
+    if spec.type != "LoadBalancer" and status.load_balancer:
+        status = replace(status, load_balancer={})
+    return replace(new, spec=replace(spec, **changes), status=status)
+
+
+def prepare_slice_for_update(new: EndpointSlice, old: EndpointSlice) -> EndpointSlice:
+    """Increment the generation if the content or labels change.
+
+    Labels count because they identify the Service that the slice belongs to.
+    """
+    now, was = new.metadata, old.metadata
+    if now.labels == was.labels and replace(new, metadata=was) == old:
+        return new
+    return replace(new, metadata=replace(now, generation=was.generation + 1))

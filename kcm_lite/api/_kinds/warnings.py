@@ -13,7 +13,7 @@ from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.placement import REQUIRED
 from kcm_lite.api._rules.core.security import APPARMOR, SECCOMP
-from kcm_lite.api._rules.core.services import TOPOLOGY_HINTS
+from kcm_lite.api._rules.core.services import TOPOLOGY_HINTS, TOPOLOGY_MODE
 from kcm_lite.api._rules.networking import INGRESS_CLASS
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
@@ -82,17 +82,17 @@ def warnings_for(obj: Object, old: Object | None) -> list[str]:
         return list(_about_finalizers(obj, old))
     if obj.KIND in _IGNORED_OR_DEPRECATED and (obj.API_VERSION, obj.KIND) in BUILT_IN:
         return list(_IGNORED_OR_DEPRECATED[obj.KIND](wire_form(obj), old is None))
-    place, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
-    if place is None or (old is not None and (not place or before == obj.metadata.generation)):
+    path, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
+    if path is None or (old is not None and (not path or before == obj.metadata.generation)):
         return []
     found: Any = wire_form(obj)
-    for name in filter(None, place.split(".")):
+    for name in filter(None, path.split(".")):
         found = found.get(name) or {}
     names = _about_name(obj) if old is None else ()
-    notes, at = (found.get("metadata") or {}).get("annotations") or {}, f"{place}.".lstrip(".")
+    annotations, at = (found.get("metadata") or {}).get("annotations") or {}, f"{path}.".lstrip(".")
     return [
         *names,
-        *_about_annotations(notes, f"{at}metadata.annotations"),
+        *_about_annotations(annotations, f"{at}metadata.annotations"),
         *_about_pod(found.get("spec") or {}, f"{at}spec"),
     ]
 
@@ -112,11 +112,11 @@ def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
 def _about_name(obj: Object) -> Iterator[str]:
     where = "Pod names and hostnames" if obj.KIND in NAMES_PODS else "the Pod's hostname"
     if (obj.KIND in NAMES_PODS or obj.KIND == "Pod") and (
-        why := is_dns1123_label(obj.metadata.name)
+        detail := is_dns1123_label(obj.metadata.name)
     ):
         yield (
             f"metadata.name: this is used in {where}, which can result in surprising behavior;"
-            f" a DNS label is recommended: [{' '.join(why)}]"
+            f" a DNS label is recommended: [{' '.join(detail)}]"
         )
 
 
@@ -127,10 +127,8 @@ def _about_annotations(annotations: JSON, at: str) -> Iterator[str]:
         elif key.partition("/")[0] == APPARMOR:
             yield f'{at}[{key}]: deprecated since v1.30; use the "appArmorProfile" field instead'
         elif key == "scheduler.alpha.kubernetes.io/critical-pod":
-            yield f"{at}[{key}]: non-functional in v1.16+; use the "
-
-
-'"priorityClassName" field instead'
+            advice = 'use the "priorityClassName" field instead'
+            yield f"{at}[{key}]: non-functional in v1.16+; {advice}"
 
 
 def _about_pod(spec: JSON, at: str) -> Iterator[str]:
@@ -199,17 +197,17 @@ def _about_memory(
 
 
 def _about_variables(env: Any, at: str) -> Iterator[str]:
-    seen = set[str]()
+    names = set[str]()
     for i, variable in enumerate(env):
         name, value = variable.get("name", ""), variable.get("value") or ""
         ref = f"$({name})"
         hides = variable.get("valueFrom") is not None or value == ref or ref not in value
-        if name in seen and hides:
-            why = (
+        if name in names and hides:
+            detail = (
                 f"hides previous definition of {quote(name)}, which may be dropped when using apply"
             )
-            yield f"{at}[{i}]: {why}"
-        seen.add(name)
+            yield f"{at}[{i}]: {detail}"
+        names.add(name)
 
 
 def _about_ports(ports: list[tuple[str, JSON]]) -> Iterator[str]:
@@ -250,8 +248,7 @@ def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
 def _about_service(service: JSON, is_new: bool) -> Iterator[str]:
     spec = service["spec"]
     if TOPOLOGY_HINTS in service["metadata"].get("annotations", ()):
-        mode = "service.kubernetes.io/topology-mode"
-        yield f"annotation {TOPOLOGY_HINTS} is deprecated, please use {mode} instead"
+        yield f"annotation {TOPOLOGY_HINTS} is deprecated, please use {TOPOLOGY_MODE} instead"
     if spec.get("clusterIP") == "None":
         for field in ("loadBalancerIP", "externalIPs"):
             if field in spec:

@@ -64,7 +64,7 @@ class FrozenList(list[Any], metaclass=_BuiltIn):
         return list, (list(self),)
 
 
-def _refuse(self: FrozenDict | FrozenList, *args: Any, **more: Any) -> NoReturn:
+def _reject_change(self: FrozenDict | FrozenList, *args: Any, **more: Any) -> NoReturn:
     owner, _, field = self.field.partition(".")
     copy = f"{{**old.{field}, ...}}" if isinstance(self, dict) else "..."
     raise TypeError(
@@ -81,7 +81,7 @@ _CHANGES = {
 }
 for _class, _names in _CHANGES.items():
     for _name in _names.split():
-        setattr(_class, _name, _refuse)
+        setattr(_class, _name, _reject_change)
 
 
 def frozen(struct: S, before: S | None = None) -> S:

@@ -35,28 +35,28 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
     CACHES.append(known)
     last: tuple[Any, Any, Any] = object(), (), None  # most calls repeat the previous one
 
-    def learn(key: Any, obj: Any, rest: Any) -> tuple[Any, Any, R]:
+    def compute(key: Any, obj: Any, rest: Any) -> tuple[Any, Any, R]:
         found = obj, rest, function(obj, *rest)  # type: ignore[call-arg]
         if len(known) >= MOST_KNOWN:
             known.clear()
         known[key] = found
         return found
 
-    def remembered_alone(obj: Any) -> Any:
+    def cached_unary(obj: Any) -> Any:
         nonlocal last
         found = last
         if found[0] is not obj:
-            found = last = known.get(id(obj)) or learn(id(obj), obj, ())
+            found = last = known.get(id(obj)) or compute(id(obj), obj, ())
         return found[2]
 
-    def remembered(obj: Any, *rest: Any, **named: Any) -> Any:
+    def cached(obj: Any, *rest: Any, **named: Any) -> Any:
         nonlocal last
         if named:
             return function(obj, *rest, **named)
         found = last
         if found[0] is not obj or found[1] != rest:
             key = id(obj), rest
-            found = last = known.get(key) or learn(key, obj, rest)
+            found = last = known.get(key) or compute(key, obj, rest)
         return found[2]
 
     def cache_clear() -> None:
@@ -64,7 +64,7 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
         known.clear()
         last = object(), (), None
 
-    alone = len(inspect.signature(function).parameters) == 1  # common case: no tuple key needed
-    wrapper: Any = wraps(function)(remembered_alone if alone else remembered)
+    is_unary = len(inspect.signature(function).parameters) == 1  # common case: no tuple key needed
+    wrapper: Any = wraps(function)(cached_unary if is_unary else cached)
     wrapper.cache_clear = cache_clear  # live cells call this when the result may have changed
     return wrapper  # type: ignore[no-any-return]

@@ -257,9 +257,9 @@ def _service_usage(service: Service) -> dict[str, Quantity]:
 
 def _claim_usage(claim: PersistentVolumeClaim) -> dict[str, Quantity]:
     used = {}
-    asked = claim.spec.resources.requests.get("storage")
-    if asked is not None:
-        size = max(parse_quantity(str(asked)), _allocated(claim))
+    requested = claim.spec.resources.requests.get("storage")
+    if requested is not None:
+        size = max(parse_quantity(str(requested)), _allocated(claim))
         whole = parse_quantity(size.value())  # rounded up to bytes
         used[STORAGE] = size if size == whole else whole
     annotations = claim.metadata.annotations

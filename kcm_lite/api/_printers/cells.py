@@ -1,4 +1,4 @@
-"""Compute the table cells that are more than a field's value. `_printers` arranges them in columns.
+"""Compute the table cells that are more than a field's value. `columns` arranges them in columns.
 
 See: upstream ``pkg/printers/internalversion/printers.go``.
 """
@@ -16,7 +16,7 @@ from kcm_lite.api._objects.paths import jsonpath, value_at
 from kcm_lite.api._objects.quota import STORAGE_CLASS_ANNOTATION
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import LabelSelector, controller_of
-from kcm_lite.api.selectors import format_label_selector
+from kcm_lite.api.selectors import format_label_selector, selector_text
 
 JSON = Mapping[str, Any]
 
@@ -57,7 +57,7 @@ def human_duration(seconds: float) -> str:
     if s < 120:
         return "<invalid>" if s < -1 else f"{max(s, 0)}s"
     minutes, hours, days = s // 60, s // 3600, s // 86400
-    for most, number, unit, rest, small in (
+    for limit, number, unit, rest, small in (
         (10, minutes, "m", s % 60, "s"),
         (180, minutes, "m", 0, ""),
         (8 * 60, hours, "h", minutes % 60, "m"),
@@ -66,7 +66,7 @@ def human_duration(seconds: float) -> str:
         (2 * 365 * 24 * 60, days, "d", 0, ""),
         (8 * 365 * 24 * 60, days // 365, "y", days % 365, "d"),
     ):
-        if minutes < most:
+        if minutes < limit:
             return f"{number}{unit}{rest}{small}" if rest else f"{number}{unit}"
     return f"{days // 365}y"
 
@@ -253,9 +253,9 @@ def hpa_targets(hpa: Any) -> str:
 def _metric(target: Any, current: Any) -> str:
     """Return a metric's value and target."""
     for name, sign in (("average_utilization", "%"), ("average_value", ""), ("value", "")):
-        if (wanted := getattr(target, name)) is not None:
+        if (desired := getattr(target, name)) is not None:
             now = getattr(current, name) if current is not None else None
-            return f"{'<unknown>' if now is None else f'{now}{sign}'}/{wanted}{sign}"
+            return f"{'<unknown>' if now is None else f'{now}{sign}'}/{desired}{sign}"
     return "<auto>"
 
 
@@ -434,16 +434,4 @@ def param_ref(row: Row) -> str:
     if name := row.get("spec.paramRef.name"):
         return f"{row.get('spec.paramRef.namespace', '*')}/{name}"
     selector = row.get("spec.paramRef.selector", None)
-    return UNSET if selector is None else _go_selector(selector)
-
-
-def _go_selector(selector: JSON) -> str:
-    """Format a selector as a Go struct, as upstream does in this column."""
-    labels = "".join(f"{k}: {v}," for k, v in sorted((selector.get("matchLabels") or {}).items()))
-    rules = "".join(
-        f"LabelSelectorRequirement{{Key:{rule['key']},Operator:{rule['operator']},"
-        f"Values:[{' '.join(rule.get('values') or ())}],}},"
-        for rule in selector.get("matchExpressions") or ()
-    )
-    parts = f"MatchLabels:map[string]string{{{labels}}}"
-    return f"&LabelSelector{{{parts},MatchExpressions:[]LabelSelectorRequirement{{{rules}}},}}"
+    return UNSET if selector is None else selector_text(convert(selector, LabelSelector))

@@ -10,7 +10,12 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 from urllib.parse import urlsplit
 
-from kcm_lite.api._rules.formats import is_dns1035_label, validate_kind
+from kcm_lite.api._rules.formats import (
+    is_dns1035_label,
+    validate_first_use,
+    validate_format,
+    validate_kind,
+)
 from kcm_lite.api._rules.notation import (
     ANY,
     SUBDOMAIN,
@@ -84,7 +89,7 @@ def _validate_match_conditions(owner: Raw, path: str) -> Iterator[Cause]:
         at, condition = f"{path}[{i}]", condition or {}
         source, name = (condition.get("expression") or "").strip(), condition.get("name") or ""
         yield from _expression(source, f"{at}.expression", variables, "bool")
-        yield from all_invalid(f"{at}.name", name, is_qualified_name(name))
+        yield from validate_format(name, is_qualified_name, f"{at}.name")
         if name in names:
             yield duplicate(f"{at}.name", name)
         names.add(name)
@@ -124,9 +129,7 @@ def _validate_webhooks(raw: Raw, path: str) -> Causes:
         if not messages and name.count(".") < 2:
             messages = ["should be a domain with at least three segments separated by dots"]
         causes += all_invalid(f"{at}.name", name, messages)
-        if name in names:
-            causes.append(duplicate(f"{at}.name", name))
-        names.add(name)
+        causes += validate_first_use(name, names, f"{at}.name")
         effects = webhook.get("sideEffects") or ""
         causes += one_of(effects, ("None", "NoneOnDryRun"), f"{at}.sideEffects")
         if (seconds := webhook.get("timeoutSeconds")) is not None and not 1 <= seconds <= 30:

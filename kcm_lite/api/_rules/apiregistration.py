@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.formats import is_dns1035_label
+from kcm_lite.api._rules.formats import is_dns1035_label, validate_format
 from kcm_lite.api._rules.notation import ANY, SUBDOMAIN, Checks, Errors, Raw, Rule, between
 from kcm_lite.api.validation.field import invalid, required
-from kcm_lite.api.validation.meta import all_invalid
 
 _PORT = between(1, 65535, "port is not valid: must be between 1 and 65535, inclusive")
 
@@ -17,7 +16,7 @@ def _api_service(raw: Raw, path: str) -> Errors:
         yield invalid("metadata.name", name, f'must be `spec.version+"."+spec.group`: "{expected}"')
     if not group and version != "v1":
         yield required("spec.group", "only v1 may have an empty group and it better be legacy kube")
-    yield from all_invalid("spec.version", version, is_dns1035_label(version))
+    yield from validate_format(version, is_dns1035_label, "spec.version")
     if spec.get("insecureSkipTLSVerify"):
         at = "spec.insecureSkipTLSVerify"
         if "service" not in spec:

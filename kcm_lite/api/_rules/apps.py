@@ -6,6 +6,7 @@ See: kubernetes ``pkg/apis/apps/validation``.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
@@ -14,8 +15,13 @@ from kcm_lite.api._kinds.strategy import (
     prepare_daemon_set_for_update,
 )
 from kcm_lite.api._rules.core.persistentvolumes import check_claim_spec
-from kcm_lite.api._rules.core.pods import validate_pod_annotations, validate_pod_template
+from kcm_lite.api._rules.core.pods import (
+    validate_pod_annotations,
+    validate_pod_template,
+    validate_selected,
+)
 from kcm_lite.api._rules.core.podspecdiff import show_internal
+from kcm_lite.api._rules.formats import validate_enum, validate_format
 from kcm_lite.api.apps import (
     RECREATE,
     ROLLBACK_TO,
@@ -51,7 +57,6 @@ from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdoma
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import (
     NEGATIVE,
-    all_invalid,
     immutable,
     new,
     nonnegative,
@@ -71,24 +76,32 @@ def same_selector(new: Any, old: Any) -> Causes:
     return immutable(new.spec.selector, old.spec.selector, "spec.selector")
 
 
+def _validate_selector(selector: LabelSelector | None, kind: str) -> Causes:
+    if selector is None:
+        return [required("spec.selector")]
+    if selector.match_labels or selector.match_expressions:
+        return validate_label_selector(selector, "spec.selector")
+    return [invalid("spec.selector", selector, f"empty selector is invalid for {kind}")]
+
+
+def _validate_restarts(template: PodTemplateSpec, path: str, kind: str) -> Causes:
+    """Check that the pods of a long-running workload never finish."""
+    causes = validate_enum(template.spec.restart_policy, ("Always",), f"{path}.spec.restartPolicy")
+    if template.spec.active_deadline_seconds is not None:
+        detail = f"activeDeadlineSeconds in {kind} is not Supported"
+        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
+    return causes
+
+
 def validate_selector_and_template(
     wanted: LabelSelector | None, template: PodTemplateSpec
 ) -> Causes:
     """Check the selector and pod template of a ReplicaSet or Deployment."""
-    causes: Causes = []
-    if wanted is None:
-        causes.append(required("spec.selector"))
-    else:
-        causes += validate_label_selector(wanted, "spec.selector")
-        if not wanted.match_labels and not wanted.match_expressions:
-            # upstream uses this message for ReplicaSets too
-            detail = "empty selector is invalid for deployment"
-            causes.append(invalid("spec.selector", wanted, detail))
+    causes = _validate_selector(wanted, "deployment")  # upstream says so for ReplicaSets too
     try:
         selector = label_selector_as_selector(wanted)
     except SelectorError:
-        causes.append(invalid("spec.selector", wanted, "invalid label selector"))
-        return causes
+        return [*causes, invalid("spec.selector", wanted, "invalid label selector")]
     return causes + validate_template_of(template, selector, "spec.template", "ReplicaSet")
 
 
@@ -96,19 +109,8 @@ def validate_template_of(
     template: PodTemplateSpec, selector: Selector, path: str, kind: str
 ) -> Causes:
     """Check the pod template of a long-running workload."""
-    causes: Causes = []
-    labels = template.metadata.labels
-    if not selector.empty and not selector.matches(labels):
-        detail = "`selector` does not match template `labels`"
-        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
-    causes += validate_pod_template(template, path)
-    policy = template.spec.restart_policy
-    if policy != "Always":
-        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
-    if template.spec.active_deadline_seconds is not None:
-        detail = f"activeDeadlineSeconds in {kind} is not Supported"
-        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
-    return causes
+    causes = validate_selected(template, selector, path) + validate_pod_template(template, path)
+    return causes + _validate_restarts(template, path, kind)
 
 
 def validate_counts(
@@ -123,14 +125,20 @@ def validate_counts(
         parts: Other subtotals of ``replicas``, keyed by status field name.
         rest: Values that only need to be non-negative, keyed by status field name.
     """
-    total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
+    ready, available = status.ready_replicas, status.available_replicas
     parts = {**parts, "readyReplicas": ready, "availableReplicas": available}
+    return _validate_subtotals(status.replicas, parts, rest, "readyReplicas")
+
+
+def _validate_subtotals(
+    total: int, parts: Mapping[str, int], rest: Mapping[str, int | None], ready_field: str
+) -> Causes:
     every = {"replicas": total, **parts, **rest}
     causes = [invalid(f"status.{k}", v, NEGATIVE) for k, v in every.items() if (v or 0) < 0]
     detail = "cannot be greater than status.replicas"
     causes += [invalid(f"status.{k}", v, detail) for k, v in parts.items() if v > total]
-    if available > ready:
-        detail = "cannot be greater than readyReplicas"
+    if (available := parts["availableReplicas"]) > parts["readyReplicas"]:
+        detail = f"cannot be greater than {ready_field}"
         causes.append(invalid("status.availableReplicas", available, detail))
     return causes
 
@@ -146,7 +154,7 @@ def validate_positive_int_or_percent(value: IntOrString, path: str) -> Causes:
     """Check that a value is a non-negative integer or a percentage."""
     if isinstance(value, int):
         return nonnegative(value, path)
-    return all_invalid(path, value, is_valid_percent(value))
+    return validate_format(value, is_valid_percent, path)
 
 
 def validate_not_more_than_100_percent(value: IntOrString, path: str) -> Causes:
@@ -154,8 +162,8 @@ def validate_not_more_than_100_percent(value: IntOrString, path: str) -> Causes:
     if isinstance(value, int) or is_valid_percent(value):
         return []
     digits = value[:-1].lstrip("0")
-    too_much = len(digits) > 3 or int(digits or "0") > 100
-    return [invalid(path, value, "must not be greater than 100%")] if too_much else []
+    too_high = len(digits) > 3 or int(digits or "0") > 100
+    return [invalid(path, value, "must not be greater than 100%")] if too_high else []
 
 
 def number_of(value: IntOrString) -> int:
@@ -283,10 +291,7 @@ def _validate_rolling_update(rolling: RollingUpdateDeployment, path: str) -> Cau
 def validate_deployment_status_update(new: Deployment, old: Deployment) -> Causes:
     """Check that status counts are consistent and ``collisionCount`` does not decrease."""
     causes = validate_meta_update(new.metadata, old.metadata) + _validate_status(new.status)
-    count, before = new.status.collision_count, old.status.collision_count
-    if before is not None and (count or 0) < before:
-        causes.append(invalid("status.collisionCount", count or 0, "cannot be decremented"))
-    return causes
+    return causes + not_decremented(new.status.collision_count, old.status.collision_count)
 
 
 def _validate_status(status: DeploymentStatus) -> Causes:
@@ -336,10 +341,8 @@ def validate_stateful_set(sts: StatefulSet) -> Causes:
         causes += check_claim_spec(claim.spec, f"spec.volumeClaimTemplates[{i}].spec")
     causes += _check_numbers(spec)
     if spec.service_name:
-        causes += all_invalid(
-            "spec.serviceName", spec.service_name, is_dns1123_label(spec.service_name)
-        )
-    return causes + _check_pods(spec, whole=True)
+        causes += validate_format(spec.service_name, is_dns1123_label, "spec.serviceName")
+    return causes + _check_pods(spec, full=True)
 
 
 def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
@@ -348,8 +351,8 @@ def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
     Full template validation is skipped if the stored spec was already invalid.
     """
     causes = validate_meta_update(new.metadata, old.metadata)
-    whole = not _check_spec(old.spec, whole=True)
-    causes += _check_spec(new.spec, whole=whole)
+    full = not _check_spec(old.spec, full=True)
+    causes += _check_spec(new.spec, full=full)
     kept = {name: getattr(old.spec, name) for name in CHANGEABLE}
     if replace(new.spec, **kept) != old.spec:
         detail = (
@@ -361,8 +364,8 @@ def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
     return causes
 
 
-def _check_spec(spec: StatefulSetSpec, *, whole: bool) -> Causes:
-    return _check_policies(spec) + _check_numbers(spec) + _check_pods(spec, whole=whole)
+def _check_spec(spec: StatefulSetSpec, *, full: bool) -> Causes:
+    return _check_policies(spec) + _check_numbers(spec) + _check_pods(spec, full=full)
 
 
 def _check_policies(spec: StatefulSetSpec) -> Causes:
@@ -383,23 +386,19 @@ def _check_policies(spec: StatefulSetSpec) -> Causes:
         causes += _check_rolling_update(rolling, f"{path}.rollingUpdate")
     if (policy := spec.persistent_volume_claim_retention_policy) is not None:
         path = "spec.persistentVolumeClaimRetentionPolicy"
-        for value, field in (
-            (policy.when_deleted, "whenDeleted"),
-            (policy.when_scaled, "whenScaled"),
-        ):
-            if value not in (RETAIN, DELETE):
-                causes.append(not_supported(f"{path}.{field}", value, (RETAIN, DELETE)))
+        causes += validate_enum(policy.when_deleted, (RETAIN, DELETE), f"{path}.whenDeleted")
+        causes += validate_enum(policy.when_scaled, (RETAIN, DELETE), f"{path}.whenScaled")
     return causes
 
 
 def _check_rolling_update(rolling: RollingUpdateStatefulSet, path: str) -> Causes:
     causes = nonnegative(rolling.partition, f"{path}.partition")
-    if (away := rolling.max_unavailable) is None:
+    if (unavailable := rolling.max_unavailable) is None:
         return causes
-    causes += validate_positive_int_or_percent(away, f"{path}.maxUnavailable")
-    if number_of(away) == 0:
-        causes.append(invalid(f"{path}.maxUnavailable", away, "cannot be 0"))
-    return causes + validate_not_more_than_100_percent(away, f"{path}.maxUnavailable")
+    causes += validate_positive_int_or_percent(unavailable, f"{path}.maxUnavailable")
+    if number_of(unavailable) == 0:
+        causes.append(invalid(f"{path}.maxUnavailable", unavailable, "cannot be 0"))
+    return causes + validate_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
 
 
 def _check_numbers(spec: StatefulSetSpec) -> Causes:
@@ -409,33 +408,19 @@ def _check_numbers(spec: StatefulSetSpec) -> Causes:
     return causes + nonnegative(first, "spec.ordinals.start")
 
 
-def _check_pods(spec: StatefulSetSpec, *, whole: bool) -> Causes:
-    """Check the selector and template. ``whole`` enables full validation of the pod spec."""
-    causes: Causes = []
-    wanted, template, path = spec.selector, spec.template, "spec.template"
-    if wanted is None:
-        causes.append(required("spec.selector"))
-    else:
-        causes += validate_label_selector(wanted, "spec.selector")
-        if not wanted.match_labels and not wanted.match_expressions:
-            detail = "empty selector is invalid for statefulset"
-            causes.append(invalid("spec.selector", wanted, detail))
+def _check_pods(spec: StatefulSetSpec, *, full: bool) -> Causes:
+    """Check the selector and template. ``full`` enables full validation of the pod spec."""
+    causes, path = _validate_selector(spec.selector, "statefulset"), "spec.template"
     try:
-        selector = label_selector_as_selector(wanted)
+        selector = label_selector_as_selector(spec.selector)
     except SelectorError:
-        causes.append(invalid("spec.selector", wanted))
+        causes.append(invalid("spec.selector", spec.selector))
     else:
-        causes += _check_template(_as_made(spec), selector, path, whole=whole)
-    policy = template.spec.restart_policy
-    if policy != "Always":
-        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
-    if template.spec.active_deadline_seconds is not None:
-        detail = "activeDeadlineSeconds in StatefulSet is not Supported"
-        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
-    return causes
+        causes += _check_template(_effective_template(spec), selector, path, full=full)
+    return causes + _validate_restarts(spec.template, path, "StatefulSet")
 
 
-def _as_made(spec: StatefulSetSpec) -> PodTemplateSpec:
+def _effective_template(spec: StatefulSetSpec) -> PodTemplateSpec:
     """Return the effective pod template, in which claim templates override same-named volumes."""
     claims: dict[str, Any] = {c.metadata.name: c for c in spec.volume_claim_templates}
     claimed = [{"name": n, "persistentVolumeClaim": {"claimName": n}} for n in claims]
@@ -448,15 +433,12 @@ def _as_made(spec: StatefulSetSpec) -> PodTemplateSpec:
 
 
 def _check_template(
-    template: PodTemplateSpec, selector: Selector, path: str, *, whole: bool
+    template: PodTemplateSpec, selector: Selector, path: str, *, full: bool
 ) -> Causes:
     """Check a pod template. Metadata errors are reported twice, as they are upstream."""
-    causes: Causes = []
     labels, annotations = template.metadata.labels, template.metadata.annotations
-    if not selector.empty and not selector.matches(labels):
-        detail = "`selector` does not match template `labels`"
-        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
-    if whole:
+    causes = validate_selected(template, selector, path)
+    if full:
         causes += validate_pod_template(template, path)
     causes += validate_labels(labels, f"{path}.labels")
     causes += validate_annotations(annotations, f"{path}.annotations")
@@ -466,24 +448,17 @@ def _check_template(
 def validate_stateful_set_status_update(new: StatefulSet, old: StatefulSet) -> Causes:
     """Check that status counts are consistent and ``collisionCount`` does not decrease."""
     status = new.status
-    total, ready, available = status.replicas, status.ready_replicas, status.available_replicas
     parts = {
-        "readyReplicas": ready,
+        "readyReplicas": status.ready_replicas,
         "currentReplicas": status.current_replicas,
         "updatedReplicas": status.updated_replicas,
-        "availableReplicas": available,
+        "availableReplicas": status.available_replicas,
     }
     rest = {
         "observedGeneration": status.observed_generation,
-        "collisionCount": status.collision_count or 0,
+        "collisionCount": status.collision_count,
     }
-    every = {"replicas": total, **parts, **rest}
-    causes = [invalid(f"status.{k}", v, NEGATIVE) for k, v in every.items() if v < 0]
-    detail = "cannot be greater than status.replicas"
-    causes += [invalid(f"status.{k}", v, detail) for k, v in parts.items() if v > total]
-    if available > ready:
-        detail = "cannot be greater than status.readyReplicas"
-        causes.append(invalid("status.availableReplicas", available, detail))
+    causes = _validate_subtotals(status.replicas, parts, rest, "status.readyReplicas")
     causes += validate_meta_update(new.metadata, old.metadata)
     return causes + not_decremented(status.collision_count, old.status.collision_count)
 
@@ -508,25 +483,11 @@ def validate_daemon_set_update(new: DaemonSet, old: DaemonSet) -> Causes:
 def check_daemon_set(ds: DaemonSet) -> Causes:
     """Check the spec of a DaemonSet."""
     spec, path = ds.spec, "spec.template"
-    wanted, labels = spec.selector, spec.template.metadata.labels
-    causes = validate_label_selector(wanted, "spec.selector")
-    try:
-        matches = label_selector_as_selector(wanted).matches(labels)
-    except SelectorError:
-        matches = True  # the invalid selector was reported above
-    if not matches:
-        detail = "`selector` does not match template `labels`"
-        causes.append(invalid(f"{path}.metadata.labels", labels or None, detail))
-    if wanted is not None and not wanted.match_labels and not wanted.match_expressions:
-        detail = "empty selector is invalid for daemonset"
-        causes.append(invalid("spec.selector", wanted, detail))
+    causes = [] if spec.selector is None else _validate_selector(spec.selector, "daemonset")
+    with suppress(SelectorError):  # reported above
+        causes += validate_selected(spec.template, label_selector_as_selector(spec.selector), path)
     causes += validate_pod_template(spec.template, path)
-    policy = spec.template.spec.restart_policy
-    if policy != "Always":
-        causes.append(not_supported(f"{path}.spec.restartPolicy", policy, ("Always",)))
-    if spec.template.spec.active_deadline_seconds is not None:
-        detail = "activeDeadlineSeconds in DaemonSet is not Supported"
-        causes.append(forbidden(f"{path}.spec.activeDeadlineSeconds", detail))
+    causes += _validate_restarts(spec.template, path, "DaemonSet")
     causes += nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
     if template_generation(ds) is None:
         text = ds.metadata.annotations[TEMPLATE_GENERATION]
@@ -549,16 +510,16 @@ def _check_strategy(strategy: DaemonSetUpdateStrategy, path: str) -> Causes:
 
 def _check_daemon_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
     """Check ``maxUnavailable`` and ``maxSurge``. Exactly one of them must be nonzero."""
-    away, twice = rolling.max_unavailable or 0, rolling.max_surge or 0
-    limits = ((away, f"{path}.maxUnavailable"), (twice, f"{path}.maxSurge"))
+    unavailable, surge = rolling.max_unavailable or 0, rolling.max_surge or 0
+    limits = ((unavailable, f"{path}.maxUnavailable"), (surge, f"{path}.maxSurge"))
     causes: Causes = []
     for rule in (validate_positive_int_or_percent, validate_not_more_than_100_percent):
         for value, where in limits:
             causes += rule(value, where)
-    if number_of(away) and number_of(twice):
+    if number_of(unavailable) and number_of(surge):
         detail = "may not be set when maxUnavailable is non-zero"
-        causes.append(invalid(f"{path}.maxSurge", twice, detail))
-    elif not number_of(away) and not number_of(twice):
+        causes.append(invalid(f"{path}.maxSurge", surge, detail))
+    elif not number_of(unavailable) and not number_of(surge):
         causes.append(required(f"{path}.maxUnavailable", "cannot be 0 when maxSurge is 0"))
     return causes
 

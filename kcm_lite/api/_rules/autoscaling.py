@@ -10,6 +10,7 @@ from typing import Any
 
 from kcm_lite.api._kinds.defaults import default_autoscaler
 from kcm_lite.api._rules.core.resources import validate_container_resource_name
+from kcm_lite.api._rules.formats import validate_enum, validate_required
 from kcm_lite.api.autoscaling import (
     CrossVersionObjectReference,
     HorizontalPodAutoscaler,
@@ -23,13 +24,7 @@ from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_label, is_path_segment
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, not_supported, required
-from kcm_lite.api.validation.meta import (
-    NEGATIVE,
-    all_invalid,
-    nonnegative,
-    validate_meta,
-    validate_meta_update,
-)
+from kcm_lite.api.validation.meta import NEGATIVE, nonnegative, validate_meta, validate_meta_update
 
 LONGEST_PERIOD, LONGEST_WINDOW = 1800, 3600
 SOURCES = {
@@ -67,18 +62,18 @@ def validate_autoscaler_status_update(
 
 def _validate_spec(hpa: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler | None) -> Causes:
     spec, causes = hpa.spec, list[Any]()
-    least, most = spec.min_replicas, spec.max_replicas
+    minimum, maximum = spec.min_replicas, spec.max_replicas
     lowest = 0 if old is not None and old.spec.min_replicas == 0 else 1
-    if least is not None and least < lowest:
+    if minimum is not None and minimum < lowest:
         detail = f"must be greater than or equal to {lowest}"
-        causes.append(invalid("spec.minReplicas", least, detail))
-    if most == 0:
+        causes.append(invalid("spec.minReplicas", minimum, detail))
+    if maximum == 0:
         causes.append(required("spec.maxReplicas", "must be set and greater than 0"))
-    elif most < 0:
-        causes.append(invalid("spec.maxReplicas", most, "must be greater than or equal to 1"))
-    if least is not None and most < least:
+    elif maximum < 0:
+        causes.append(invalid("spec.maxReplicas", maximum, "must be greater than or equal to 1"))
+    if minimum is not None and maximum < minimum:
         detail = "must be greater than or equal to `minReplicas`"
-        causes.append(invalid("spec.maxReplicas", most, detail))
+        causes.append(invalid("spec.maxReplicas", maximum, detail))
     target = spec.scale_target_ref
     grouped = target.kind != "ReplicationController"
     if old is not None:
@@ -86,7 +81,7 @@ def _validate_spec(hpa: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler | 
         grouped &= (before.api_version, before.kind) != (target.api_version, target.kind)
     causes += _validate_reference(target, "spec.scaleTargetRef", grouped=grouped)
     causes += each(spec.metrics, _validate_metric, "spec.metrics")
-    if least == 0 and not {"Object", "External"} & {metric.type for metric in spec.metrics}:
+    if minimum == 0 and not {"Object", "External"} & {metric.type for metric in spec.metrics}:
         detail = "must specify at least one Object or External metric to support scaling to zero"
         causes.append(forbidden("spec.metrics", f"{detail} replicas"))
     if spec.behavior is not None:
@@ -98,10 +93,8 @@ def _validate_spec(hpa: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler | 
 def _validate_reference(
     ref: CrossVersionObjectReference, path: str, *, grouped: bool = False
 ) -> Causes:
-    causes: Causes = []
-    for name, value in (("kind", ref.kind), ("name", ref.name)):
-        where = f"{path}.{name}"
-        causes += all_invalid(where, value, is_path_segment(value)) if value else [required(where)]
+    causes = validate_required(ref.kind, is_path_segment, f"{path}.kind")
+    causes += validate_required(ref.name, is_path_segment, f"{path}.name")
     if ref.api_version.count("/") > 1:
         detail = f"unexpected GroupVersion string: {ref.api_version}"
         causes.append(invalid(f"{path}.apiVersion", ref.api_version, detail))
@@ -121,18 +114,18 @@ def _validate_metric(metric: MetricSpec, path: str) -> Causes:
         causes.append(required(f"{path}.type", "must specify a metric source type"))
     if metric.type not in SOURCES:
         causes.append(not_supported(f"{path}.type", metric.type, SOURCES))
-    there = [kind for kind in ORDER if getattr(metric, SOURCES[kind]) is not None]
-    if there:
-        source = getattr(metric, SOURCES[there[0]])
-        causes += CHECKS[there[0]](source, f"{path}.{_wire(there[0])}")
+    sources = [kind for kind in ORDER if getattr(metric, SOURCES[kind]) is not None]
+    if sources:
+        source = getattr(metric, SOURCES[sources[0]])
+        causes += CHECKS[sources[0]](source, f"{path}.{_wire(sources[0])}")
     if metric.type not in SOURCES:
         causes.append(not_supported(f"{path}.type", metric.type, SOURCES))
-    elif metric.type not in there:
+    elif metric.type not in sources:
         detail = "must populate information for the given metric source"
         causes.append(required(f"{path}.{_wire(metric.type)}", detail))
-    if len(there) != 1:
+    if len(sources) != 1:
         detail = "must populate the given metric source only"
-        others = (kind for kind in there if kind != metric.type)
+        others = (kind for kind in sources if kind != metric.type)
         causes += [forbidden(f"{path}.{_wire(kind)}", detail) for kind in others]
     return causes
 
@@ -142,9 +135,8 @@ def _wire(kind: str) -> str:
 
 
 def _validate_identifier(metric: MetricIdentifier, path: str) -> Causes:
-    if not metric.name:
-        return [required(f"{path}.name", "must specify a metric name")]
-    return all_invalid(f"{path}.name", metric.name, is_path_segment(metric.name))
+    missing = "must specify a metric name"
+    return validate_required(metric.name, is_path_segment, f"{path}.name", missing)
 
 
 def _validate_target(target: MetricTarget, path: str) -> Causes:
@@ -202,9 +194,8 @@ def _validate_resource(source: Any, path: str) -> Causes:
     if (container := getattr(source, "container", None)) is not None:
         if source.name:
             causes += validate_container_resource_name(source.name, f"{path}.name")
-        where = f"{path}.container"
-        named = all_invalid(where, container, is_dns1123_label(container))
-        causes += named if container else [required(where, "must specify a container")]
+        missing = "must specify a container"
+        causes += validate_required(container, is_dns1123_label, f"{path}.container", missing)
     causes += _validate_target(source.target, f"{path}.target")
     both = (source.target.average_utilization, source.target.average_value)
     if both == (None, None):
@@ -237,9 +228,7 @@ def _validate_rules(rules: HPAScalingRules | None, path: str) -> Causes:
         causes.append(invalid(where, window, "must be greater than or equal to zero"))
     if window is not None and window > LONGEST_WINDOW:
         causes.append(invalid(where, window, f"must be less than or equal to {LONGEST_WINDOW}"))
-    allowed = ("Disabled", "Max", "Min")
-    if rules.select_policy is not None and rules.select_policy not in allowed:
-        causes.append(not_supported(f"{path}.selectPolicy", rules.select_policy, allowed))
+    causes += validate_enum(rules.select_policy, ("Disabled", "Max", "Min"), f"{path}.selectPolicy")
     if not rules.policies:
         causes.append(required(f"{path}.policies", "must specify at least one Policy"))
     causes += each(rules.policies or (), _validate_policy, f"{path}.policies")
@@ -249,9 +238,7 @@ def _validate_rules(rules: HPAScalingRules | None, path: str) -> Causes:
 
 
 def _validate_policy(policy: HPAScalingPolicy, path: str) -> Causes:
-    causes: Causes = []
-    if policy.type not in ("Pods", "Percent"):
-        causes.append(not_supported(f"{path}.type", policy.type, ("Percent", "Pods")))
+    causes = validate_enum(policy.type, ("Percent", "Pods"), f"{path}.type")
     for name, number in (("value", policy.value), ("periodSeconds", policy.period_seconds)):
         if number <= 0:
             causes.append(invalid(f"{path}.{name}", number, "must be greater than zero"))

@@ -7,12 +7,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sized
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._rules.core.pods import validate_pod_template
+from kcm_lite.api._rules.core.pods import validate_pod_template, validate_selected
 from kcm_lite.api._rules.core.podspecdiff import show_internal, show_template
+from kcm_lite.api._rules.formats import (
+    validate_domain_prefixed_path,
+    validate_enum,
+    validate_format,
+)
 from kcm_lite.api.batch import (
     ALLOW,
     CONTROLLER_UID,
@@ -47,12 +53,7 @@ from kcm_lite.api.golang import parse_int, quote
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.api.validation.content import (
-    is_dns1123_label,
-    is_dns1123_subdomain,
-    is_qualified_name,
-    regex_message,
-)
+from kcm_lite.api.validation.content import is_dns1123_label, is_qualified_name
 from kcm_lite.api.validation.field import (
     Causes,
     duplicate,
@@ -67,7 +68,6 @@ from kcm_lite.api.validation.field import (
 )
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
-    all_invalid,
     immutable,
     nonnegative,
     validate_label_selector,
@@ -78,7 +78,6 @@ from kcm_lite.api.validation.meta import (
 MOST_PARALLEL = MOST_FAILED_INDEXES = COMPLETIONS_SOFT_LIMIT = 100_000
 LIMIT_FOR_HIGH_COMPLETIONS = 10_000
 LONGEST_MANAGED_BY = 63
-_HTTP_PATH = r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+"
 
 
 def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
@@ -157,14 +156,9 @@ def _validate_spec_with_selector(spec: JobSpec) -> Causes:
         causes.append(required("spec.selector"))
     else:
         causes += validate_label_selector(spec.selector, "spec.selector")
-    try:
-        selected = label_selector_as_selector(spec.selector).matches(spec.template.metadata.labels)
-    except SelectorError:
-        return causes
-    if not selected:
-        labels = spec.template.metadata.labels or None
-        detail = "`selector` does not match template `labels`"
-        causes.append(invalid("spec.template.metadata.labels", labels, detail))
+    with suppress(SelectorError):  # reported above
+        selector = label_selector_as_selector(spec.selector)
+        causes += validate_selected(spec.template, selector, "spec.template")
     return causes
 
 
@@ -201,25 +195,15 @@ def validate_job_spec(spec: JobSpec) -> Causes:
 
 def _validate_managed_by(name: str) -> Causes:
     path = "spec.managedBy"
-    host, slash, rest = name.partition("/")
-    if not name:
-        causes: Causes = [required(path)]
-    elif not (host and slash and rest):
-        detail = 'must be a domain-prefixed path (such as "acme.io/foo")'
-        causes = [invalid(path, name, detail)]
-    else:
-        causes = all_invalid(path, host, is_dns1123_subdomain(host))
-        if not re.fullmatch(_HTTP_PATH, rest):
-            causes.append(invalid(path, rest, regex_message("Invalid path", _HTTP_PATH)))
+    causes = validate_domain_prefixed_path(name, path)
     if len(name.encode()) > LONGEST_MANAGED_BY:
         causes.append(too_long(path, LONGEST_MANAGED_BY))
     return causes
 
 
 def _validate_completion_mode(spec: JobSpec) -> Causes:
-    mode, causes = spec.completion_mode, list[Cause]()
-    if mode not in (None, NON_INDEXED, INDEXED):
-        causes.append(not_supported("spec.completionMode", mode, (NON_INDEXED, INDEXED)))
+    mode = spec.completion_mode
+    causes = validate_enum(mode, (NON_INDEXED, INDEXED), "spec.completionMode")
     if mode == INDEXED:
         causes += _validate_indexed(spec)
     elif mode in (None, NON_INDEXED):
@@ -398,7 +382,7 @@ def _validate_conditions(patterns: tuple[OnPodCondition, ...], path: str) -> Cau
     causes = _max_items(patterns, MOST_PATTERNS, path)
     for i, pattern in enumerate(patterns):
         name = pattern.type
-        causes += all_invalid(f"{path}[{i}].type", name, is_qualified_name(name))
+        causes += validate_format(name, is_qualified_name, f"{path}[{i}].type")
         causes += _one_of(pattern.status, CONDITION_STATUSES, f"{path}[{i}].status")
     return causes
 
@@ -426,11 +410,8 @@ def _validate_exit_codes(spec: JobSpec, codes: OnExitCodes, path: str) -> Causes
 
 def validate_pod_replacement_policy(spec: JobSpec) -> Causes:
     """Check ``podReplacementPolicy``, which must be Failed if there is a pod failure policy."""
-    policy, path = spec.pod_replacement_policy, "spec.podReplacementPolicy"
     allowed = REPLACEMENT_POLICIES if spec.pod_failure_policy is None else ("Failed",)
-    if policy is None or policy in allowed:
-        return []
-    return [not_supported(path, policy, allowed)]
+    return validate_enum(spec.pod_replacement_policy, allowed, "spec.podReplacementPolicy")
 
 
 def validate_success_policy(spec: JobSpec, policy: SuccessPolicy) -> Causes:
@@ -579,15 +560,15 @@ def _validate_counts(status: JobStatus) -> Causes:
     causes: Causes = []
     for name in ("active", "succeeded", "failed", "ready", "terminating"):
         causes += nonnegative(getattr(status, name), f"status.{name}")
-    uncounted, seen = status.uncounted_terminated_pods or _NOTHING, set[str]()
+    uncounted, uids = status.uncounted_terminated_pods or _NOTHING, set[str]()
     for name in ("succeeded", "failed"):
         for i, uid in enumerate(getattr(uncounted, name)):
             path = f"status.uncountedTerminatedPods.{name}[{i}]"
             if not uid:
                 causes.append(invalid(path, uid, "must not be empty"))
-            elif uid in seen:
+            elif uid in uids:
                 causes.append(duplicate(path, uid))
-            seen.add(uid)
+            uids.add(uid)
     return causes
 
 
@@ -627,10 +608,8 @@ def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
     if _changed(new, old, FINISHED, "start_time") and status.start_time is None and not never_ran:
         yield required("status.startTime", "startTime is required for finished job")
     uncounted = status.uncounted_terminated_pods
-    if _changed(new, old, FINISHED, "uncounted_terminated_pods") and uncounted not in (
-        None,
-        _NOTHING,
-    ):
+    has_uncounted = uncounted not in (None, _NOTHING)
+    if _changed(new, old, FINISHED, "uncounted_terminated_pods") and has_uncounted:
         path = "status.uncountedTerminatedPods"
         yield invalid(path, uncounted, "must be empty for finished job")
 
@@ -640,10 +619,8 @@ def _of_indexes(new: Job, old: Job) -> Iterator[Cause]:
     status, spec = new.status, new.spec
     done, failed, completions = status.completed_indexes, status.failed_indexes, spec.completions
     per_index = spec.backoff_limit_per_index is not None
-    done_changed, failed_changed = (
-        _changed(new, old, "completed_indexes"),
-        _changed(new, old, "failed_indexes"),
-    )
+    done_changed = _changed(new, old, "completed_indexes")
+    failed_changed = _changed(new, old, "failed_indexes")
     if done_changed and completions is not None:
         yield from _unreadable(done, completions, "completedIndexes")
     if failed_changed and completions is not None and per_index and failed is not None:

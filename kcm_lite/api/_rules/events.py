@@ -6,11 +6,12 @@ See: kubernetes ``pkg/apis/core/validation/events.go``.
 from __future__ import annotations
 
 from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._rules.formats import validate_format
 from kcm_lite.api.core import Event
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name
 from kcm_lite.api.validation.field import Causes, invalid, required
-from kcm_lite.api.validation.meta import all_invalid, immutable, validate_generic_meta
+from kcm_lite.api.validation.meta import immutable, validate_generic_meta
 
 
 def validate_new_event(event: Event) -> Causes:
@@ -30,7 +31,7 @@ def check_event(event: Event) -> Causes:
         if not involved and namespace not in ("default", "kube-system"):
             causes.append(invalid(path, involved, "does not match event.namespace"))
         causes += _validate_new_style(event)
-    return causes + all_invalid("namespace", namespace, is_dns1123_subdomain(namespace))
+    return causes + validate_format(namespace, is_dns1123_subdomain, "namespace")
 
 
 def _validate_new_style(event: Event) -> Causes:
@@ -38,7 +39,7 @@ def _validate_new_style(event: Event) -> Causes:
     component = event.reporting_component
     if not component:
         causes.append(required("reportingComponent"))
-    causes += all_invalid("reportingComponent", component, is_qualified_name(component))
+    causes += validate_format(component, is_qualified_name, "reportingComponent")
     for path, text in (
         ("reportingInstance", event.reporting_instance),
         ("action", event.action),
@@ -68,7 +69,7 @@ def validate_strictly(event: Event, old: Event | None) -> Causes:
             causes += immutable(raw.get(field) or None, was.get(field) or None, field)
         return causes
     if name := event.metadata.name:
-        causes += all_invalid("metadata.name", name, is_dns1123_subdomain(name))
+        causes += validate_format(name, is_dns1123_subdomain, "metadata.name")
     if event.event_time is None:
         causes.append(required("eventTime"))
     if event.type not in ("Normal", "Warning"):

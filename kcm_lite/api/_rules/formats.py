@@ -7,17 +7,20 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
+from typing import Any
 
 from kcm_lite.api._codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
 from kcm_lite.api.validation.content import (
+    is_dns1123_subdomain,
     is_valid_port_name,
     is_valid_port_num,
     max_len_message,
     regex_message,
 )
-from kcm_lite.api.validation.field import Causes, invalid, required
+from kcm_lite.api.validation.field import Causes, duplicate, invalid, not_supported, required
 from kcm_lite.api.validation.meta import NameRule, all_invalid
 
+_HTTP_PATH = r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+"
 _LABEL = "[a-z]([-a-z0-9]*[a-z0-9])?"
 _LABEL_MESSAGE = (
     "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an"
@@ -54,6 +57,32 @@ def validate_format(value: str, rule: NameRule, path: str) -> Causes:
 def validate_required(value: str, rule: NameRule, path: str, missing: str = "") -> Causes:
     """Check the format of a required string. ``missing`` is the error detail if it is empty."""
     return validate_format(value, rule, path) if value else [required(path, missing)]
+
+
+def validate_enum(value: str | None, allowed: tuple[str, ...], path: str) -> Causes:
+    """Check an enum value, unless it is None."""
+    return [] if value is None or value in allowed else [not_supported(path, value, allowed)]
+
+
+def validate_first_use(value: Any, used: set[Any], path: str) -> Causes:
+    """Reject a value that is in ``used`` already, and add it otherwise."""
+    if value in used:
+        return [duplicate(path, value)]
+    used.add(value)
+    return []
+
+
+def validate_domain_prefixed_path(name: str, path: str) -> Causes:
+    """Check the name of a controller, such as ``acme.io/foo``."""
+    host, _, rest = name.partition("/")
+    if not name:
+        return [required(path)]
+    if not (host and rest):
+        return [invalid(path, name, 'must be a domain-prefixed path (such as "acme.io/foo")')]
+    causes = validate_format(host, is_dns1123_subdomain, path)
+    if not re.fullmatch(_HTTP_PATH, rest):
+        causes.append(invalid(path, rest, regex_message("Invalid path", _HTTP_PATH)))
+    return causes
 
 
 # --- addresses and ports -------------------------------------------------------------------------

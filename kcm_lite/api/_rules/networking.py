@@ -12,6 +12,8 @@ from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.formats import (
     is_cidr,
     is_ip_address,
+    validate_domain_prefixed_path,
+    validate_format,
     validate_network,
     validate_port,
 )
@@ -32,11 +34,7 @@ from kcm_lite.api._rules.notation import (
     when,
 )
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.validation.content import (
-    is_dns1123_label,
-    is_dns1123_subdomain,
-    is_path_segment,
-)
+from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_path_segment
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required
 from kcm_lite.api.validation.meta import all_invalid, immutable
 
@@ -78,7 +76,7 @@ def _validate_backend(backend: Raw, path: str) -> Causes:
     if resource is not None:
         return [invalid(path, "", "cannot set both resource and service backends")]
     name, port = service.get("name") or "", service.get("port") or {}
-    causes = all_invalid(f"{path}.service.name", name, is_dns1123_label(name)) if name else []
+    causes = validate_format(name, is_dns1123_label, f"{path}.service.name") if name else []
     if port.get("name") and port.get("number"):
         causes.append(invalid(path, "", "cannot set both port name & port number"))
     elif port.get("name"):
@@ -116,14 +114,7 @@ _TLS_HOST = text(lambda host: is_dns1123_subdomain(host.removeprefix("*.")), opt
 
 
 def _validate_controller(spec: Raw, path: str) -> Causes:
-    """Check that an IngressClass names its controller with a domain and a path."""
-    at, controller = f"{path}.controller", spec.get("controller") or ""
-    if not controller:
-        return [required(at)]
-    domain, _, rest = controller.partition("/")
-    if not (domain and rest):
-        return [invalid(at, controller, 'must be a domain-prefixed path (such as "acme.io/foo")')]
-    return all_invalid(at, domain, is_dns1123_subdomain(domain))
+    return validate_domain_prefixed_path(spec.get("controller", ""), f"{path}.controller")
 
 
 # --- NetworkPolicies -----------------------------------------------------------------------------

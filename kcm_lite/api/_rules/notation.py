@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._rules.formats import validate_enum, validate_format
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import LabelSelector, OpenObject
 from kcm_lite.api.validation.content import (
@@ -31,10 +32,9 @@ from kcm_lite.api.validation.field import (
     duplicate,
     forbidden,
     invalid,
-    not_supported,
     required,
 )
-from kcm_lite.api.validation.meta import NameRule, all_invalid, immutable, validate_label_selector
+from kcm_lite.api.validation.meta import NameRule, immutable, validate_label_selector
 
 Raw = Mapping[str, Any]
 Errors = Iterator[Cause]
@@ -93,13 +93,13 @@ def unchanged(*paths: str) -> Callable[[OpenObject, OpenObject], Causes]:
 def text(problems: Callable[[str], list[str]], *, optional: bool = True) -> Check:
     """Check the format of a string. If it is optional, it can be empty."""
     return lambda value, path: (
-        all_invalid(path, value, problems(value)) if value or not optional else ()
+        validate_format(value, problems, path) if value or not optional else ()
     )
 
 
 def enum(*allowed: str) -> Check:
     """Allow only these strings."""
-    return lambda value, path: () if value in allowed else [not_supported(path, value, allowed)]
+    return lambda value, path: validate_enum(value, allowed, path)
 
 
 def must(condition: Callable[[Any], object], detail: str) -> Check:

@@ -6,10 +6,11 @@ from kcm_lite.api._rules.apps import (
     validate_not_more_than_100_percent,
     validate_positive_int_or_percent,
 )
+from kcm_lite.api._rules.formats import validate_enum
 from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_path_segment
-from kcm_lite.api.validation.field import Causes, invalid, not_supported
+from kcm_lite.api.validation.field import Causes, invalid
 from kcm_lite.api.validation.meta import new, nonnegative, updated, validate_label_selector
 
 
@@ -26,8 +27,7 @@ def check_budget(pdb: PodDisruptionBudget) -> Causes:
     if spec.selector is not None:
         causes += validate_label_selector(spec.selector, "spec.selector")
     policy, known = spec.unhealthy_pod_eviction_policy, (ALWAYS_ALLOW, IF_HEALTHY_BUDGET)
-    if policy is not None and policy not in known:
-        causes.append(not_supported("spec.unhealthyPodEvictionPolicy", policy, known))
+    causes += validate_enum(policy, known, "spec.unhealthyPodEvictionPolicy")
     return causes
 
 

@@ -42,10 +42,9 @@ class PodTerm(msgspec.Struct, frozen=True, cache_hash=True):
     def matches(self, pod: Pod, namespace_labels: Labels) -> bool:
         """Return whether this term selects a pod, given the labels of the pod's namespace."""
         meta = pod.metadata
-        there = meta.namespace in self.namespaces or self.namespace_selector.matches(
-            namespace_labels
-        )
-        return there and self.selector.matches(meta.labels)
+        if meta.namespace in self.namespaces or self.namespace_selector.matches(namespace_labels):
+            return self.selector.matches(meta.labels)
+        return False
 
 
 class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):

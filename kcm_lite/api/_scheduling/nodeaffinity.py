@@ -105,7 +105,7 @@ def _preferred(spec: PodSpec) -> tuple[tuple[Term, int], ...]:
 def term_matches(term: Term, name: str, labels: Labels) -> bool:
     return (
         term.labels.matches(labels)
-        and all(name == wanted for wanted in term.name_is)
+        and all(name == required for required in term.name_is)
         and name not in term.name_is_not
     )
 

@@ -12,12 +12,11 @@ from itertools import chain
 from math import ceil
 from typing import Any
 
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
 from kcm_lite.api._custom.cel import syntax
 from kcm_lite.api._custom.cel.syntax import Node
 from kcm_lite.api._custom.cel.values import elements, type_name
 from kcm_lite.api._custom.tree import Schema, properties
-
-MAX_REQUEST_BYTES = 3 << 20
 
 SIZE = "x-kcm-lite-size"
 """A key that overrides the `max_size` of a schema, for computed and for actual values."""
@@ -58,19 +57,19 @@ def max_size(schema: Schema) -> int:
     room = MAX_REQUEST_BYTES - 2
     match type_name(schema):
         case "list":
-            most = schema.get("maxItems", room // (min_bytes(schema.get("items") or {}) + 1))
+            limit = schema.get("maxItems", room // (min_bytes(schema.get("items") or {}) + 1))
         case "map":
             entry = min_bytes(schema["additionalProperties"]) + 6
-            most = schema.get("maxProperties", room // entry)
+            limit = schema.get("maxProperties", room // entry)
         case "bytes":
-            most = schema.get("maxLength", room)
+            limit = schema.get("maxLength", room)
         case "string" | "dyn" if "maxLength" in schema:
-            most = schema["maxLength"] * 4
+            limit = schema["maxLength"] * 4
         case "string" | "dyn":
-            most = max((len(str(value)) for value in schema.get("enum") or ()), default=room)
+            limit = max((len(str(value)) for value in schema.get("enum") or ()), default=room)
         case _:
-            most = 0
-    return max(0, int(most))
+            limit = 0
+    return max(0, int(limit))
 
 
 def fitted(schema: Schema, values: list[Any]) -> Schema:
@@ -99,10 +98,10 @@ def result_size(node: Node) -> int:
     if function == "_+_":
         return first + second
     if function == "replace":
-        least = second if operands[1].kind == syntax.CONSTANT else 0
-        if not least:
+        minimum = second if operands[1].kind == syntax.CONSTANT else 0
+        if not minimum:
             return first + (first + 1) * third
-        return first if third <= least else ceil(first / least) * third
+        return first if third <= minimum else ceil(first / minimum) * third
     if function == "join":
         return first * max_size(elements(operands[0].schema)) + max(first - 1, 0) * second
     if function == "string":

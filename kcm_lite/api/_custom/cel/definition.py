@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
 from kcm_lite.api._custom.cel import unavailable_warning
 from kcm_lite.api._custom.cel.compiler import CompileError
-from kcm_lite.api._custom.cel.cost import MAX_REQUEST_BYTES, min_bytes
+from kcm_lite.api._custom.cel.cost import min_bytes
 from kcm_lite.api._custom.cel.rules import Rule, Validator
 from kcm_lite.api._custom.cel.values import Unsupported
 from kcm_lite.api._custom.tree import (
@@ -101,10 +102,10 @@ def _compile_all(
         yield from _compile(Rule(fields, schema), where, times, unkeyed, costs)
     for inner, where in declared(schema, path):
         is_item = where == f"{path}.items"
-        most = 1
+        limit = 1
         if is_item or where == f"{path}.additionalProperties":
-            most = schema.get("maxItems" if is_item else "maxProperties", -1)
-        inner_count = None if count is None or most < 0 else count * most
+            limit = schema.get("maxItems" if is_item else "maxProperties", -1)
+        inner_count = None if count is None or limit < 0 else count * limit
         inner_unkeyed = unkeyed or (path if is_item and schema.get(LIST_TYPE) != "map" else "")
         yield from _compile_all(inner, where, inner_count, inner_unkeyed, costs)
 
@@ -112,7 +113,7 @@ def _compile_all(
 def _compile(
     rule: Rule, path: str, times: int, unkeyed: str, costs: dict[str, int]
 ) -> Iterator[Cause]:
-    for key, (wanted, failed, wrong_type) in _EXPRESSIONS.items():
+    for key, (expected, failed, wrong_type) in _EXPRESSIONS.items():
         if not (source := rule.fields.get(key)):
             continue
         where = f"{path}.{key}"
@@ -124,7 +125,7 @@ def _compile(
         except Unsupported as error:
             skip(f"kcm-lite did not check the CEL expression {quote(source)}: {error}")
             return
-        if program.result_type not in (wanted, ""):
+        if program.result_type not in (expected, ""):
             yield invalid(where, source, wrong_type)
             return
         costs[where] = program.cost * (times if key == "rule" else 1)

@@ -25,6 +25,7 @@ from kcm_lite.api._codec.addresses import (
 )
 from kcm_lite.api._custom.formats import has_format
 from kcm_lite.api._custom.patterns import find_all, matches, syntax_error
+from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._rules.formats import is_dns1035_label
 from kcm_lite.api.golang import quote
 from kcm_lite.api.quantity import parse_quantity
@@ -72,11 +73,11 @@ def _extreme(choose: Callable[[list[Any]], Any]) -> Callable[[list[Any]], Any]:
 
 
 def _index(items: list[Any], value: Any) -> int:
-    return items.index(value) if value in items else -1
+    return next((i for i, item in enumerate(items) if json_equal(item, value)), -1)
 
 
 def _last_index(items: list[Any], value: Any) -> int:
-    return max((i for i, item in enumerate(items) if item == value), default=-1)
+    return max((i for i, item in enumerate(items) if json_equal(item, value)), default=-1)
 
 
 def _by_value(items: list[Any]) -> dict[str, Any]:

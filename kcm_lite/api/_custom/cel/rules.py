@@ -23,14 +23,7 @@ from kcm_lite.api._custom.tree import (
 from kcm_lite.api._kinds.notices import skip, warn
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
-from kcm_lite.api.validation.field import (
-    duplicate,
-    forbidden,
-    invalid,
-    omitted,
-    required,
-    text_of,
-)
+from kcm_lite.api.validation.field import duplicate, forbidden, invalid, omitted, required, text_of
 
 _MAX_MESSAGE_BYTES = 5 << 10
 

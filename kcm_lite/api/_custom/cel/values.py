@@ -123,7 +123,7 @@ def in_order_of(new: Any, old: Any, schema: Schema) -> Any:
             return identity(item_key(item, schema) if kind == "map" else item)
 
         if sorted(map(key, new)) == sorted(map(key, old)):
-            places = {key(item): i for i, item in enumerate(new)}
-            old = sorted(old, key=lambda item: places[key(item)])
+            positions = {key(item): i for i, item in enumerate(new)}
+            old = sorted(old, key=lambda item: positions[key(item)])
     items = inner_schema(schema, "items") or {}
     return [in_order_of(a, b, items) for a, b in zip(new, old, strict=True)]

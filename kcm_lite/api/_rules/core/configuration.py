@@ -6,6 +6,7 @@ from base64 import b64decode
 from typing import Any
 
 from kcm_lite.api._codec.strictjson import loads
+from kcm_lite.api._rules.formats import validate_format
 from kcm_lite.api._rules.notation import Checks, Raw
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Cause
@@ -14,7 +15,7 @@ from kcm_lite.api.scheme import Rules
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.validation.content import is_config_map_key
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, required, too_long
-from kcm_lite.api.validation.meta import all_invalid, validate_meta, validate_meta_update
+from kcm_lite.api.validation.meta import validate_meta, validate_meta_update
 
 MAX_DATA = 1 << 20
 
@@ -23,12 +24,12 @@ def validate_config_map(config: ConfigMap) -> Causes:
     """Check a new ConfigMap."""
     causes = validate_meta(config.metadata)
     for key in sorted(config.data):
-        causes += all_invalid(f"data[{key}]", key, is_config_map_key(key))
+        causes += validate_format(key, is_config_map_key, f"data[{key}]")
         if key in config.binary_data:
             detail = "duplicate of key present in binaryData"
             causes.append(invalid(f"data[{key}]", key, detail))
     for key in sorted(config.binary_data):
-        causes += all_invalid(f"binaryData[{key}]", key, is_config_map_key(key))
+        causes += validate_format(key, is_config_map_key, f"binaryData[{key}]")
     values = (*config.data.values(), *config.binary_data.values())
     if sum(len(value.encode()) for value in values) > MAX_DATA:
         causes.append(too_long("[]", MAX_DATA))  # upstream's field path for the whole object
@@ -67,7 +68,7 @@ _ACCOUNT_NAME = "kubernetes.io/service-account.name"
 
 def _validate_secret(raw: Raw, path: str) -> Causes:
     data = {**(raw.get("data") or {}), **(raw.get("stringData") or {})}
-    causes = [c for key in data for c in all_invalid(f"data[{key}]", key, is_config_map_key(key))]
+    causes = [c for key in data for c in validate_format(key, is_config_map_key, f"data[{key}]")]
     if sum(map(_decoded_size, data.values())) > MAX_DATA:
         causes.append(too_long("data", MAX_DATA))
     kind = raw.get("type") or ""

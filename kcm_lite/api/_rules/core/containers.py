@@ -17,7 +17,13 @@ from kcm_lite.api._rules.core.security import (
     validate_ids,
 )
 from kcm_lite.api._rules.core.volumes import NO_VOLUMES, Volumes, validate_mounts
-from kcm_lite.api._rules.formats import PROTOCOLS, validate_port
+from kcm_lite.api._rules.formats import (
+    PROTOCOLS,
+    validate_enum,
+    validate_first_use,
+    validate_port,
+    validate_required,
+)
 from kcm_lite.api._rules.notation import LABEL, Rule, enum, needs, unique, when
 from kcm_lite.api.core import (
     Container,
@@ -29,23 +35,17 @@ from kcm_lite.api.core import (
     PodSpec,
     Probe,
 )
-from kcm_lite.api.validation.content import (
-    is_dns1123_label,
-    is_valid_port_name,
-    is_valid_port_num,
-    regex_message,
-)
+from kcm_lite.api.validation.content import is_dns1123_label, is_valid_port_name, regex_message
 from kcm_lite.api.validation.field import (
     Causes,
     duplicate,
     each,
     forbidden,
     invalid,
-    not_supported,
     one_of,
     required,
 )
-from kcm_lite.api.validation.meta import NEGATIVE, all_invalid
+from kcm_lite.api.validation.meta import all_invalid, nonnegative
 
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")
 MESSAGE_POLICIES = ("File", "FallbackToLogsOnError")
@@ -67,21 +67,15 @@ def validate_ports(ports: tuple[ContainerPort, ...], path: str) -> Causes:
         if port.container_port == 0:
             causes.append(required(f"{at}.containerPort"))
         else:
-            number = port.container_port
-            causes += all_invalid(f"{at}.containerPort", number, is_valid_port_num(number))
+            causes += validate_port(port.container_port, f"{at}.containerPort")
         if port.host_port != 0:
-            number = port.host_port
-            causes += all_invalid(f"{at}.hostPort", number, is_valid_port_num(number))
+            causes += validate_port(port.host_port, f"{at}.hostPort")
         causes += one_of(port.protocol, PROTOCOLS, f"{at}.protocol")
     return causes
 
 
 def _validate_container(container: Container, parts: Parts, volumes: Volumes, path: str) -> Causes:
-    causes: Causes = []
-    if container.name:
-        causes += all_invalid(f"{path}.name", container.name, is_dns1123_label(container.name))
-    else:
-        causes.append(required(f"{path}.name"))
+    causes = validate_required(container.name, is_dns1123_label, f"{path}.name")
     if not container.image:
         causes.append(required(f"{path}.image"))
     policy = container.termination_message_policy
@@ -99,24 +93,14 @@ def _validate_container(container: Container, parts: Parts, volumes: Volumes, pa
     return causes
 
 
-def _validate_restart_policy(container: Container, path: str) -> Causes:
-    policy = container.restart_policy
-    if policy is None or policy in RESTART_POLICIES:
-        return []
-    return [not_supported(f"{path}.restartPolicy", policy, RESTART_POLICIES)]
-
-
 def _host_port_conflicts(containers: tuple[Container, ...], path: str) -> Causes:
     causes: Causes = []
     taken: set[str] = set()
     for i, container in enumerate(containers):
         for j, port in enumerate(container.ports):
-            if port.host_port == 0:
-                continue
-            name = f"{port.protocol}/{port.host_ip}/{port.host_port}"
-            if name in taken:
-                causes.append(duplicate(f"{path}[{i}].ports[{j}].hostPort", name))
-            taken.add(name)
+            if port.host_port != 0:
+                name = f"{port.protocol}/{port.host_ip}/{port.host_port}"
+                causes += validate_first_use(name, taken, f"{path}[{i}].ports[{j}].hostPort")
     return causes
 
 
@@ -142,11 +126,9 @@ def validate_containers(
         at = f"{path}[{i}]"
         parts = parts_of(container, at)
         causes += _validate_container(container, parts, volumes, at)
-        if container.name in names:
-            causes.append(duplicate(f"{at}.name", container.name))
-        names.add(container.name)
+        causes += validate_first_use(container.name, names, f"{at}.name")
         causes += validate_probes(parts, grace, at)
-        causes += _validate_restart_policy(container, at)
+        causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
     return causes + _host_port_conflicts(containers, path)
 
 
@@ -158,7 +140,7 @@ def validate_init_containers(spec: PodSpec, path: str, volumes: Volumes = NO_VOL
         at = f"{path}[{i}]"
         parts = parts_of(container, at)
         causes += _validate_container(container, parts, volumes, at)
-        causes += _validate_restart_policy(container, at)
+        causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
         if container.name in names:
             causes.append(duplicate(f"{at}.name", container.name))
         elif container.name:
@@ -232,8 +214,7 @@ _HEADER, _HEADER_MESSAGE = (
 def _validate_http(action: HTTPGetAction, path: str) -> Causes:
     causes = validate_port(action.port, f"{path}.port")
     scheme = action.scheme or "HTTP"
-    if scheme not in SCHEMES:
-        causes.append(not_supported(f"{path}.scheme", scheme, SCHEMES))
+    causes += validate_enum(scheme, SCHEMES, f"{path}.scheme")
     for header in action.http_headers:
         if not re.fullmatch(_HEADER, header.name):
             detail = regex_message(_HEADER_MESSAGE, _HEADER, "X-Header-Name")
@@ -269,15 +250,11 @@ def validate_handler(handler: Handler, grace: int | None, path: str) -> Causes:
 
 def _validate_probe(probe: Probe, grace: int | None, path: str) -> Causes:
     causes = validate_handler(probe, grace, path)
-    for value, field in (
-        (probe.initial_delay_seconds, "initialDelaySeconds"),
-        (probe.timeout_seconds, "timeoutSeconds"),
-        (probe.period_seconds, "periodSeconds"),
-        (probe.success_threshold, "successThreshold"),
-        (probe.failure_threshold, "failureThreshold"),
-    ):
-        if value < 0:
-            causes.append(invalid(f"{path}.{field}", value, NEGATIVE))
+    causes += nonnegative(probe.initial_delay_seconds, f"{path}.initialDelaySeconds")
+    causes += nonnegative(probe.timeout_seconds, f"{path}.timeoutSeconds")
+    causes += nonnegative(probe.period_seconds, f"{path}.periodSeconds")
+    causes += nonnegative(probe.success_threshold, f"{path}.successThreshold")
+    causes += nonnegative(probe.failure_threshold, f"{path}.failureThreshold")
     own = probe.termination_grace_period_seconds
     if own is not None and own <= 0:
         detail = "must be greater than 0"

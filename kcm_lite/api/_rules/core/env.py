@@ -6,8 +6,10 @@ See: kubernetes ``pkg/apis/core/validation`` (``ValidateEnv``, ``ValidateEnvFrom
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
+from typing import Any
 
-from kcm_lite.api._rules.formats import no_steps_back
+from kcm_lite.api._rules.formats import no_steps_back, validate_format, validate_required
 from kcm_lite.api._rules.notation import Errors, Raw
 from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, FileRef, KeyRef, ResourceRef
 from kcm_lite.api.quantity import parse_quantity
@@ -18,7 +20,6 @@ from kcm_lite.api.validation.content import (
     is_qualified_name,
 )
 from kcm_lite.api.validation.field import Causes, each, invalid, not_supported, required
-from kcm_lite.api.validation.meta import all_invalid
 
 _SUBSCRIPT = re.compile(r"(.+?)\['(.*)'\]", re.DOTALL)
 _NAME_MESSAGE = (
@@ -61,34 +62,22 @@ def is_env_name(name: str) -> list[str]:
 
 def validate_env(variable: EnvVar, path: str) -> Causes:
     """Check an environment variable. Duplicate names are allowed, and the last one wins."""
-    causes: Causes = []
-    if not variable.name:
-        causes.append(required(f"{path}.name"))
-    causes += all_invalid(f"{path}.name", variable.name, is_env_name(variable.name))
+    causes = validate_required(variable.name, is_env_name, f"{path}.name")
     if variable.value_from is not None:
         causes += _validate_source(variable.value_from, variable.value, f"{path}.valueFrom")
     return causes
 
 
 def _validate_source(source: EnvSource, value: str, path: str) -> Causes:
-    causes: Causes = []
-    found = 0
-    if source.field_ref is not None:
-        found += 1
-        causes += validate_field_ref(source.field_ref, f"{path}.fieldRef")
-    if source.resource_field_ref is not None:
-        found += 1
-        causes += validate_resource_ref(source.resource_field_ref, f"{path}.resourceFieldRef")
-    for ref, field in (
-        (source.config_map_key_ref, "configMapKeyRef"),
-        (source.secret_key_ref, "secretKeyRef"),
-    ):
-        if ref is not None:
-            found += 1
-            causes += _validate_key(ref, f"{path}.{field}")
-    if source.file_key_ref is not None:
-        found += 1
-        causes += _validate_file(source.file_key_ref, f"{path}.fileKeyRef")
+    refs: tuple[tuple[Any, Callable[[Any, str], Causes], str], ...] = (
+        (source.field_ref, validate_field_ref, "fieldRef"),
+        (source.resource_field_ref, validate_resource_ref, "resourceFieldRef"),
+        (source.config_map_key_ref, _validate_key, "configMapKeyRef"),
+        (source.secret_key_ref, _validate_key, "secretKeyRef"),
+        (source.file_key_ref, _validate_file, "fileKeyRef"),
+    )
+    found = [rule(ref, f"{path}.{field}") for ref, rule, field in refs if ref is not None]
+    causes = [cause for errors in found for cause in errors]
     if not found:
         detail = (
             "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`,"
@@ -97,7 +86,7 @@ def _validate_source(source: EnvSource, value: str, path: str) -> Causes:
         causes.append(invalid(path, "", detail))
     elif value:
         causes.append(invalid(path, "", "may not be specified when `value` is not empty"))
-    elif found > 1:
+    elif len(found) > 1:
         causes.append(invalid(path, "", "may not have more than one field specified at a time"))
     return causes
 
@@ -109,7 +98,7 @@ def validate_field_ref(ref: FieldRef, path: str, fields: tuple[str, ...] = ENV_F
     match = _SUBSCRIPT.fullmatch(ref.field_path)
     if match is not None and match[1] in ("metadata.annotations", "metadata.labels"):
         key = match[2].lower() if match[1] == "metadata.annotations" else match[2]
-        return all_invalid(path, key, is_qualified_name(key))
+        return validate_format(key, is_qualified_name, path)
     problem = ""
     if ref.api_version != "v1":
         problem = f"unsupported pod version: {ref.api_version}"
@@ -136,22 +125,13 @@ def validate_resource_ref(ref: ResourceRef, path: str) -> Causes:
 
 
 def _validate_key(ref: KeyRef, path: str) -> Causes:
-    causes = all_invalid(f"{path}.name", ref.name, is_dns1123_subdomain(ref.name))
-    if not ref.key:
-        return [*causes, required(f"{path}.key")]
-    return causes + all_invalid(f"{path}.key", ref.key, is_config_map_key(ref.key))
+    causes = validate_format(ref.name, is_dns1123_subdomain, f"{path}.name")
+    return causes + validate_required(ref.key, is_config_map_key, f"{path}.key")
 
 
 def _validate_file(ref: FileRef, path: str) -> Causes:
-    causes: Causes = []
-    for value, field, rule in (
-        (ref.key, "key", is_env_name),
-        (ref.volume_name, "volumeName", is_dns1123_label),
-    ):
-        if value:
-            causes += all_invalid(f"{path}.{field}", value, rule(value))
-        else:
-            causes.append(required(f"{path}.{field}"))
+    causes = validate_required(ref.key, is_env_name, f"{path}.key")
+    causes += validate_required(ref.volume_name, is_dns1123_label, f"{path}.volumeName")
     if not ref.path:
         return [*causes, required(f"{path}.path")]
     return causes + no_steps_back(ref.path, f"{path}.path")
@@ -161,15 +141,11 @@ def validate_env_from(sources: tuple[EnvFrom, ...], path: str) -> Causes:
     """Check a container's ``envFrom`` sources."""
 
     def check(source: EnvFrom, at: str) -> Causes:
-        causes = all_invalid(f"{at}.prefix", source.prefix, is_env_name(source.prefix))
+        causes = validate_format(source.prefix, is_env_name, f"{at}.prefix")
         refs = ((source.config_map_ref, "configMapRef"), (source.secret_ref, "secretRef"))
         found = [(ref, field) for ref, field in refs if ref is not None]
         for ref, field in found:
-            where = f"{at}.{field}.name"
-            if ref.name:
-                causes += all_invalid(where, ref.name, is_dns1123_subdomain(ref.name))
-            else:
-                causes.append(required(where))
+            causes += validate_required(ref.name, is_dns1123_subdomain, f"{at}.{field}.name")
         if not found:
             causes.append(invalid(path, "", "must specify one of: `configMapRef` or `secretRef`"))
         elif len(found) > 1:

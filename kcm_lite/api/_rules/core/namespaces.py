@@ -16,14 +16,14 @@ from kcm_lite.api._rules.core.resources import (
     validate_quota_resource_name,
     validate_resource_name,
 )
+from kcm_lite.api._rules.formats import validate_first_use, validate_format
 from kcm_lite.api.core import LimitRange, LimitRangeItem, Namespace, ResourceQuota
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_label, is_qualified_name
-from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, required
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, required
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
-    all_invalid,
     updated,
     validate_finalizer_is_known,
     validate_meta,
@@ -35,7 +35,7 @@ def validate_namespace(namespace: Namespace) -> Causes:
     """Check a new namespace."""
     causes = validate_meta(namespace.metadata, namespaced=False, rule=is_dns1123_label)
     for finalizer in namespace.spec.finalizers:
-        causes += all_invalid("spec.finalizers", finalizer, is_qualified_name(finalizer))
+        causes += validate_format(finalizer, is_qualified_name, "spec.finalizers")
         causes += validate_finalizer_is_known(finalizer, "spec.finalizers")
     return causes
 
@@ -200,17 +200,15 @@ _WIRE = {"default_request": "defaultRequest", "max_limit_request_ratio": "maxLim
 def check_limit_range(found: LimitRange) -> Causes:
     """Check the bounds of a LimitRange."""
     causes: Causes = []
-    seen: set[str] = set()
+    types: set[str] = set()
     for i, item in enumerate(found.spec.limits):
         path = f"spec.limits[{i}]"
-        wrong = all_invalid(f"{path}.type", item.type, is_qualified_name(item.type))
-        if not wrong and "/" not in item.type and item.type not in TYPES:
+        errors = validate_format(item.type, is_qualified_name, f"{path}.type")
+        if not errors and "/" not in item.type and item.type not in TYPES:
             detail = "must be a standard limit type or fully qualified"
-            wrong = [invalid(f"{path}.type", item.type, detail)]
-        causes += wrong
-        if item.type in seen:
-            causes.append(duplicate(f"{path}.type", item.type))
-        seen.add(item.type)
+            errors = [invalid(f"{path}.type", item.type, detail)]
+        causes += errors
+        causes += validate_first_use(item.type, types, f"{path}.type")
         causes += _check_item(item, path)
     return causes
 
@@ -232,22 +230,22 @@ def _check_item(item: LimitRangeItem, path: str) -> Causes:
         causes.append(required(f"{path}.limits", detail))
     for name in sorted({name for given in amounts.values() for name in given}):
         for field, lower, upper, text in _ORDER:
-            least, most = amounts[lower].get(name), amounts[upper].get(name)
-            if least is not None and most is not None and least > most:
+            minimum, maximum = amounts[lower].get(name), amounts[upper].get(name)
+            if minimum is not None and maximum is not None and minimum > maximum:
                 shown = str(amounts[{"defaultRequest": "default_request"}.get(field, field)][name])
-                detail = text.format(least, most)
+                detail = text.format(minimum, maximum)
                 causes.append(invalid(f"{path}.{field}[{name}]", shown, detail))
         ratio = amounts["max_limit_request_ratio"].get(name)
         if ratio is not None and ratio < parse_quantity(1):
             detail = f"ratio {ratio} is less than 1"
             causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
-        least, most = amounts["min"].get(name), amounts["max"].get(name)
+        minimum, maximum = amounts["min"].get(name), amounts["max"].get(name)
         if (
             ratio
-            and most
-            and least
-            and least.nanos
-            and ratio.nanos / 1e9 > (bound := most.nanos / least.nanos)
+            and maximum
+            and minimum
+            and minimum.nanos
+            and ratio.nanos / 1e9 > (bound := maximum.nanos / minimum.nanos)
         ):
             detail = f"ratio {ratio} is greater than max/min = {bound:f}"
             causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))

@@ -8,13 +8,13 @@ from kcm_lite.api._kinds import defaults
 from kcm_lite.api._rules.core.placement import TAINT_EFFECTS
 from kcm_lite.api._rules.core.podspecdiff import show_internal
 from kcm_lite.api._rules.core.resources import Amounts, validate_amount
-from kcm_lite.api._rules.formats import validate_network
+from kcm_lite.api._rules.formats import validate_format, validate_network
 from kcm_lite.api.core import Node, Taint
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_label_value, is_qualified_name
 from kcm_lite.api.validation.field import Causes, duplicate, each, forbidden, invalid, one_of
-from kcm_lite.api.validation.meta import all_invalid, validate_meta_update
+from kcm_lite.api.validation.meta import validate_meta_update
 
 
 def check_node(node: Node) -> Causes:
@@ -65,17 +65,17 @@ def _validate_node_resources(node: Node) -> Causes:
 
 def _validate_taints(taints: tuple[Taint, ...]) -> Causes:
     causes: Causes = []
-    seen: set[tuple[str, str]] = set()
+    pairs: set[tuple[str, str]] = set()
     for i, taint in enumerate(taints):
         path = f"metadata.taints[{i}]"  # upstream reports this path, not spec.taints
-        causes += all_invalid(f"{path}.key", taint.key, is_qualified_name(taint.key))
+        causes += validate_format(taint.key, is_qualified_name, f"{path}.key")
         if messages := is_label_value(taint.value):
             causes.append(invalid(f"{path}.value", taint.value, ";".join(messages)))
         causes += one_of(taint.effect, TAINT_EFFECTS, f"{path}.effect")
-        if (taint.key, taint.effect) in seen:
+        if (taint.key, taint.effect) in pairs:
             detail = "taints must be unique by key and effect pair"
             causes.append(duplicate(path, show_internal(taint, "Taint"), detail))
-        seen.add((taint.key, taint.effect))
+        pairs.add((taint.key, taint.effect))
     return causes
 
 

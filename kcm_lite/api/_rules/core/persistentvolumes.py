@@ -10,8 +10,8 @@ from typing import Any
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._kinds.strategy import prepare_claim_for_create
-from kcm_lite.api._rules.core.placement import validate_node_term
-from kcm_lite.api._rules.formats import no_steps_back
+from kcm_lite.api._rules.core.placement import validate_node_selector
+from kcm_lite.api._rules.formats import no_steps_back, validate_enum, validate_format
 from kcm_lite.api._rules.notation import (
     ANY,
     DRIVER,
@@ -36,9 +36,8 @@ from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_subdomain
-from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, not_supported, required
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import (
-    all_invalid,
     immutable,
     validate_annotations,
     validate_label_selector,
@@ -107,6 +106,11 @@ NO_SOURCE = (
 """The PersistentVolume spec fields that are not volume sources."""
 
 
+def _validate_exclusive_mode(modes: set[str], path: str) -> Causes:
+    detail = "may not use ReadWriteOncePod with other access modes"
+    return [forbidden(f"{path}.accessModes", detail)] if modes > {"ReadWriteOncePod"} else []
+
+
 def _sources(spec: Raw) -> dict[str, Any]:
     return {k: value for k, value in spec.items() if value is not None and k not in NO_SOURCE}
 
@@ -117,9 +121,7 @@ def _validate_volume_spec(spec: Raw, path: str) -> Causes:
     modes, capacity = set(spec.get("accessModes") or ()), spec.get("capacity") or {}
     if not modes:
         causes.append(required(f"{path}.accessModes"))
-    elif "ReadWriteOncePod" in modes and len(modes) > 1:
-        detail = "may not use ReadWriteOncePod with other access modes"
-        causes.append(forbidden(f"{path}.accessModes", detail))
+    causes += _validate_exclusive_mode(modes, path)
     if not capacity:
         causes.append(required(f"{path}.capacity"))
     elif [*capacity] != ["storage"]:
@@ -139,9 +141,7 @@ def _validate_volume_spec(spec: Raw, path: str) -> Causes:
 def _validate_affinity(selector: Raw | None, path: str) -> Causes:
     if selector is None:
         return [required(path, "must specify required node constraints")]
-    if not (terms := selector.get("nodeSelectorTerms")):
-        return [required(f"{path}.nodeSelectorTerms", "must have at least one node selector term")]
-    return each(terms, validate_node_term, f"{path}.nodeSelectorTerms")
+    return validate_node_selector(selector, path)
 
 
 def _validate_volume_update(new: OpenObject, old: OpenObject) -> Causes:
@@ -213,28 +213,21 @@ def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
     if not spec.access_modes:
         causes.append(required(f"{path}.accessModes", "at least 1 access mode is required"))
     causes += validate_label_selector(spec.selector, f"{path}.selector")
-    causes += [
-        not_supported(f"{path}.accessModes", mode, ACCESS_MODES)
-        for mode in spec.access_modes
-        if mode not in ACCESS_MODES
-    ]
-    known = {mode for mode in spec.access_modes if mode in ACCESS_MODES}
-    if "ReadWriteOncePod" in known and len(known) > 1:
-        detail = "may not use ReadWriteOncePod with other access modes"
-        causes.append(forbidden(f"{path}.accessModes", detail))
-    asked = spec.resources.requests.get("storage")
-    if asked is None:
+    for mode in spec.access_modes:
+        causes += validate_enum(mode, ACCESS_MODES, f"{path}.accessModes")
+    causes += _validate_exclusive_mode({*spec.access_modes} & {*ACCESS_MODES}, path)
+    requested = spec.resources.requests.get("storage")
+    if requested is None:
         causes.append(required(f"{path}.resources[storage]"))
-    elif parse_quantity(asked).nanos <= 0:
-        causes.append(invalid(f"{path}.resources[storage]", asked, "must be greater than zero"))
+    elif parse_quantity(requested).nanos <= 0:
+        causes.append(invalid(f"{path}.resources[storage]", requested, "must be greater than zero"))
     for name, field in (
         (spec.storage_class_name, "storageClassName"),
         (spec.volume_attributes_class_name, "volumeAttributesClassName"),
     ):
         if name:
-            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
-    if spec.volume_mode is not None and spec.volume_mode not in VOLUME_MODES:
-        causes.append(not_supported(f"{path}.volumeMode", spec.volume_mode, VOLUME_MODES))
+            causes += validate_format(name, is_dns1123_subdomain, f"{path}.{field}")
+    causes += validate_enum(spec.volume_mode, VOLUME_MODES, f"{path}.volumeMode")
     if spec.data_source is not None or spec.data_source_ref is not None:
         causes += check(_DATA_SOURCES, to_wire(spec), path)
     return causes
@@ -284,8 +277,8 @@ def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim
             " volumeAttributesClassName for bound claims"
         )
         causes.append(forbidden("spec", detail))
-    asked, before = (s.resources.requests.get("storage", 0) for s in (now, was))
-    size = parse_quantity(asked)
+    requested, before = (s.resources.requests.get("storage", 0) for s in (now, was))
+    size = parse_quantity(requested)
     if size < parse_quantity(before) and not (
         parse_quantity(old.status.capacity.get("storage", 0)) < size
     ):

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._rules.formats import validate_enum, validate_format
 from kcm_lite.api._rules.notation import QUALIFIED, Raw, Rule, never, when
 from kcm_lite.api.core import Toleration
 from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement
@@ -21,7 +22,7 @@ from kcm_lite.api.validation.field import (
     one_of,
     required,
 )
-from kcm_lite.api.validation.meta import all_invalid, validate_label_selector, validate_requirement
+from kcm_lite.api.validation.meta import validate_label_selector, validate_requirement
 
 TAINT_EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
@@ -56,20 +57,23 @@ def _validate_weight(weighted: Raw, path: str) -> Causes:
 def _validate_node_affinity(affinity: Raw, path: str) -> Causes:
     causes: Causes = []
     if (selector := affinity.get(REQUIRED)) is not None:
-        where = f"{path}.{REQUIRED}.nodeSelectorTerms"
-        terms = selector.get("nodeSelectorTerms")
-        if not terms:
-            causes.append(required(where, "must have at least one node selector term"))
-        causes += each(terms or (), validate_node_term, where)
+        causes += validate_node_selector(selector, f"{path}.{REQUIRED}")
     for i, preferred in enumerate(affinity.get(PREFERRED) or ()):
         at = f"{path}.{PREFERRED}[{i}]"
         causes += _validate_weight(preferred, at)
-        found = validate_node_term(preferred.get("preference") or {}, f"{at}.preference")
+        found = _validate_node_term(preferred.get("preference") or {}, f"{at}.preference")
         causes += [cause for cause in found if ".values[" not in cause.field]  # may be any string
     return causes
 
 
-def validate_node_term(term: Raw, path: str) -> Causes:
+def validate_node_selector(selector: Raw, path: str) -> Causes:
+    """Check the required node affinity of a pod or a PersistentVolume."""
+    if not (terms := selector.get("nodeSelectorTerms")):
+        return [required(f"{path}.nodeSelectorTerms", "must have at least one node selector term")]
+    return each(terms, _validate_node_term, f"{path}.nodeSelectorTerms")
+
+
+def _validate_node_term(term: Raw, path: str) -> Causes:
     """Check a node selector term."""
     expressions = term.get("matchExpressions") or ()
     causes = each(expressions, _validate_expression, f"{path}.matchExpressions")
@@ -96,7 +100,7 @@ def _validate_expression(raw: Raw, path: str) -> Causes:
     if len(raw.get("values") or ()) != 1:
         detail = "must be specified single value when `operator` is 'Lt' or 'Gt'"
         causes.append(required(f"{path}.values", detail))
-    return causes + all_invalid(f"{path}.key", key, is_qualified_name(key))
+    return causes + validate_format(key, is_qualified_name, f"{path}.key")
 
 
 def _validate_pod_term(term: Raw, path: str) -> Causes:
@@ -106,11 +110,11 @@ def _validate_pod_term(term: Raw, path: str) -> Causes:
             selector = convert(term[field], LabelSelector)
             causes += validate_label_selector(selector, f"{path}.{field}")
     for name in term.get("namespaces") or ():
-        causes += all_invalid(f"{path}.namespace", name, is_dns1123_label(name))
+        causes += validate_format(name, is_dns1123_label, f"{path}.namespace")
     key = term.get("topologyKey") or ""
     if not key:
         causes.append(required(f"{path}.topologyKey", "can not be empty"))
-    return causes + all_invalid(f"{path}.topologyKey", key, is_qualified_name(key))
+    return causes + validate_format(key, is_qualified_name, f"{path}.topologyKey")
 
 
 def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
@@ -126,11 +130,10 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
             causes.append(invalid(f"{at}.maxSkew", skew, "must be greater than zero"))
         if not key:
             causes.append(required(f"{at}.topologyKey", "can not be empty"))
-        if action not in UNSATISFIABLE:
-            causes.append(not_supported(f"{at}.whenUnsatisfiable", action, UNSATISFIABLE))
+        causes += validate_enum(action, UNSATISFIABLE, f"{at}.whenUnsatisfiable")
         causes += _validate_spread_options(constraint, at, action)
         for j, label in enumerate(constraint.get("matchLabelKeys") or ()):
-            causes += all_invalid(f"{at}.matchLabelKeys[{j}]", label, is_qualified_name(label))
+            causes += validate_format(label, is_qualified_name, f"{at}.matchLabelKeys[{j}]")
         if (key, action) in kinds[i + 1 :]:
             where = f"{at}.{{topologyKey, whenUnsatisfiable}}"
             causes.append(duplicate(where, f"{{{key}, {action}}}"))
@@ -143,16 +146,14 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
 def _validate_spread_options(constraint: Raw, path: str, action: str) -> Causes:
     """Check ``minDomains`` and the node inclusion policies."""
     causes: Causes = []
-    if (least := constraint.get("minDomains")) is not None:
-        if least <= 0:
-            causes.append(invalid(f"{path}.minDomains", least, "must be greater than zero"))
+    if (minimum := constraint.get("minDomains")) is not None:
+        if minimum <= 0:
+            causes.append(invalid(f"{path}.minDomains", minimum, "must be greater than zero"))
         if action != "DoNotSchedule":
             detail = f"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}"
-            causes.append(invalid(f"{path}.minDomains", least, detail))
+            causes.append(invalid(f"{path}.minDomains", minimum, detail))
     for field in ("nodeAffinityPolicy", "nodeTaintsPolicy"):
-        policy = constraint.get(field)
-        if policy is not None and policy not in INCLUSION:
-            causes.append(not_supported(f"{path}.{field}", policy, INCLUSION))
+        causes += validate_enum(constraint.get(field), INCLUSION, f"{path}.{field}")
     return causes
 
 
@@ -175,7 +176,7 @@ def validate_toleration(toleration: Toleration, path: str) -> Causes:
     causes: Causes = []
     key, operator, value = toleration.key, toleration.operator, toleration.value
     if key:
-        causes += all_invalid(f"{path}.key", key, is_qualified_name(key))
+        causes += validate_format(key, is_qualified_name, f"{path}.key")
     elif operator != "Exists":
         detail = (
             "operator must be Exists when `key` is empty,"

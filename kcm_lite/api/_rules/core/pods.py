@@ -15,7 +15,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldtable import normalize
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._kinds.defaults import as_decoded
+from kcm_lite.api._kinds.defaults import WORKLOADS, as_decoded
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.containers import (
@@ -41,7 +41,7 @@ from kcm_lite.api._rules.core.security import (
     validate_profile_annotations,
 )
 from kcm_lite.api._rules.core.volumes import VOLUME, validate_volumes
-from kcm_lite.api._rules.formats import validate_address
+from kcm_lite.api._rules.formats import validate_address, validate_first_use, validate_format
 from kcm_lite.api._rules.notation import (
     LABEL,
     SUBDOMAIN,
@@ -55,11 +55,12 @@ from kcm_lite.api._rules.notation import (
     unique,
     when,
 )
-from kcm_lite.api.core import _WORKLOADS, Container, ContainerStatus, Pod, PodSpec, PodTemplateSpec
+from kcm_lite.api.core import Container, ContainerStatus, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.meta import Condition, OpenObject, replace
 from kcm_lite.api.scheme import Rules
+from kcm_lite.api.selectors import Selector
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
@@ -68,7 +69,6 @@ from kcm_lite.api.validation.content import (
 )
 from kcm_lite.api.validation.field import (
     Causes,
-    duplicate,
     each,
     forbidden,
     invalid,
@@ -119,7 +119,7 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
     for i, gate in enumerate(spec.readiness_gates):
         name = _text(gate, "conditionType")
         where = f"{path}.readinessGates[{i}].conditionType"
-        causes += all_invalid(where, name, is_qualified_name(name))
+        causes += validate_format(name, is_qualified_name, where)
     causes += _validate_scheduling_gates(spec, f"{path}.schedulingGates")
     spread = spec.extra.get("topologySpreadConstraints") or ()
     causes += validate_spread(spread, f"{path}.topologySpreadConstraints")
@@ -128,14 +128,14 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
         (spec.node_name, "nodeName", is_dns1123_subdomain),
     ):
         if value:
-            causes += all_invalid(f"{path}.{field}", value, rule(value))
+            causes += validate_format(value, rule, f"{path}.{field}")
     deadline = spec.active_deadline_seconds
     if deadline is not None and not 1 <= deadline <= MAX_INT32:
         detail = range_message(1, MAX_INT32)
         causes.append(invalid(f"{path}.activeDeadlineSeconds", deadline, detail))
     for value, field in ((spec.hostname, "hostname"), (spec.subdomain, "subdomain")):
         if value:
-            causes += all_invalid(f"{path}.{field}", value, is_dns1123_label(value))
+            causes += validate_format(value, is_dns1123_label, f"{path}.{field}")
     causes += validate_tolerations(spec.tolerations, f"{path}.tolerations")
     if spec.preemption_policy is not None:
         where = f"{path}.preemptionPolicy"
@@ -156,7 +156,7 @@ def _validate_rare_fields(spec: PodSpec, path: str) -> Causes:
         causes.append(invalid(f"{path}.securityContext.shareProcessNamespace", True, detail))
     for field in ("priorityClassName", "runtimeClassName"):
         if name := raw.get(field):
-            causes += all_invalid(f"{path}.{field}", name, is_dns1123_subdomain(name))
+            causes += validate_format(name, is_dns1123_subdomain, f"{path}.{field}")
     if (system := raw.get("os")) is not None:
         name = _text(system, "name")
         at = f"{path}.os" if name else f"{path}.os.name"
@@ -186,10 +186,8 @@ def _validate_scheduling_gates(spec: PodSpec, path: str) -> Causes:
     names: set[str] = set()
     for i, gate in enumerate(spec.scheduling_gates):
         name = _text(gate, "name")
-        causes += all_invalid(f"{path}[{i}]", name, is_qualified_name(name))
-        if name in names:
-            causes.append(duplicate(f"{path}[{i}]", name))
-        names.add(name)
+        causes += validate_format(name, is_qualified_name, f"{path}[{i}]")
+        causes += validate_first_use(name, names, f"{path}[{i}]")
     return causes
 
 
@@ -231,6 +229,14 @@ def validate_pod_template(template: PodTemplateSpec, path: str) -> Causes:
     return causes
 
 
+def validate_selected(template: PodTemplateSpec, selector: Selector, path: str) -> Causes:
+    """Check that a workload's selector matches the labels of its pod template."""
+    if selector.matches(labels := template.metadata.labels):
+        return []
+    detail = "`selector` does not match template `labels`"
+    return [invalid(f"{path}.metadata.labels", labels or None, detail)]
+
+
 def validate_pod_content(pod: Pod) -> Causes:
     """Run the pod checks that apply to both creates and updates."""
     causes = validate_meta(pod.metadata)
@@ -245,7 +251,7 @@ def validate_pod(pod: Pod) -> Causes:
     """Check a new pod."""
     causes = validate_pod_content(pod)
     owners = pod.metadata.owner_references
-    if not owners or owners[0].kind not in _WORKLOADS:
+    if not owners or owners[0].kind not in WORKLOADS:
         causes += validate_pod_values(pod.spec, "spec")
         causes += validate_profile_annotations(
             pod.metadata.annotations, pod.spec, "metadata.annotations"
@@ -505,11 +511,8 @@ def _validate_deadline(new: PodSpec, old: PodSpec) -> tuple[Causes, bool]:
 
     Return the errors and whether to stop validating.
     """
-    path, now, was = (
-        "spec.activeDeadlineSeconds",
-        new.active_deadline_seconds,
-        old.active_deadline_seconds,
-    )
+    path = "spec.activeDeadlineSeconds"
+    now, was = new.active_deadline_seconds, old.active_deadline_seconds
     if now is None:
         if was is None:
             return [], False
@@ -615,7 +618,7 @@ def validate_pod_status_update(new: Pod, old: Pod) -> Causes:
     nominated = now.nominated_node_name
     if nominated and nominated != was.nominated_node_name:
         path = "status.nominatedNodeName"
-        causes += all_invalid(path, nominated, is_dns1123_subdomain(nominated))
+        causes += validate_format(nominated, is_dns1123_subdomain, path)
         if old.spec.node_name:
             detail = "may not be set on pods that are already bound to a node"
             causes.append(forbidden(path, detail))

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._rules.formats import validate_format
 from kcm_lite.api._rules.notation import Errors, Raw, check, never
 from kcm_lite.api._scheduling.resources import aggregate
 from kcm_lite.api.core import PodSpec, ResourceRequirements
@@ -16,7 +17,7 @@ from kcm_lite.api.errors import Cause
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
-from kcm_lite.api.validation.meta import NEGATIVE, all_invalid
+from kcm_lite.api.validation.meta import NEGATIVE
 
 Amounts = Mapping[str, str | int | float]
 
@@ -85,7 +86,7 @@ def validate_amount(name: str, quantity: Quantity, path: str) -> Causes:
 
 def validate_resource_name(name: str, path: str) -> Causes:
     """Check that a resource name is standard or fully qualified."""
-    causes = all_invalid(path, name, is_qualified_name(name))
+    causes = validate_format(name, is_qualified_name, path)
     if not causes and "/" not in name and not (name in STANDARD or _is_quota_huge_page(name)):
         causes.append(invalid(path, name, "must be a standard resource type or fully qualified"))
     return causes

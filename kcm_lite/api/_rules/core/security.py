@@ -94,7 +94,7 @@ def _validate_profiles(context: Raw, path: str) -> Causes:
 
 def _validate_sysctls(sysctls: Sequence[Raw | None], path: str) -> Causes:
     causes: Causes = []
-    seen: set[str] = set()
+    names: set[str] = set()
     for i, sysctl in enumerate(sysctls):
         at, name = f"{path}[{i}].name", (sysctl or {}).get("name") or ""
         if not name:
@@ -102,9 +102,9 @@ def _validate_sysctls(sysctls: Sequence[Raw | None], path: str) -> Causes:
         elif len(name) > _MAX_SYSCTL or not re.fullmatch(_SYSCTL, name):
             detail = f"must have at most {_MAX_SYSCTL} characters and match regex {_SYSCTL}"
             causes.append(invalid(at, name, detail))
-        elif name in seen:
+        elif name in names:
             causes.append(duplicate(at, name))
-        seen.add(name)
+        names.add(name)
     return causes
 
 

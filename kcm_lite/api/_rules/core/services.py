@@ -11,13 +11,20 @@ from typing import Any
 
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._kinds import defaults
-from kcm_lite.api._kinds.strategy import is_managed
+from kcm_lite.api._kinds.strategy import (
+    is_managed,
+    prepare_service_for_update,
+    prepare_slice_for_update,
+)
 from kcm_lite.api._rules.formats import (
     PROTOCOLS,
     is_endpoint_address,
     validate_address,
+    validate_first_use,
+    validate_format,
     validate_network,
     validate_port,
+    validate_required,
 )
 from kcm_lite.api._rules.notation import (
     LABEL,
@@ -45,16 +52,8 @@ from kcm_lite.api.services import (
     EndpointSlice,
     EndpointSubset,
     Service,
-    default_service,
-    prepare_service_for_update,
-    prepare_slice_for_update,
 )
-from kcm_lite.api.validation.content import (
-    is_dns1123_label,
-    is_dns1123_subdomain,
-    is_label_value,
-    is_valid_port_num,
-)
+from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_label_value
 from kcm_lite.api.validation.field import (
     Causes,
     duplicate,
@@ -82,26 +81,26 @@ AFFINITIES = ("ClientIP", "None")
 DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 POLICIES = ("Cluster", "Local")
 SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
+_ONLY_LOAD_BALANCER = "may only be used when `type` is 'LoadBalancer'"
+_SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
+TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"
 TOPOLOGY_HINTS = "service.kubernetes.io/topology-aware-hints"
 
 
 def check_service(service: Service) -> Causes:
     """Check a Service."""
     causes = validate_service_spec(encode(service).get("spec") or {}, "spec")
-    notes = service.metadata.annotations
-    ranges, mode = (
-        "service.beta.kubernetes.io/load-balancer-source-ranges",
-        "service.kubernetes.io/topology-mode",
-    )
-    if ranges in notes and not service.spec.extra.get("loadBalancerSourceRanges"):
-        at = f"metadata.annotations[{ranges}]"
+    annotations = service.metadata.annotations
+    ranges, mode = annotations.get(_SOURCE_RANGES), annotations.get(TOPOLOGY_MODE)
+    if ranges is not None and not service.spec.extra.get("loadBalancerSourceRanges"):
+        at = f"metadata.annotations[{_SOURCE_RANGES}]"
         if service.spec.type != "LoadBalancer":
-            causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
-        for cidr in notes[ranges].split(",") if notes[ranges].strip() else ():
+            causes.append(forbidden(at, _ONLY_LOAD_BALANCER))
+        for cidr in ranges.split(",") if ranges.strip() else ():
             causes += validate_network(cidr.strip(), at)
-    if mode in notes and notes.get(TOPOLOGY_HINTS, notes[mode]) != notes[mode]:
+    if mode is not None and annotations.get(TOPOLOGY_HINTS, mode) != mode:
         detail = f"must match annotations[{TOPOLOGY_HINTS}] when both are specified"
-        causes.append(invalid(f"metadata.annotations[{mode}]", notes[mode], detail))
+        causes.append(invalid(f"metadata.annotations[{TOPOLOGY_MODE}]", mode, detail))
     return causes
 
 
@@ -113,8 +112,7 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
         causes.append(required(f"{path}.ports"))
     if kind == "ExternalName":
         name = (spec.get("externalName") or "").removesuffix(".")
-        at = f"{path}.externalName"
-        causes += all_invalid(at, name, is_dns1123_subdomain(name)) if name else [required(at)]
+        causes += validate_required(name, is_dns1123_subdomain, f"{path}.externalName")
     if kind in OUTSIDE and spec.get("clusterIP") == "None":
         detail = f"may not be set to 'None' for {kind} services"
         causes.append(invalid(f"{path}.clusterIPs[0]", "None", detail))
@@ -127,8 +125,7 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
     for i, ip in enumerate(spec.get("externalIPs") or ()):
         causes += all_invalid(f"{path}.externalIPs[{i}]", ip, is_endpoint_address(ip or ""))
     if spec.get("loadBalancerClass") is not None and kind != "LoadBalancer":
-        detail = "may only be used when `type` is 'LoadBalancer'"
-        causes.append(forbidden(f"{path}.loadBalancerClass", detail))
+        causes.append(forbidden(f"{path}.loadBalancerClass", _ONLY_LOAD_BALANCER))
     causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
     causes += check(SERVICE_SPEC, spec, path)
     return causes + _validate_traffic(spec, path, kind)
@@ -139,30 +136,31 @@ def _validate_ports(ports: Sequence[Mapping[str, Any]], path: str, kind: str) ->
     causes: Causes = []
     names: set[str] = set()
     taken: set[tuple[str, int]] = set()
-    on_nodes: set[tuple[str, int]] = set()
+    node_ports: set[tuple[str, int]] = set()
     for i, port in enumerate(ports):
         at, name = f"{path}[{i}]", port.get("name") or ""
         number, protocol = port.get("port") or 0, port.get("protocol") or "TCP"
+        causes += _validate_port_name(name, ports, f"{at}.name")
         if name:
-            causes += all_invalid(f"{at}.name", name, is_dns1123_label(name))
-        elif len(ports) > 1:
-            causes.append(required(f"{at}.name"))
-        if name and name in names:
-            causes.append(duplicate(f"{at}.name", name))
+            causes += validate_first_use(name, names, f"{at}.name")
         causes += validate_port(number, f"{at}.port")
         causes += one_of(protocol, PROTOCOLS, f"{at}.protocol")
         if port.get("targetPort") is not None:
             causes += validate_port(port["targetPort"], f"{at}.targetPort")
         if node_port := port.get("nodePort"):
             causes += _validate_node_port(node_port, f"{at}.nodePort", kind)
-            if (protocol, node_port) in on_nodes:
+            if (protocol, node_port) in node_ports:
                 causes.append(duplicate(f"{at}.nodePort", node_port))
-            on_nodes.add((protocol, node_port))
+            node_ports.add((protocol, node_port))
         if (protocol, number) in taken:
             causes.append(duplicate(at, {"port": number, "protocol": protocol}))
-        names.add(name)
         taken.add((protocol, number))
     return causes
+
+
+def _validate_port_name(name: str, ports: Sequence[object], path: str) -> Causes:
+    """Check the name of a port, which is optional if it is the only one."""
+    return validate_required(name, is_dns1123_label, path) if name or len(ports) > 1 else []
 
 
 def _validate_node_port(port: int, path: str, kind: str) -> Causes:
@@ -181,19 +179,19 @@ def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
     if ranges := spec.get("loadBalancerSourceRanges"):
         at = f"{path}.LoadBalancerSourceRanges"  # capitalized as in upstream's message
         if kind != "LoadBalancer":
-            causes.append(forbidden(at, "may only be used when `type` is 'LoadBalancer'"))
+            causes.append(forbidden(at, _ONLY_LOAD_BALANCER))
         causes += each(map(str.strip, ranges), validate_network, at)
-    if outside := spec.get("externalTrafficPolicy"):
+    if external := spec.get("externalTrafficPolicy"):
         at = f"{path}.externalTrafficPolicy"
         if kind in OUTSIDE or spec.get("externalIPs"):
-            causes += one_of(outside, POLICIES, at)
+            causes += one_of(external, POLICIES, at)
         else:
             detail = "may only be set for externally-accessible services"
-            causes.append(invalid(at, outside, detail))
-    if inside := spec.get("internalTrafficPolicy"):
-        causes += one_of(inside, POLICIES, f"{path}.internalTrafficPolicy")
-    if nearby := spec.get("trafficDistribution"):
-        causes += one_of(nearby, DISTRIBUTIONS, f"{path}.trafficDistribution")
+            causes.append(invalid(at, external, detail))
+    if internal := spec.get("internalTrafficPolicy"):
+        causes += one_of(internal, POLICIES, f"{path}.internalTrafficPolicy")
+    if distribution := spec.get("trafficDistribution"):
+        causes += one_of(distribution, DISTRIBUTIONS, f"{path}.trafficDistribution")
     return causes
 
 
@@ -234,7 +232,7 @@ SERVICE_SPEC: Rule = (
     when(
         lambda spec: spec.get("type") == "LoadBalancer",
         {"loadBalancerClass": QUALIFIED},
-        {"allocateLoadBalancerNodePorts": never("may only be used when `type` is 'LoadBalancer'")},
+        {"allocateLoadBalancerNodePorts": never(_ONLY_LOAD_BALANCER)},
     ),
     when(
         lambda spec: (
@@ -267,7 +265,7 @@ def _same_health_check(new: Service, old: Service) -> Causes:
 
 
 SERVICE = Rules[Service](
-    default=default_service,
+    default=defaults.default_service,
     prepare_for_update=prepare_service_for_update,
     validate=new(check_service, rule=is_dns1123_label),
     validate_update=updated(check_service, _same_balancer_class, _same_health_check),
@@ -306,11 +304,8 @@ def _validate_subset(subset: EndpointSubset, path: str) -> Causes:
                 causes += all_invalid(f"{path}.{field}[{i}].ip", ip, is_endpoint_address(ip))
     for i, port in enumerate(subset.ports):
         at = f"{path}.ports[{i}]"
-        if port.name:
-            causes += all_invalid(f"{at}.name", port.name, is_dns1123_label(port.name))
-        elif len(subset.ports) > 1:
-            causes.append(required(f"{at}.name"))
-        causes += all_invalid(f"{at}.port", port.port, is_valid_port_num(port.port))
+        causes += _validate_port_name(port.name, subset.ports, f"{at}.name")
+        causes += validate_port(port.port, f"{at}.port")
         causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
     return causes
 
@@ -369,22 +364,20 @@ def validate_slice_ports(found: EndpointSlice) -> Causes:
     for i, port in enumerate(found.ports):
         at, name = f"ports[{i}]", port.name or ""
         if name:
-            causes += all_invalid(f"{at}.name", name, is_dns1123_label(name))
-        if name in names:
-            causes.append(duplicate(f"{at}.name", name))
-        names.add(name)
+            causes += validate_format(name, is_dns1123_label, f"{at}.name")
+        causes += validate_first_use(name, names, f"{at}.name")
         causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
     return causes
 
 
 ENDPOINTS = Rules[Endpoints](
-    default=defaults._default_endpoints,
+    default=defaults.default_endpoints,
     check=check_endpoints,
     validate_update=validate_endpoints_update,
     create_on_update=True,
 )
 ENDPOINT_SLICE = Rules[EndpointSlice](
-    default=defaults._default_slice,
+    default=defaults.default_slice,
     prepare_for_update=prepare_slice_for_update,
     check=check_slice,
     validate_update=_validate_slice_update,

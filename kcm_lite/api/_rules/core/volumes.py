@@ -14,7 +14,13 @@ from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.env import validate_divisor, validate_field_ref, validate_resource_ref
 from kcm_lite.api._rules.core.persistentvolumes import CLAIM_TEMPLATE, DISKS, HOST_PATH_TYPES
-from kcm_lite.api._rules.formats import descending, no_steps_back, not_reserved
+from kcm_lite.api._rules.formats import (
+    descending,
+    no_steps_back,
+    not_reserved,
+    validate_enum,
+    validate_required,
+)
 from kcm_lite.api._rules.notation import (
     ANY,
     DRIVER,
@@ -40,7 +46,6 @@ from kcm_lite.api.validation.field import (
     not_supported,
     required,
 )
-from kcm_lite.api.validation.meta import all_invalid
 
 Volumes = Mapping[str, Mapping[str, Any]]
 """The valid volumes of a pod, by name."""
@@ -87,21 +92,18 @@ _MODE = "must be a number between 0 and 0777 (octal), both inclusive"
 
 def validate_volumes(volumes: Iterable[Mapping[str, Any]], path: str) -> tuple[Volumes, Causes]:
     """Check a pod's volumes. Return the valid volumes and the errors for the rest."""
-    good: dict[str, Mapping[str, Any]] = {}
+    valid: dict[str, Mapping[str, Any]] = {}
     causes: Causes = []
     for i, volume in enumerate(volumes):
         at, name = f"{path}[{i}]", volume.get("name") or ""
-        wrong = _validate_source(volume, at)
-        if name:
-            wrong += all_invalid(f"{at}.name", name, is_dns1123_label(name))
-        else:
-            wrong.append(required(f"{at}.name"))
-        if name in good:
-            wrong.append(duplicate(f"{at}.name", name))
-        if not wrong:
-            good[name] = volume
-        causes += wrong
-    return good, causes
+        errors = _validate_source(volume, at)
+        errors += validate_required(name, is_dns1123_label, f"{at}.name")
+        if name in valid:
+            errors.append(duplicate(f"{at}.name", name))
+        if not errors:
+            valid[name] = volume
+        causes += errors
+    return valid, causes
 
 
 def _validate_source(volume: Mapping[str, Any], path: str) -> Causes:
@@ -132,8 +134,7 @@ def _validate_fields(name: str, source: Mapping[str, Any], path: str) -> Causes:
     elif name == "hostPath" and source.get("path"):
         causes += no_steps_back(source["path"], f"{path}.path")
         kind = source.get("type") or ""
-        if kind not in HOST_PATH_TYPES:
-            causes.append(not_supported(f"{path}.type", kind, HOST_PATH_TYPES))
+        causes += validate_enum(kind, HOST_PATH_TYPES, f"{path}.type")
     elif name == "nfs" and not (source.get("path") or "").startswith("/"):
         where = source.get("path") or ""
         causes.append(invalid(f"{path}.path", where, "must be an absolute path"))
@@ -271,8 +272,7 @@ def _validate_sub_path(mount: VolumeMount, path: str, at: str) -> Causes:
 def _validate_propagation(mount: VolumeMount, privileged: bool, path: str) -> Causes:
     causes: Causes = []
     mode, recursive = mount.mount_propagation, mount.recursive_read_only
-    if mode is not None and mode not in PROPAGATIONS:
-        causes.append(not_supported(f"{path}.mountPropagation", mode, PROPAGATIONS))
+    causes += validate_enum(mode, PROPAGATIONS, f"{path}.mountPropagation")
     if mode == "Bidirectional" and not privileged:
         detail = "Bidirectional mount propagation is available only to privileged containers"
         causes.append(forbidden(f"{path}.mountPropagation", detail))
@@ -297,16 +297,16 @@ def _validate_devices(parts: Parts, volumes: Volumes, path: str) -> Causes:
     for i, device in enumerate(parts.volume_devices):
         at = f"{path}[{i}]"
         causes += _validate_device(device, volumes, at)
-        for value, seen, others, field in (
+        for value, used, others, field in (
             (device.name, names, mounts.keys(), "name"),
             (device.device_path, paths, mounts.values(), "devicePath"),
         ):
-            if value in seen:
+            if value in used:
                 causes.append(invalid(f"{at}.{field}", value, "must be unique"))
             if value in others:
                 kind = "in volumeMounts" if field == "name" else "as a path in volumeMounts"
                 causes.append(invalid(f"{at}.{field}", value, f"must not already exist {kind}"))
-            seen.add(value)
+            used.add(value)
     return causes
 
 

@@ -1,0 +1,59 @@
+"""The rules of each API group are found by one lookup, and imported only when they are used."""
+
+import pkgutil
+import subprocess
+import sys
+from importlib import import_module
+
+import pytest
+
+from kcm_lite.api import _rules
+from kcm_lite.api._codec.serial import decode
+from kcm_lite.api._custom.cel.program import Program
+from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._kinds.warnings import warnings_for
+from kcm_lite.api._rules.untyped import checks_for, validate_stored
+from tests.support.manifests import CONTAINER, manifest
+
+
+def test_every_table_entry_is_found_for_its_kind():
+    versions = {kind: api_version for api_version, kind in BUILT_IN}
+    modules = pkgutil.walk_packages(_rules.__path__, f"{_rules.__name__}.")
+    tables = [getattr(import_module(module.name), "KINDS", {}) for module in modules]
+    entries = [entry for table in tables for entry in table.items()]
+    assert len(entries) > 30
+    assert [
+        kind for kind, checks in entries if checks_for(versions[kind], kind) is not checks
+    ] == []
+
+
+def test_a_cluster_imports_no_rules_for_kinds_that_it_does_not_have():
+    program = (
+        "import sys; from kcm_lite import Cluster;"
+        " Cluster(controllers=['deployment', 'replicaset', 'job']).run_for(1); print(*sys.modules)"
+    )
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    assert "kcm_lite.api._rules.core.nodes" in loaded
+    unused = ("_rules.apiextensions", "_rules.batch", "_rules.networking", "_rules.rbac")
+    unused += ("_custom.values", "_custom.schemavalidation", "_printers")
+    assert [name for name in unused if f"kcm_lite.api.{name}" in loaded] == []
+
+
+@pytest.mark.parametrize("cidr", ["10.0.0.0/255.0.0.0", "fe80::%eth0/64", "10.0.0.0/08"])
+def test_a_cidr_that_only_python_accepts_is_invalid(cidr):
+    spec = {"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": cidr}}]}]}
+    causes = validate_stored(manifest("networking.k8s.io/v1", "NetworkPolicy", spec=spec))
+    assert [cause.field for cause in causes] == ["spec.ingress[0].from[0].ipBlock.cidr"]
+
+
+def test_the_critical_pod_warning_names_its_replacement():
+    pod = manifest("v1", "Pod", spec={"containers": [CONTAINER]})
+    pod["metadata"]["annotations"] = {"scheduler.alpha.kubernetes.io/critical-pod": ""}
+    (warning,) = warnings_for(decode(pod), None)
+    assert warning.endswith('use the "priorityClassName" field instead')
+
+
+def test_cel_finds_no_boolean_in_place_of_a_number():
+    rule = "[self.indexOf(1), self.lastIndexOf(1)]"
+    program = Program(rule, {"type": "array", "maxItems": 3, "items": {}})
+    assert program.evaluate({"self": [True, 1, True]}) == [1, 1]
