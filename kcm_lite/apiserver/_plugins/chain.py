@@ -22,6 +22,7 @@ ORDER = (
     # Upstream does the work of these outside admission, before the plugins of the same phase.
     "CRDTerminating",
     "DisabledFields",
+    "StrictEvents",
     "EndpointAddresses",
     "ServiceCIDR",
     "CreateAuthorization",

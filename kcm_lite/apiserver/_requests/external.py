@@ -14,11 +14,12 @@ from kcm_lite.api._rules.events import validate_strictly
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
 from kcm_lite.apiserver._plugins.chain import (
     CREATE,
     PODS,
+    WRITE,
     enable,
 )
 from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
@@ -57,8 +58,6 @@ def respond(server: APIServer, request: Request) -> Response:
 def _write(server: APIServer, request: Request) -> Response:
     table = server.store.tables[request.type]
     old = table.objects.get(key_of(request.namespace, request.name))
-    if request.api_version == "events.k8s.io/v1":
-        _check_event(server, request, old)
     try:
         result = server.handle(request)
     except Invalid as error:
@@ -71,14 +70,15 @@ def _write(server: APIServer, request: Request) -> Response:
     return Response(result, old is None or request.verb == "create", warnings)
 
 
-def _check_event(server: APIServer, request: Request, old: Object | None) -> None:
-    """Apply the rules of events.k8s.io here, so that controllers do not pay for them."""
-    event = request.body
-    if request.verb == "patch":
-        event = server.handle(replace(request, dry_run=True))
-    before = old if isinstance(old, Event) and request.verb != "create" else None
-    if causes := validate_strictly(event, before):
+def _check_event(reg: Registry, request: Request, event: Object, old: Object | None) -> Object:
+    """Apply the rules of events.k8s.io. They are not in the strategy, which controllers share."""
+    assert isinstance(event, Event) and isinstance(old, Event | None)
+    if request.api_version == "events.k8s.io/v1" and (causes := validate_strictly(event, old)):
         raise invalid(Event, event.metadata.name, causes)
+    return event
+
+
+STRICT_EVENTS = Plugin("StrictEvents", WRITE, frozenset({Event}), admit=_check_event)
 
 
 def _pod_log(server: APIServer, request: Request) -> str:

@@ -22,7 +22,12 @@ from kcm_lite.apiserver._auth.writes import AUTHORIZATION
 from kcm_lite.apiserver._plugins.chain import (
     enable,
 )
-from kcm_lite.apiserver._requests.external import current_bookmark, isolate_watchers, limit_pods
+from kcm_lite.apiserver._requests.external import (
+    STRICT_EVENTS,
+    current_bookmark,
+    isolate_watchers,
+    limit_pods,
+)
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import Latency, Watch, send
@@ -103,7 +108,7 @@ class Live:
         self.skipped = skipped or SkippedChecks()
         if skipped is None:
             self.skipped.observe(self.server)
-        enable(self.server.registry, *AUTHORIZATION)
+        enable(self.server.registry, STRICT_EVENTS, *AUTHORIZATION)
         isolate_watchers(self.server, self.errors.report)  # simulated nodes run inside each write
 
     @property
