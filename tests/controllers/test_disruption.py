@@ -109,3 +109,10 @@ def test_evictions_wait_until_the_status_reflects_a_changed_budget():
     cluster.run_for(1)
     cluster.server.handle(eviction)
     assert cluster.object(f"pod/{name}").metadata.deletion_timestamp is not None
+
+
+def test_a_budget_that_expects_no_pods_allows_no_disruptions() -> None:
+    cluster = Cluster(controllers=["disruption"])
+    cluster.apply(pod())  # an unmanaged pod is healthy, but it is not expected
+    found = status(cluster)
+    assert (found.expected_pods, found.current_healthy, found.disruptions_allowed) == (0, 1, 0)

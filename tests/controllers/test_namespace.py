@@ -11,7 +11,7 @@ from kcm_lite.controllers.context import RELEASE_1_22, TODAY, Gates
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError
-from kcm_lite.trace import ApiWrite
+from kcm_lite.trace import ApiWrite, SyncStart
 from tests.support.manifests import deployment, pod
 
 
@@ -120,3 +120,10 @@ def test_a_living_namespace_is_left_alone(name: str) -> None:
     cluster.patch(f"namespace/{name}", {"metadata": {"labels": {"a": "b"}}})
     cluster.run_for(30)
     assert not [*cluster.trace.of(ApiWrite, agent="namespace-controller")]
+
+
+def test_after_the_grace_period_a_finalizer_is_polled_every_eight_seconds() -> None:
+    cluster = team(pod(namespace="team", finalizers=["example.com/hold"]))
+    cluster.run_for(120)
+    syncs = [s.t for s in cluster.trace.of(SyncStart, controller="namespace-controller")]
+    assert syncs[-1] - syncs[-2] == pytest.approx(8, abs=0.5)
