@@ -196,60 +196,37 @@ def new_token_controller(
 # ---- run functions
 
 
-async def run_cronjob(cc: Any, workers: int = 5) -> None:
-    await _run(cc, cronjob_types.AGENT, workers, queue=cronjob_sync.sync)
+def _runner(name: str, default_workers: int, **syncs: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a ``run`` function. Each controller had its own name for the first argument."""
+
+    async def run(*args: Any, workers: int = default_workers, **named: Any) -> None:
+        state, count, *_ = *args, *named.values(), workers
+        await _run(state, name, count, **syncs)
+
+    return run
 
 
-async def run_claimprotection(cp: Any) -> None:
-    await _run(cp, claimprotection.AGENT, 1, queue=claimprotection.process_claim)
-
-
-async def run_daemonset(dsc: Any, workers: int = 2) -> None:
-    await _run(
-        dsc, daemonset_types.AGENT, workers, queue=daemonset.sync_daemon_set, node_queue=sync_node
-    )
-
-
-async def run_deployment(dc: Any, workers: int = 5) -> None:
-    await _run(dc, deployment_types.AGENT, workers, queue=deployment.sync_or_give_up)
-
-
-async def run_disruption(dc: Any) -> None:
-    await _run(
-        dc, disruption.AGENT, 1, queue=disruption._sync_budget, stale=disruption.sync_stale_pod
-    )
-
-
-async def run_endpointslicemirroring(mc: Any, workers: int = 5) -> None:
-    await _run(mc, mirroring.AGENT, workers, queue=mirroring.sync_endpoints)
-
-
-async def run_horizontalpodautoscaler(hc: Any, workers: int = 5) -> None:
-    await _run(hc, autoscaler_types.AGENT, workers, queue=autoscaler.sync)
-
-
-async def run_namespace(nc: Any, workers: int = 10) -> None:
-    await _run(nc, namespace.AGENT, workers, queue=namespace.sync_namespace)
-
-
-async def run_rootcacertpublisher(publisher: Any) -> None:
-    await _run(publisher, rootcacertpublisher.AGENT, 1, queue=rootcacertpublisher.sync_namespace)
-
-
-async def run_serviceaccount(sc: Any) -> None:
-    await _run(sc, serviceaccount.AGENT, 1, queue=serviceaccount.sync_namespace)
-
-
-async def run_serviceaccounttoken(tc: Any, workers: int = 5) -> None:
-    await _run(tc, serviceaccounttoken.AGENT, workers, queue=serviceaccounttoken.sync_token)
-
-
-async def run_statefulset(ssc: Any, workers: int = 5) -> None:
-    await _run(ssc, statefulset_types.AGENT, workers, queue=statefulset.sync_stateful_set)
-
-
-async def run_ttlafterfinished(tc: Any, workers: int = 5) -> None:
-    await _run(tc, ttlafterfinished.AGENT, workers, queue=ttlafterfinished.process_job)
+run_cronjob = _runner(cronjob_types.AGENT, 5, queue=cronjob_sync.sync)
+run_claimprotection = _runner(claimprotection.AGENT, 1, queue=claimprotection.process_claim)
+run_daemonset = _runner(
+    daemonset_types.AGENT, 2, queue=daemonset.sync_daemon_set, node_queue=sync_node
+)
+run_deployment = _runner(deployment_types.AGENT, 5, queue=deployment.sync_or_give_up)
+run_disruption = _runner(
+    disruption.AGENT, 1, queue=disruption._sync_budget, stale=disruption.sync_stale_pod
+)
+run_endpointslicemirroring = _runner(mirroring.AGENT, 5, queue=mirroring.sync_endpoints)
+run_horizontalpodautoscaler = _runner(autoscaler_types.AGENT, 5, queue=autoscaler.sync)
+run_namespace = _runner(namespace.AGENT, 10, queue=namespace.sync_namespace)
+run_rootcacertpublisher = _runner(
+    rootcacertpublisher.AGENT, 1, queue=rootcacertpublisher.sync_namespace
+)
+run_serviceaccount = _runner(serviceaccount.AGENT, 1, queue=serviceaccount.sync_namespace)
+run_serviceaccounttoken = _runner(
+    serviceaccounttoken.AGENT, 5, queue=serviceaccounttoken.sync_token
+)
+run_statefulset = _runner(statefulset_types.AGENT, 5, queue=statefulset.sync_stateful_set)
+run_ttlafterfinished = _runner(ttlafterfinished.AGENT, 5, queue=ttlafterfinished.process_job)
 
 
 async def _run_services(ec: Any, name: str, workers: int, sync: Callable[..., Any]) -> None:

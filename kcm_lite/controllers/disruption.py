@@ -177,15 +177,16 @@ async def get_expected_pod_count(
         LookupError: The expected pod count cannot be determined.
         ValueError: The limit is neither a number nor a percentage.
     """
-    least, most = pdb.spec.min_available, pdb.spec.max_unavailable
-    if most is None and isinstance(least, int):
-        return len(pods) if total is None else total, least, []
-    if most is None and least is None:
+    min_available, max_unavailable = pdb.spec.min_available, pdb.spec.max_unavailable
+    if max_unavailable is None and isinstance(min_available, int):
+        return len(pods) if total is None else total, min_available, []
+    if max_unavailable is None and min_available is None:
         return 0, 0, []
     expected, unmanaged = await get_expected_scale(dc, pods)
-    if most is None:
-        return expected, get_scaled_value_from_int_or_percent(least, expected, True), unmanaged
-    missing = get_scaled_value_from_int_or_percent(most, expected, True)
+    if max_unavailable is None:
+        desired = get_scaled_value_from_int_or_percent(min_available, expected, True)
+        return expected, desired, unmanaged
+    missing = get_scaled_value_from_int_or_percent(max_unavailable, expected, True)
     return expected, max(expected - missing, 0), unmanaged
 
 
@@ -334,9 +335,9 @@ async def sync_stale_pod(dc: DisruptionController, key: str) -> None:
     if left > 0:
         _requeue_after(dc, dc.stale, key, left)
         return
-    seen = pod.metadata.generation or None
-    mark = Condition(type=DISRUPTION_TARGET, status="False", observed_generation=seen)
-    status = update_pod_condition(pod.status, mark, dc.clock.timestamp())
+    generation = pod.metadata.generation or None
+    condition = Condition(type=DISRUPTION_TARGET, status="False", observed_generation=generation)
+    status = update_pod_condition(pod.status, condition, dc.clock.timestamp())
     await dc.client.update_status(replace(pod, status=status))
 
 
@@ -365,19 +366,19 @@ async def get_expected_scale(
     Raises:
         LookupError: A pod's controller cannot be found or has no scale subresource.
     """
-    wanted: dict[str, int] = {}
-    unmanaged, counted = [], set[str]()  # `wanted` omits ReplicaSets owned by a Deployment
+    desired: dict[str, int] = {}
+    unmanaged, counted = [], set[str]()  # `desired` omits ReplicaSets owned by a Deployment
     for pod in pods:
         ref = controller_of(pod)
         if ref is None:
             unmanaged.append(pod.metadata.name)
-        elif ref.uid not in counted and ref.uid not in wanted:
+        elif ref.uid not in counted and ref.uid not in desired:
             counted.add(ref.uid)
             found = await find_scale(dc, ref, pod.metadata.namespace)
             if found is None:
                 raise LookupError(f"found no controllers for pod {quote(pod.metadata.name)}")
-            wanted[found[0]] = found[1]
-    return sum(wanted.values()), unmanaged
+            desired[found[0]] = found[1]
+    return sum(desired.values()), unmanaged
 
 
 async def find_scale(

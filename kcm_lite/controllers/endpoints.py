@@ -71,11 +71,11 @@ def subsets_of(
     service: Service, pods: Iterable[Pod], known: PerPod[Entries] | None = None
 ) -> Subsets:
     """Return the subsets for a Service's pods. Ports with the same addresses share a subset."""
-    behind: _AddressesByPort = defaultdict(dict)
+    by_port: _AddressesByPort = defaultdict(dict)
     for entries in (known or PerPod()).of(service, [*pods], partial(_entries, service)):
         for port, address, ready in entries:
-            behind[port][address] = ready
-    return _group_ports(behind)
+            by_port[port][address] = ready
+    return _group_ports(by_port)
 
 
 def _entries(service: Service, pod: Pod) -> Entries:
@@ -85,11 +85,11 @@ def _entries(service: Service, pod: Pod) -> Entries:
 
 def _listing(service: Service, pod: Pod) -> tuple[EndpointAddress, bool] | None:
     """Return a pod's address and whether it is listed as ready, or None if it is not listed."""
-    late = service.spec.publish_not_ready_addresses
+    publish_not_ready = service.spec.publish_not_ready_addresses
     ips = addresses_of(pod, (service.spec.ip_families or ("IPv4",))[0])
-    if not (can_be_reached(pod, terminating=late) and ips):
+    if not (can_be_reached(pod, terminating=publish_not_ready) and ips):
         return None
-    return _address(service, pod, ips[0]), late or is_pod_ready(pod)
+    return _address(service, pod, ips[0]), publish_not_ready or is_pod_ready(pod)
 
 
 def repacked(subsets: Subsets) -> Subsets:
@@ -97,31 +97,31 @@ def repacked(subsets: Subsets) -> Subsets:
 
     An address listed as both ready and not ready for a port counts as not ready.
     """
-    behind: _AddressesByPort = {}
+    by_port: _AddressesByPort = {}
     same: dict[tuple[str, str], EndpointAddress] = {}
     for subset in subsets:
         for port in subset.ports or (None,):
-            group = behind.setdefault(port, {})
+            group = by_port.setdefault(port, {})
             for address in subset.addresses:
                 group.setdefault(same.setdefault(_order(address), address), True)
             for address in subset.not_ready_addresses:
                 group[same.setdefault(_order(address), address)] = False
-    return _group_ports(behind)
+    return _group_ports(by_port)
 
 
 def _group_ports(behind: _AddressesByPort) -> Subsets:
     """Return one subset for each group of ports that have the same addresses."""
-    together: dict[object, tuple[dict[EndpointAddress, bool], list[SubsetPort]]] = {}
+    groups: dict[object, tuple[dict[EndpointAddress, bool], list[SubsetPort]]] = {}
     for port, addresses in behind.items():
         key = frozenset(addresses.items()) if len(behind) > 1 else None
-        together.setdefault(key, (addresses, []))[1].extend([port] if port else [])
+        groups.setdefault(key, (addresses, []))[1].extend([port] if port else [])
     subsets = [
         EndpointSubset(
             addresses=_sorted(addresses.items(), ready=True),
             not_ready_addresses=_sorted(addresses.items(), ready=False),
             ports=tuple(ports),
         )
-        for addresses, ports in together.values()
+        for addresses, ports in groups.values()
     ]
     return tuple(sorted(subsets, key=lambda s: [(p.name, p.port) for p in s.ports]))
 
@@ -163,11 +163,11 @@ def truncated(subsets: Subsets) -> Subsets:
     if ready + waiting <= CAPACITY:
         return subsets
     only_ready = ready > CAPACITY
-    room, total = (CAPACITY, ready) if only_ready else (CAPACITY - ready, waiting)
-    left, out = room, []
+    capacity, total = (CAPACITY, ready) if only_ready else (CAPACITY - ready, waiting)
+    left, out = capacity, []
     for subset in subsets:
         own = subset.addresses if only_ready else subset.not_ready_addresses
-        kept = own[: min(math.ceil(len(own) / total * room), left)]
+        kept = own[: min(math.ceil(len(own) / total * capacity), left)]
         left -= len(kept)
         if only_ready:
             out.append(replace(subset, addresses=kept, not_ready_addresses=()))
@@ -271,16 +271,16 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
     changed = ec.triggers._of_cached(service, ec.pods.indexer)
     if old is not None and ec.stale.get(key) == old.metadata.resource_version:
         raise RuntimeError(f"endpoints informer cache is out of date, {key}")
-    whole = _desired_subsets(ec, service)
+    desired = _desired_subsets(ec, service)
     if not ec._gates.any_port_order and len(service.spec.ports) > 1:
-        whole = tuple(replace(s, ports=tuple(sorted(s.ports, key=_port_hash))) for s in whole)
-    if old is not None and is_up_to_date(old, service, whole):
+        desired = tuple(replace(s, ports=tuple(sorted(s.ports, key=_port_hash))) for s in desired)
+    if old is not None and is_up_to_date(old, service, desired):
         return
     meta = old.metadata if old is not None else _meta(service)
     annotations = annotated(dict(meta.annotations), changed)
     annotations.pop(OVER_CAPACITY, None)
-    subsets = truncated(whole)
-    if subsets is not whole:
+    subsets = truncated(desired)
+    if subsets is not desired:
         annotations[OVER_CAPACITY] = "truncated"
     meta = stamped(meta, labels_of(service), annotations)
     await write(ec, service, old, Endpoints(metadata=meta, subsets=subsets))
@@ -304,13 +304,13 @@ def _meta(service: Service) -> ObjectMeta:
 def is_up_to_date(old: Endpoints, service: Service, whole: Subsets) -> bool:
     """Whether the Endpoints already match the desired state."""
     return (
-        (old.subsets == whole or _same_but_for_order(old.subsets, whole))
+        (old.subsets == whole or _equal_ignoring_order(old.subsets, whole))
         and old.metadata.labels == labels_of(service)
         and OVER_CAPACITY not in old.metadata.annotations
     )
 
 
-def _same_but_for_order(a: Subsets, b: Subsets) -> bool:
+def _equal_ignoring_order(a: Subsets, b: Subsets) -> bool:
     def unordered(subsets: Subsets) -> set[tuple[frozenset[object], ...]]:
         return {
             (frozenset(s.addresses), frozenset(s.not_ready_addresses), frozenset(s.ports))

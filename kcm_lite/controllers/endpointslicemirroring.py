@@ -106,9 +106,9 @@ async def sync_endpoints(mc: MirroringController, key: str) -> None:
         return
     content, alive = content_of(endpoints, mc.most), endpoints.metadata.deletion_timestamp is None
     warn(mc, endpoints, content)
-    for family, wanted in content.groups.items():
+    for family, desired in content.groups.items():
         own = [found for found in slices if found.address_type == family]
-        await write(mc, key, plan_writes(endpoints, own, wanted, family), create=alive)
+        await write(mc, key, plan_writes(endpoints, own, desired, family), create=alive)
 
 
 async def write(mc: MirroringController, key: str, plan: Plan, *, create: bool) -> None:
@@ -234,8 +234,8 @@ def plan_writes(
             continue
         first, *others = same
         changed = overwritten(first, new)
-        held = {identity(endpoint): endpoint for endpoint in first.endpoints}
-        if held != group or changed.metadata != first.metadata:
+        current = {identity(endpoint): endpoint for endpoint in first.endpoints}
+        if current != group or changed.metadata != first.metadata:
             plan.update.append(changed)
         plan.delete += others
     for left in by_ports.values():

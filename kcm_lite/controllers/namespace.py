@@ -131,13 +131,13 @@ async def delete_all_content(nc: NamespaceController, namespace: Namespace) -> _
         kinds = [] if left.objects else [r for r in kinds if r is not pods]
     for kind in kinds:
         await delete_all_of(nc, kind, namespace, left)
-    wrong = failed(left.errors)
+    problems = failed(left.errors)
     if kinds:  # upstream does not count the pods that it waits for
-        wrong |= remaining(left.objects, left.finalizers)
+        problems |= remaining(left.objects, left.finalizers)
     if failure:  # the namespace may contain objects of kinds that we do not know
-        wrong |= _undiscovered(failure)
+        problems |= _undiscovered(failure)
         left.errors.append(failure.message)
-    status = with_conditions(namespace.status, wrong, nc.clock.timestamp())
+    status = with_conditions(namespace.status, problems, nc.clock.timestamp())
     if status is not namespace.status:
         with suppress(StatusError):  # the next sync retries
             await nc.client.update_status(replace(namespace, status=status))
@@ -278,13 +278,13 @@ def with_conditions(
     """Return a status with all deletion conditions and their transition times updated."""
     old = {c.type: c for c in status.conditions}
     new = dict(old)
-    for kind, fine in _FALSE_CONDITIONS.items():
-        holds = "True" if kind in wrong else "False"
+    for kind, default in _FALSE_CONDITIONS.items():
+        value = "True" if kind in wrong else "False"
         before = old.get(kind)
-        since = before.last_transition_time if before and before.status == holds else now
-        reason, message = wrong.get(kind, fine)
+        since = before.last_transition_time if before and before.status == value else now
+        reason, message = wrong.get(kind, default)
         new[kind] = Condition(
-            type=kind, status=holds, reason=reason, message=message, last_transition_time=since
+            type=kind, status=value, reason=reason, message=message, last_transition_time=since
         )
     return status if new == old else replace(status, conditions=tuple(new.values()))
 

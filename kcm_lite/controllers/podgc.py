@@ -121,8 +121,8 @@ def by_eviction_and_creation(pod: Pod) -> tuple[bool, float, str]:
     """Return the sort key for deletion: evicted pods first, then the oldest."""
     meta, status = pod.metadata, pod.status
     evicted = status.phase == "Failed" and status.reason == "Evicted"
-    born = meta.creation_timestamp
-    return not evicted, born.timestamp() if born else 0.0, meta.name
+    created = meta.creation_timestamp
+    return not evicted, created.timestamp() if created else 0.0, meta.name
 
 
 def is_on_dead_node(gcc: PodGCController, pod: Pod) -> bool:

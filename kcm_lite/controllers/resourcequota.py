@@ -81,9 +81,9 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
     if (quota := quotas.get(key)) is None:
         return
     limited, watched = set(map(limited_resource, quota.spec.hard)), _counted_kinds(qc, quota)
-    if late := unreliable(qc.informers, watched):  # such a cache would report too little usage
+    if unsynced := unreliable(qc.informers, watched):  # such a cache would report too little usage
         qc.queue.add_after(key, _RETRY_SECONDS)
-    unknown = (limited - {resource_of(kind).group_resource for kind in watched}) | set(late)
+    unknown = (limited - {resource_of(kind).group_resource for kind in watched}) | set(unsynced)
     objects = objects_of(qc, quota.metadata.namespace)
     status = calculate_status(quota, objects, qc.clock.now(), unknown)
     if status == quota.status:
@@ -239,8 +239,10 @@ async def _resync_quotas(qc: QuotaController, period: float) -> None:
         now, pods = qc.clock.now(), qc.informers.informer(Pod).lister()
         for quota in qc.informers.informer(ResourceQuota).indexer.list():
             qc.queue.add(object_key(quota))
-            there = pods.list(quota.metadata.namespace)
-            if any(pod.metadata.deletion_timestamp and is_charged(pod, now) for pod in there):
+            namespace_pods = pods.list(quota.metadata.namespace)
+            if any(
+                pod.metadata.deletion_timestamp and is_charged(pod, now) for pod in namespace_pods
+            ):
                 qc.stirred.set()  # such a pod stops counting without an event
 
 

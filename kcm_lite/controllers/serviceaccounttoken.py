@@ -66,9 +66,9 @@ async def sync_token(tc: TokenController, key: str) -> None:
     elif (account := await account_of(tc, secret)) is not None:
         await _populate_secret(tc, secret, account)
     else:
-        this_one = DeleteOptions(preconditions=Preconditions(uid=secret.metadata.uid))
+        options = DeleteOptions(preconditions=Preconditions(uid=secret.metadata.uid))
         with suppress(NotFound, Conflict):  # deleted already, or replaced by another one
-            await tc.client.delete(type(secret), namespace, name, this_one)
+            await tc.client.delete(type(secret), namespace, name, options)
 
 
 async def account_of(tc: TokenController, secret: Object) -> ServiceAccount | None:

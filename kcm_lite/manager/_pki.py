@@ -265,12 +265,12 @@ def _algorithm(key: Any) -> tuple[str, Callable[[bytes], bytes]]:
         raise ValueError("unknown private key curve, must be 256, 384, or 521")
     digest, size = digests[key.curve.name], (key.curve.key_size + 7) // 8
     try:  # sign deterministically, so that the same seed produces the same token
-        how = ec.ECDSA(digest, deterministic_signing=True)
+        ecdsa = ec.ECDSA(digest, deterministic_signing=True)
     except (TypeError, UnsupportedAlgorithm):  # older library versions use a random nonce
-        how = ec.ECDSA(digest)
+        ecdsa = ec.ECDSA(digest)
 
     def signature(text: bytes) -> bytes:
-        numbers = decode_dss_signature(key.sign(text, how))
+        numbers = decode_dss_signature(key.sign(text, ecdsa))
         return b"".join(number.to_bytes(size, "big") for number in numbers)
 
     return f"ES{digest.digest_size * 8}", signature

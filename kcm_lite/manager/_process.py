@@ -190,9 +190,9 @@ def listen(endpoints: Endpoints, secure: SecureServingInfo | None) -> Server | N
         return Server(endpoints, secure)
     except OSError as error:
         text = f"failed to create listener: failed to listen on {host}:{port}: {error.strerror}"
-        wrong = {"bind-address": host, "secure-port": str(port)}
+        values = {"bind-address": host, "secure-port": str(port)}
         flag = "bind-address" if error.errno == errno.EADDRNOTAVAIL else "secure-port"
-        raise InvalidOptions([Problem(text, flag, value=wrong[flag])]) from None
+        raise InvalidOptions([Problem(text, flag, value=values[flag])]) from None
 
 
 def ping() -> None:

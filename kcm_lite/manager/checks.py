@@ -83,8 +83,8 @@ def signing_files_pair_up(values: Values, names: Names) -> Iterator[Problem]:
     special = {label: given(f"{signer}-") for signer, label in SIGNERS.items()}
     for label, files in special.items():
         if len(files) == 1:
-            have, lack = ("key", "cert") if files[0].endswith("key-file") else ("cert", "key")
-            yield Problem(f"{quote(label)}: cannot specify {have} without {lack}", files[0])
+            present, missing = ("key", "cert") if files[0].endswith("key-file") else ("cert", "key")
+            yield Problem(f"{quote(label)}: cannot specify {present} without {missing}", files[0])
     if given("") and any(special.values()):
         text = "cannot specify --cluster-signing-{cert,key}-file and other "
         yield Problem(f"{text}--cluster-signing-*-file flags at the same time", given("")[0])
@@ -207,20 +207,20 @@ def feature_gates(options: KubeControllerManagerOptions) -> FeatureGates:
     Raises:
         InvalidOptions: A version cannot be parsed, or a feature gate cannot be set.
     """
-    wanted, flag = options.component_globals, "emulated-version"
+    requested, flag = options.component_globals, "emulated-version"
     release, minimum = TODAY, (TODAY[0], TODAY[1] - 1)
     try:
-        if emulated := _version(wanted.emulated_version):
+        if emulated := _version(requested.emulated_version):
             release, minimum = emulated, max((emulated[0], emulated[1] - 1), FLOOR)
         flag = "min-compatibility-version"
-        minimum = _version(wanted.min_compatibility_version) or minimum
+        minimum = _version(requested.min_compatibility_version) or minimum
         flag = "feature-gates"
-        if len({component for component, _ in wanted.feature_gates} & {"", "kube"}) > 1:
+        if len({component for component, _ in requested.feature_gates} & {"", "kube"}) > 1:
             text = "set kube feature gates with default empty prefix or kube: prefix consistently"
             raise ValueError(f"{text}, do not mix use")
-        for component, _ in wanted.feature_gates:
+        for component, _ in requested.feature_gates:
             _kube(component or "kube")
-        settings = parse_settings(",".join(text for _, text in wanted.feature_gates))
+        settings = parse_settings(",".join(text for _, text in requested.feature_gates))
         return FeatureGates(release, settings, minimum)
     except GateError as error:
         raise InvalidOptions(Problem(text, flag) for text in error.problems) from None

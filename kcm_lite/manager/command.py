@@ -70,10 +70,10 @@ def answer(
         config._given_flags = {name: copy(flag.value) for name, flag in flags.items() if flag.given}
         return ParsedCommand(config=complete(config))
     except InvalidOptions as error:
-        raise InvalidOptions(_told(p, flags[p.flag]) for p in error.problems) from None
+        raise InvalidOptions(_with_value(p, flags[p.flag]) for p in error.problems) from None
 
 
-def _told(problem: Problem, flag: Flag) -> Problem:
+def _with_value(problem: Problem, flag: Flag) -> Problem:
     """Attach the flag's command-line value to a problem."""
     given = flag.given if flag.setting.kind.join else flag.given[-1:]
     return replace(problem, value=",".join(given) or flag.default)
@@ -81,11 +81,11 @@ def _told(problem: Problem, flag: Flag) -> Problem:
 
 def _version(options: KubeControllerManagerOptions) -> str:
     """Return the ``--version`` output: the implemented release, unless the flag overrides it."""
-    wanted, release = options.global_flags.version, f"v{text_of(TODAY)}"
-    if wanted == "raw":
+    requested, release = options.global_flags.version, f"v{text_of(TODAY)}"
+    if requested == "raw":
         major, minor = TODAY
         return f'version.Info{{Major:"{major}", Minor:"{minor}", GitVersion:"{release}"}}'
-    return f"Kubernetes {wanted if wanted.startswith('v') else release}"
+    return f"Kubernetes {requested if requested.startswith('v') else release}"
 
 
 def _names() -> dict[str, str]:

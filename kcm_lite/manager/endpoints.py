@@ -158,8 +158,8 @@ def stack_frames(task: asyncio.Task[Any]) -> Iterator[str]:
     frames: list[str] = []
     coro: Any = task.get_coro()
     while (frame := getattr(coro, "cr_frame", None)) is not None:
-        place = frame.f_code.co_filename.rpartition("kcm_lite/")[2]
-        frames.append(f"    {frame.f_code.co_name} ({place}:{frame.f_lineno})\n")
+        file = frame.f_code.co_filename.rpartition("kcm_lite/")[2]
+        frames.append(f"    {frame.f_code.co_name} ({file}:{frame.f_lineno})\n")
         coro = getattr(coro, "cr_await", None)
     yield from reversed(frames)
 

@@ -87,8 +87,8 @@ def parse_release(text: str) -> Release:
 
 def read_gate(row: str) -> Gate:
     """Parse a gate's history, such as ``1.21 ALPHA off, 1.22 BETA on locked; needs Other``."""
-    life, _, needs = row.partition("; needs ")
-    words = [step.split() for step in life.split(", ")]
+    lifecycle, _, needs = row.partition("; needs ")
+    words = [step.split() for step in lifecycle.split(", ")]
     specs = [Spec(parse_release(w[0]), w[1], w[2] == "on", "locked" in w) for w in words]
     return Gate(tuple(specs), tuple(needs.split()))
 

@@ -123,9 +123,9 @@ def new_controller_initializers(
     out = {}
     for line in TABLE:
         row, old = read_row(line), line.split()[1]
-        there = all(map(gates.enabled, row.required_feature_gates)) and (
+        available = all(map(gates.enabled, row.required_feature_gates)) and (
             cloud_loops or not row.cloud_provider
         )
-        if there and old[0] not in "-+":
+        if available and old[0] not in "-+":
             out[old] = row
     return out

@@ -201,8 +201,8 @@ async def shut_down(context: ManagerContext) -> None:
         async with timeout(context.crew, seconds) if seconds else nullcontext():
             for task in tasks:
                 await asyncio.wait([task])
-    if late := ", ".join(task.get_name() for task in tasks if not task.done()):
-        raise RuntimeError(f"controller shutdown timeout reached, still running: {late}")
+    if running := ", ".join(task.get_name() for task in tasks if not task.done()):
+        raise RuntimeError(f"controller shutdown timeout reached, still running: {running}")
 
 
 # %% book/kubernetes/01_startup_in_depth.ipynb#c820ebcf

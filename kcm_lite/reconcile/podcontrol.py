@@ -46,13 +46,13 @@ def get_pod_from_template(
     The API server generates the name from the prefix ``generate_name``, which defaults to the
     owner's name and a hyphen. The spec is shared with the template, not copied.
     """
-    mould = template.metadata
+    template_meta = template.metadata
     meta = ObjectMeta(
         generate_name=generate_name or f"{owner.metadata.name}-",
         namespace=namespace,
-        labels=mould.labels,
-        annotations=mould.annotations,
-        finalizers=mould.finalizers,
+        labels=template_meta.labels,
+        annotations=template_meta.annotations,
+        finalizers=template_meta.finalizers,
         owner_references=_owners(ref),
     )
     return Pod(metadata=meta, spec=template.spec)

@@ -56,8 +56,8 @@ def in_order(revisions: Iterable[ControllerRevision]) -> list[ControllerRevision
     """Sort revisions by revision number, then by creation time and name."""
 
     def age(revision: ControllerRevision) -> tuple[int, float, str]:
-        born = revision.metadata.creation_timestamp
-        return revision.revision, born.timestamp() if born else 0.0, revision.metadata.name
+        created = revision.metadata.creation_timestamp
+        return revision.revision, created.timestamp() if created else 0.0, revision.metadata.name
 
     return sorted(revisions, key=age)
 

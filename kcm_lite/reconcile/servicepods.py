@@ -31,17 +31,17 @@ TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
 
 def selects(service: Service, pod: Pod) -> bool:
     """Return whether a Service selects a pod. A Service without a selector selects no pods."""
-    wanted = service.spec.selector
-    return bool(wanted) and wanted.items() <= pod.metadata.labels.items()
+    selector = service.spec.selector
+    return bool(selector) and selector.items() <= pod.metadata.labels.items()
 
 
 def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
     """Return the pods that a Service selects, oldest first."""
-    found, labels, meant = [], None, False
+    found, labels, selected = [], None, False
     for pod in pods.by_index(NAMESPACE_INDEX, service.metadata.namespace):
         if pod.metadata.labels is not labels:  # pods from one template share a label map
-            labels, meant = pod.metadata.labels, selects(service, pod)
-        if meant:
+            labels, selected = pod.metadata.labels, selects(service, pod)
+        if selected:
             found.append(pod)
     return found
 
@@ -148,7 +148,7 @@ def services_to_update(
     if old is None or new is None:
         pod = new if new is not None else old
         return () if pod is None else services_of(pod, services)
-    changed = _reached_otherwise(old, new)
+    changed = _reachability_changed(old, new)
     same_host = old.spec is new.spec or _host(old) == _host(new)
     if same_host and old.metadata.labels == new.metadata.labels:
         return services_of(new, services) if changed else ()
@@ -158,7 +158,7 @@ def services_to_update(
     return [key for key in before | now if (key in before) != (key in now)]
 
 
-def _reached_otherwise(old: Pod, new: Pod) -> bool:
+def _reachability_changed(old: Pod, new: Pod) -> bool:
     if new.metadata.deletion_timestamp is not None:
         return old is not new  # upstream compares timestamp pointers, so any update counts
     return (
@@ -179,7 +179,7 @@ class TriggerTimes:
     """Track the changes observed for each Service, to find what triggered an endpoints update."""
 
     def __init__(self) -> None:
-        self._seen: dict[str, dict[str, datetime]] = {}
+        self._transitions: dict[str, dict[str, datetime]] = {}
         self._feeds: dict[str, tuple[Service, Feed[Pod]]] = {}
 
     def of(self, service: Service, pods: Iterable[Pod]) -> datetime | None:
@@ -189,7 +189,7 @@ class TriggerTimes:
         """
         meta = service.metadata
         key, now = f"{meta.namespace}/{meta.name}", _transition_times(pods)
-        before, self._seen[key] = self._seen.get(key), now
+        before, self._transitions[key] = self._transitions.get(key), now
         return meta.creation_timestamp if before is None else _earliest_change(before, now)
 
     def _of_cached(self, service: Service, pods: Indexer[Pod]) -> datetime | None:
@@ -203,21 +203,21 @@ class TriggerTimes:
         changed = self._feeds[key][1].read()
         if changed is None:
             return self.of(service, pods_of(service, pods))
-        seen, before, selected = self._seen[key], {}, []
+        recorded, before, selected = self._transitions[key], {}, []
         for pod_key in changed:
-            if (name := pod_key[len(namespace) + 1 :]) in seen:
-                before[name] = seen.pop(name)
+            if (name := pod_key[len(namespace) + 1 :]) in recorded:
+                before[name] = recorded.pop(name)
             if (pod := pods.items.get(pod_key)) is not None and selects(service, pod):
                 selected.append(pod)
         if not selected:
             return None
         now = _transition_times(selected)
-        seen.update(now)
+        recorded.update(now)
         return _earliest_change(before, now)
 
     def forget(self, key: str) -> None:
         """Stop tracking a deleted Service."""
-        self._seen.pop(key, None)
+        self._transitions.pop(key, None)
         self._feeds.pop(key, None)
 
 

@@ -230,8 +230,8 @@ def age_ratios(pods: Iterable[Pod], victims: Iterable[Pod], now: datetime) -> li
     """
 
     def ages(some: Iterable[Pod]) -> list[int]:
-        born = [pod.metadata.creation_timestamp for pod in some if is_pod_ready(pod)]
-        return [(now - t) // timedelta(milliseconds=1) for t in born if t is not None]
+        created = [pod.metadata.creation_timestamp for pod in some if is_pod_ready(pod)]
+        return [(now - t) // timedelta(milliseconds=1) for t in created if t is not None]
 
     youngest = min(ages(pods), default=0)
     return [age // youngest for age in ages(victims)] if youngest else []
@@ -295,6 +295,6 @@ def _times(
     """Explain a choice that was made by comparing two timestamps."""
     if a is None or b is None:
         return f"{what} since an unknown time; {other} has a timestamp"
-    mine, its = ((now - t).total_seconds() for t in (a, b))
+    age_a, age_b = ((now - t).total_seconds() for t in (a, b))
     rest = ": same log2 bucket, lower UID first" if tie else ""
-    return f"{what} for {mine:.0f} s; {other} for {its:.0f} s{rest}"
+    return f"{what} for {age_a:.0f} s; {other} for {age_b:.0f} s{rest}"

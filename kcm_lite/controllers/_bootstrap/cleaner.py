@@ -22,9 +22,9 @@ def build(context: ControllerContext) -> Run:
             return
         left, meta = seconds_left(secret, loop.clock.now()), secret.metadata
         if left <= 0:
-            this_one = DeleteOptions(preconditions=Preconditions(uid=meta.uid))
+            options = DeleteOptions(preconditions=Preconditions(uid=meta.uid))
             with suppress(NotFound, Conflict):  # deleted already, or replaced by a new token
-                await loop.client.delete(SECRET, NAMESPACE, meta.name, this_one)
+                await loop.client.delete(SECRET, NAMESPACE, meta.name, options)
         elif left < math.inf:
             loop.queue.add_after(key, left)
 

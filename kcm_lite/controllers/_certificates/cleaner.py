@@ -64,9 +64,9 @@ def build(context: ControllerContext) -> Run:
     async def delete(name: str) -> None:
         csr = requests.indexer.get(name)
         if csr is not None and is_old(csr, loop.clock.now()):
-            this_one = DeleteOptions(preconditions=Preconditions(uid=csr.metadata.uid))
+            options = DeleteOptions(preconditions=Preconditions(uid=csr.metadata.uid))
             with suppress(NotFound, Conflict):  # deleted already, or replaced by a new request
-                await loop.client.delete(CSR, "", name, this_one)
+                await loop.client.delete(CSR, "", name, options)
 
     loop.add_workers(delete)
     loop.on_start(scan)

@@ -90,16 +90,16 @@ async def observe_jobs(cc: CronJobController, view: SyncState, jobs: list[Job]) 
             drop_active(view, ref.uid)
 
 
-def _observe_finished(cc: CronJobController, view: SyncState, job: Job) -> None:
+def _observe_finished(cc: CronJobController, state: SyncState, job: Job) -> None:
     meta, end = job.metadata, job.status.completion_time
-    if is_active(view.cron_job, meta.uid):
-        drop_active(view, meta.uid)
+    if is_active(state.cron_job, meta.uid):
+        drop_active(state, meta.uid)
         message = f"Saw completed job: {meta.name}, condition: {finished_condition(job)}"
-        cc.recorder.event(view.cron_job, "Normal", "SawCompletedJob", message)
+        cc.recorder.event(state.cron_job, "Normal", "SawCompletedJob", message)
     if is_condition_true(job, "Complete"):
-        last = view.cron_job.status.last_successful_time
+        last = state.cron_job.status.last_successful_time
         if last is None or (end is not None and end > last):
-            set_status(view, last_successful_time=end)
+            set_status(state, last_successful_time=end)
 
 
 def finished_condition(job: Job) -> str:

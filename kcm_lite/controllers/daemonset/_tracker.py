@@ -113,14 +113,18 @@ class NodeTracker:
 
     def _settle(self, name: str, now: datetime) -> bool:
         """Record a node as settled if it is, and return whether syncs can skip it."""
-        there = self._by_node.get(name)
+        node_pods = self._by_node.get(name)
         if name not in self._nodes.values:
-            return there is None
+            return node_pods is None
         rank, _, run = self._nodes.values[name]
-        if there is None and not run:
+        if node_pods is None and not run:
             names = self.excluded
-        elif there is not None and run and len(there) == 1:
-            rank, pod, wait = there.keys[0], there.values[0], self._ds.spec.min_ready_seconds
+        elif node_pods is not None and run and len(node_pods) == 1:
+            rank, pod, wait = (
+                node_pods.keys[0],
+                node_pods.values[0],
+                self._ds.spec.min_ready_seconds,
+            )
             if not (is_pod_active(pod) and is_pod_available(pod, wait, now)):
                 return False
             names = self.updated if is_updated(pod, self._ds, self._digest) else self.outdated
@@ -130,17 +134,17 @@ class NodeTracker:
         self._settled[name] = names, rank
         return True
 
-    def unsettled(self, view: SyncState, more: Iterable[str] = ()) -> tuple[SyncState, PodsByNode]:
+    def unsettled(self, state: SyncState, more: Iterable[str] = ()) -> tuple[SyncState, PodsByNode]:
         """Return the sync's state and pods for only the unsettled nodes, and any ``more``."""
-        return self.only(view, [*self._unsettled, *more])
+        return self.only(state, [*self._unsettled, *more])
 
-    def only(self, view: SyncState, names: list[str]) -> tuple[SyncState, PodsByNode]:
+    def only(self, state: SyncState, names: list[str]) -> tuple[SyncState, PodsByNode]:
         """Return the sync's state and pods for only these nodes, in the order of the caches."""
         known, by_node = self._nodes.values, self._by_node
         nodes: list[Node] = [node for _, node, _ in sorted(known[n] for n in names if n in known)]
         occupied = sorted((by_node[name].keys[0], name) for name in names if name in by_node)
         pods = {name: [*by_node[name].values] for _, name in occupied}
-        return SyncState(view.ds, nodes, view.digest), pods
+        return SyncState(state.ds, nodes, state.digest), pods
 
 
 def track(
@@ -155,17 +159,17 @@ def track(
     return tracker if tracker.start_sync() else None
 
 
-async def manage_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
+async def manage_tracked(dsc: DaemonSetController, state: SyncState, tracker: NodeTracker) -> None:
     """Do what `manage` does, without visiting the settled nodes."""
     examples = tracker.excluded.values[:3]  # those that the placement decision names
     fit, unfit = len(tracker.updated) + len(tracker.outdated), len(tracker.excluded) - len(examples)
-    await manage(dsc, *tracker.unsettled(view, examples), (fit, unfit))
+    await manage(dsc, *tracker.unsettled(state, examples), (fit, unfit))
 
 
-async def roll_tracked(dsc: DaemonSetController, view: SyncState, tracker: NodeTracker) -> None:
+async def roll_tracked(dsc: DaemonSetController, state: SyncState, tracker: NodeTracker) -> None:
     """Do what `rolling_update` does, visiting only the settled nodes that could be next."""
     tracker.read_pods()
-    limit = surge_count(view.ds, tracker.eligible) or unavailable_count(view.ds, tracker.eligible)
+    limit = surge_count(state.ds, tracker.eligible) or unavailable_count(state.ds, tracker.eligible)
     following = tracker.outdated.values[: limit or 1]
     omitted = len(tracker.updated) + len(tracker.outdated) - len(following)
-    await rolling_update(dsc, *tracker.unsettled(view, following), omitted)
+    await rolling_update(dsc, *tracker.unsettled(state, following), omitted)

@@ -141,10 +141,10 @@ async def sync_node(dsc: DaemonSetController, name: str) -> None:
     if node is None:
         return
     pods = dsc.pods.indexer.by_index(POD_NODE_INDEX, name)
-    there = {(p.metadata.namespace, ref.name) for p in pods if (ref := controller_of(p))}
+    owners = {(p.metadata.namespace, ref.name) for p in pods if (ref := controller_of(p))}
     for ds in dsc.sets.indexer.list():
         verdict = node_should_run(node, ds)
-        wrong = not verdict.stay or ds.status.number_misscheduled > 0
-        has_pod = (ds.metadata.namespace, ds.metadata.name) in there
-        if wrong if has_pod else verdict.run:
+        misscheduled = not verdict.stay or ds.status.number_misscheduled > 0
+        has_pod = (ds.metadata.namespace, ds.metadata.name) in owners
+        if misscheduled if has_pod else verdict.run:
             dsc.queue.add(object_key(ds))

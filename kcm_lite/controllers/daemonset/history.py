@@ -58,7 +58,7 @@ async def construct_history(
 ) -> tuple[ControllerRevision, list[ControllerRevision]]:
     """Return the current revision, created or renumbered if necessary, and the old revisions."""
     data = template_data(ds.spec.template)
-    revisions = [await _labelled(dsc, revision) for revision in revisions]
+    revisions = [await _labeled(dsc, revision) for revision in revisions]
     current = [revision for revision in revisions if revision.data == data]
     old = [revision for revision in revisions if revision.data != data]
     number = max((revision.revision for revision in old), default=0) + 1
@@ -74,7 +74,7 @@ async def construct_history(
     return kept, old
 
 
-async def _labelled(dsc: DaemonSetController, revision: ControllerRevision) -> ControllerRevision:
+async def _labeled(dsc: DaemonSetController, revision: ControllerRevision) -> ControllerRevision:
     """If a revision has no hash label, use its name as one so that pods can refer to it."""
     meta = revision.metadata
     if REVISION_LABEL in meta.labels:

@@ -48,30 +48,30 @@ async def manage(
     Raises:
         Exception: A pod could not be created or deleted.
     """
-    needing: list[str] = []
-    leaving: list[str] = []
-    not_fit: dict[str, str] = {}
+    to_create: list[str] = []
+    to_delete: list[str] = []
+    ineligible: dict[str, str] = {}
     for node in view.nodes:
         name, verdict = node.metadata.name, node_should_run(node, view.ds)
         if not verdict.run:
-            not_fit[name] = verdict.why
-        needs, goes = pods_should_be_on_node(dsc, view, node, pods.get(name), verdict)
-        needing += [name] if needs else []
-        leaving += goes
+            ineligible[name] = verdict.why
+        needs, surplus = pods_should_be_on_node(dsc, view, node, pods.get(name), verdict)
+        to_create += [name] if needs else []
+        to_delete += surplus
     known = {node.metadata.name for node in view.nodes}
-    leaving += [  # nothing else deletes an unscheduled pod whose target node is gone
+    to_delete += [  # nothing else deletes an unscheduled pod whose target node is gone
         pod.metadata.name
-        for name, there in pods.items()
+        for name, node_pods in pods.items()
         if name not in known
-        for pod in there
+        for pod in node_pods
         if not pod.spec.node_name
     ]
-    if not_fit:
-        some = "; ".join(f"not {name}: {why}" for name, why in [*not_fit.items()][:3])
-        eligible, total = len(known) - len(not_fit) + omitted[0], len(known) + sum(omitted)
+    if ineligible:
+        examples = "; ".join(f"not {name}: {why}" for name, why in [*ineligible.items()][:3])
+        eligible, total = len(known) - len(ineligible) + omitted[0], len(known) + sum(omitted)
         fit = f"{eligible} of {total} nodes should run a pod"
-        decide(dsc, view.ds, "place", object_key(view.ds), f"{fit}; {some}")
-    await sync_nodes(dsc, view, leaving, needing)
+        decide(dsc, view.ds, "place", object_key(view.ds), f"{fit}; {examples}")
+    await sync_nodes(dsc, view, to_delete, to_create)
 
 
 def pods_should_be_on_node(
@@ -92,29 +92,29 @@ def pods_should_be_on_node(
         return True, []
     if stay and pods and len(pods) == 1 and is_pod_active(pods[0]):
         return False, []
-    there = [pod for pod in pods or () if pod.metadata.deletion_timestamp is None]
+    node_pods = [pod for pod in pods or () if pod.metadata.deletion_timestamp is None]
     if not stay:
-        for pod in there:
+        for pod in node_pods:
             decide(dsc, ds, "delete", f"Pod/{object_key(pod)}", why)
-        return False, [pod.metadata.name for pod in there]
-    now, leaving, living = dsc.clock.now(), list[str](), list[Pod]()
-    for pod in there:
+        return False, [pod.metadata.name for pod in node_pods]
+    now, to_delete, active = dsc.clock.now(), list[str](), list[Pod]()
+    for pod in node_pods:
         if pod.status.phase not in ("Failed", "Succeeded"):
-            living.append(pod)
+            active.append(pod)
         elif may_replace(dsc, ds, node, pod, now):
-            leaving.append(pod.metadata.name)
-    living.sort(key=seniority)
+            to_delete.append(pod.metadata.name)
+    active.sort(key=seniority)
     if surge_count(ds, 1) == 0:
-        return False, leaving + [pod.metadata.name for pod in living[1:]]
-    if len(living) <= 1:
-        return run and not living, leaving
-    return False, leaving + _surplus(ds, living, view.digest, now)
+        return False, to_delete + [pod.metadata.name for pod in active[1:]]
+    if len(active) <= 1:
+        return run and not active, to_delete
+    return False, to_delete + _surplus(ds, active, view.digest, now)
 
 
 def seniority(pod: Pod) -> tuple[bool, float, str]:
     """Return a sort key that puts scheduled pods first, then older pods."""
-    born = pod.metadata.creation_timestamp
-    return not pod.spec.node_name, born.timestamp() if born else 0.0, pod.metadata.name
+    created = pod.metadata.creation_timestamp
+    return not pod.spec.node_name, created.timestamp() if created else 0.0, pod.metadata.name
 
 
 def may_replace(
@@ -139,20 +139,20 @@ def may_replace(
     return True
 
 
-def _surplus(ds: DaemonSet, living: Sequence[Pod], digest: str, now: datetime) -> list[str]:
+def _surplus(ds: DaemonSet, active: Sequence[Pod], digest: str, now: datetime) -> list[str]:
     """Return the pods to delete from a node when surge allows one old and one new pod.
 
     The old pod is deleted if it is not ready, or once the new pod is available.
     """
-    new = [pod for pod in living if pod.metadata.labels.get(REVISION_LABEL) == digest]
-    old = [pod for pod in living if pod not in new]
+    new = [pod for pod in active if pod.metadata.labels.get(REVISION_LABEL) == digest]
+    old = [pod for pod in active if pod not in new]
     oldest = (new[:1], old[:1])
-    leaving = [p.metadata.name for p in living if p not in oldest[0] and p not in oldest[1]]
+    to_delete = [p.metadata.name for p in active if p not in oldest[0] and p not in oldest[1]]
     if new and old:
         wait = ds.spec.min_ready_seconds
         if not is_pod_ready(old[0]) or is_pod_available(new[0], wait, now):
-            leaving.append(old[0].metadata.name)
-    return leaving
+            to_delete.append(old[0].metadata.name)
+    return to_delete
 
 
 def surge_count(ds: DaemonSet, nodes: int) -> int:

@@ -72,16 +72,16 @@ def without_surge(
     """Return the old pods to delete: all unavailable ones, plus others up to the limit."""
     min_ready, now = view.ds.spec.min_ready_seconds, dsc.clock.now()
     unavailable, broken, candidates = 0, list[str](), list[str]()
-    for place in places:
-        if place.old is None or place.new is not None:
+    for node in places:
+        if node.old is None or node.new is not None:
             # A node with no pod or with several counts as unavailable until `manage` fixes it.
-            new_pod = place.new if place.old is None else None
+            new_pod = node.new if node.old is None else None
             unavailable += new_pod is None or not is_pod_available(new_pod, min_ready, now)
-        elif not is_pod_available(place.old, min_ready, now):
-            broken.append(place.old.metadata.name)
+        elif not is_pod_available(node.old, min_ready, now):
+            broken.append(node.old.metadata.name)
             unavailable += 1
         else:
-            candidates.append(place.old.metadata.name)
+            candidates.append(node.old.metadata.name)
     budget = max(0, limit - unavailable)
     for name in broken:
         _record_update(dsc, view, name, "it is outdated and already unavailable")
@@ -113,28 +113,28 @@ def with_surge(
     to_delete, ineligible = list[str](), list[str]()
     urgent, candidates = list[str](), list[str]()
     surging, num_available = 0, 0
-    for place in places:
-        if not place.clear:
+    for node in places:
+        if not node.clear:
             surging += 1
             continue
-        num_available += available(place.old or place.new)
-        if place.old is None:
+        num_available += available(node.old or node.new)
+        if node.old is None:
             continue
-        name = place.old.metadata.name
-        if place.new is not None:
-            if available(place.new):
+        name = node.old.metadata.name
+        if node.new is not None:
+            if available(node.new):
                 _record_update(dsc, view, name, "its successor is available")
                 to_delete.append(name)
             else:
                 surging += 1
-        elif place.name not in nodes:
-            missing = f'node "{place.name}" not found'
-            raise RuntimeError(f'couldn\'t get node for nodeName "{place.name}": {missing}')
-        elif not node_should_run(nodes[place.name], view.ds).run:
-            (ineligible if available(place.old) else to_delete).append(name)
+        elif node.name not in nodes:
+            missing = f'node "{node.name}" not found'
+            raise RuntimeError(f'couldn\'t get node for nodeName "{node.name}": {missing}')
+        elif not node_should_run(nodes[node.name], view.ds).run:
+            (ineligible if available(node.old) else to_delete).append(name)
         else:
             # A node whose old pod is already down gets its new pod regardless of the limit.
-            (candidates if available(place.old) else urgent).append(place.name)
+            (candidates if available(node.old) else urgent).append(node.name)
     # These pods get no successor, so they keep serving until enough other pods are available.
     to_delete += ineligible[: max(0, num_available - wanted)]
     return to_delete, urgent + candidates[: max(0, limit - surging)]
@@ -160,9 +160,9 @@ async def rolling_update(
     if total and not max_surge and not max_unavailable:
         max_unavailable = 1  # otherwise the update could never start
     names = dict.fromkeys([*pods, *eligible])
-    places = [classify_node_pods(name, pods.get(name, ()), ds, view.digest) for name in names]
+    node_pods = [classify_node_pods(name, pods.get(name, ()), ds, view.digest) for name in names]
     if max_surge:
-        to_delete, to_create = with_surge(dsc, view, places, nodes, max_surge, len(eligible))
+        to_delete, to_create = with_surge(dsc, view, node_pods, nodes, max_surge, len(eligible))
     else:
-        to_delete, to_create = without_surge(dsc, view, places, max_unavailable), []
+        to_delete, to_create = without_surge(dsc, view, node_pods, max_unavailable), []
     await sync_nodes(dsc, view, to_delete, to_create)

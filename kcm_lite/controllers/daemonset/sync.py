@@ -86,21 +86,21 @@ async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:
     digest = current.metadata.labels.get(REVISION_LABEL, current.metadata.name)
     tracker = track(dsc, ds, selector, digest)
     if tracker is None:
-        view = SyncState(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
+        state = SyncState(ds, dsc.nodes.indexer.list(), digest, await claim_pods(dsc, ds, selector))
     else:
-        view = SyncState(ds, (), digest)
+        state = SyncState(ds, (), digest)
     may_act = dsc.expectations.satisfied_expectations(key)
     error: Exception | None = None
     if may_act:
         try:
-            await update_daemon_set(dsc, view, selector, tracker)
+            await update_daemon_set(dsc, state, selector, tracker)
             every = filter_pods_by_owner(dsc.pods.indexer, ds, orphans=False)
-            await cleanup_history(dsc, ds, old, [*every, *view.adopted])
+            await cleanup_history(dsc, ds, old, [*every, *state.adopted])
         except Exception as failure:
             error = failure
     try:
-        pods = pods_by_node(dsc, ds, selector, view.adopted) if tracker is None else {}
-        await update_status(dsc, view, pods, processed=may_act, tracker=tracker)
+        pods = pods_by_node(dsc, ds, selector, state.adopted) if tracker is None else {}
+        await update_status(dsc, state, pods, processed=may_act, tracker=tracker)
     except Exception as failure:
         error = error or failure
     if error is not None:
@@ -181,33 +181,33 @@ def calculate_status(
     ds, now = view.ds, dsc.clock.now()
     counts: dict[str, Any] = dict.fromkeys(_COUNTS, 0)
     for node in view.nodes:
-        there = pods.get(node.metadata.name)
+        node_pods = pods.get(node.metadata.name)
         if not node_should_run(node, ds).run:
-            counts["number_misscheduled"] += bool(there)
+            counts["number_misscheduled"] += bool(node_pods)
             continue
         counts["desired_number_scheduled"] += 1
-        if not there:
+        if not node_pods:
             continue
-        pod = there[0] if len(there) == 1 else min(there, key=seniority)
+        pod = node_pods[0] if len(node_pods) == 1 else min(node_pods, key=seniority)
         counts["current_number_scheduled"] += 1
         if is_pod_ready(pod):
             counts["number_ready"] += 1
             available = is_pod_available(pod, ds.spec.min_ready_seconds, now)
             counts["number_available"] += available
         counts["updated_number_scheduled"] += is_updated(pod, ds, view.digest)
-    away = counts["desired_number_scheduled"] - counts["number_available"]
-    return replace(ds.status, number_unavailable=away, **counts)
+    unavailable = counts["desired_number_scheduled"] - counts["number_available"]
+    return replace(ds.status, number_unavailable=unavailable, **counts)
 
 
 def _tracked_status(
-    dsc: DaemonSetController, view: SyncState, tracker: NodeTracker
+    dsc: DaemonSetController, state: SyncState, tracker: NodeTracker
 ) -> DaemonSetStatus:
     """Return the result of `calculate_status` for all nodes."""
     tracker.read_pods()
-    status = calculate_status(dsc, *tracker.unsettled(view))  # has the final `number_unavailable`
+    status = calculate_status(dsc, *tracker.unsettled(state))  # has the final `number_unavailable`
     for names in tracker.updated, tracker.outdated:
         if names:
-            each = calculate_status(dsc, *tracker.only(view, names.values[:1]))
+            each = calculate_status(dsc, *tracker.only(state, names.values[:1]))
             status = with_counts(status, each, len(names), _COUNTS)
     return status
 
@@ -231,8 +231,8 @@ async def update_status(
     """
     ds = view.ds
     status = _tracked_status(dsc, view, tracker) if tracker else calculate_status(dsc, view, pods)
-    generation, seen = ds.metadata.generation, ds.status.observed_generation
-    if status != ds.status or seen < generation:
+    generation, observed = ds.metadata.generation, ds.status.observed_generation
+    if status != ds.status or observed < generation:
         live = ds
         for attempt in range(STATUS_UPDATE_RETRIES + 1):
             kept = generation if processed else live.status.observed_generation

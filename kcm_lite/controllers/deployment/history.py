@@ -35,8 +35,8 @@ async def cleanup_deployment(
         return
     alive = by_revision(rs for rs in old if rs.metadata.deletion_timestamp is None)
     for rs in alive[: max(len(alive) - limit, 0)]:
-        seen = rs.metadata.generation <= rs.status.observed_generation
-        if wanted(rs) or rs.status.replicas or not seen:
+        observed = rs.metadata.generation <= rs.status.observed_generation
+        if wanted(rs) or rs.status.replicas or not observed:
             continue
         decide(dc, d, "clean up", rs, f"{len(alive)} old ReplicaSets, limit {limit}")
         try:
@@ -92,12 +92,12 @@ async def rollback(dc: DeploymentController, view: SyncState, wish: int) -> None
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#fbbb1921
 def rolled_back(d: Deployment, rs: ReplicaSet) -> Deployment:
     """Return the Deployment with the template and annotations of an old ReplicaSet."""
-    mould = rs.spec.template.metadata
-    labels = {k: v for k, v in mould.labels.items() if k != HASH_LABEL}
-    template = replace(rs.spec.template, metadata=replace(mould, labels=labels))
+    template_meta = rs.spec.template.metadata
+    labels = {k: v for k, v in template_meta.labels.items() if k != HASH_LABEL}
+    template = replace(rs.spec.template, metadata=replace(template_meta, labels=labels))
     own = {k: v for k, v in d.metadata.annotations.items() if k in NOT_COPIED}
-    its = {k: v for k, v in rs.metadata.annotations.items() if k not in NOT_COPIED}
-    meta = replace(d.metadata, annotations={**own, **its})
+    copied = {k: v for k, v in rs.metadata.annotations.items() if k not in NOT_COPIED}
+    meta = replace(d.metadata, annotations={**own, **copied})
     return replace(d, metadata=meta, spec=replace(d.spec, template=template))
 
 

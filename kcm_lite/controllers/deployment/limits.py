@@ -82,8 +82,8 @@ def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaS
     if not is_rolling_update(d) or rolling is None:
         raise ValueError(f"deployment type {d.spec.strategy.type} isn't supported")
     surge = get_scaled_value_from_int_or_percent(rolling.max_surge, desired, True)
-    room = int32(desired + int32(surge)) - total(sets)
-    return current + min(room, desired - current) if room > 0 else current
+    headroom = int32(desired + int32(surge)) - total(sets)
+    return current + min(headroom, desired - current) if headroom > 0 else current
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#f112e5e7
@@ -176,8 +176,8 @@ def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
         most = wanted(d) + max_surge(d)
         limits.append(f"maxSurge: {total(sets)} replicas in total, limit {most}")
     if active(old):
-        least, have = wanted(d) - max_unavailable(d), total(old) + available([new])
-        limits.append(f"maxUnavailable: {have} old or available pods, minimum {least}")
+        least, current = wanted(d) - max_unavailable(d), total(old) + available([new])
+        limits.append(f"maxUnavailable: {current} old or available pods, minimum {least}")
     if not limits and available([new]) < wanted(d):
         limits.append(f"{available([new])} of {wanted(d)} new pods are available")
     return "; ".join(limits)

@@ -44,23 +44,23 @@ def is_saturated(d: Deployment, new: ReplicaSet | None) -> bool:
     if new is None:
         return False
     try:
-        knows = int32(parse_int(new.metadata.annotations.get(DESIRED_REPLICAS, "")))
+        recorded = int32(parse_int(new.metadata.annotations.get(DESIRED_REPLICAS, "")))
     except ValueError:
         return False
-    return wanted(new) == knows == new.status.available_replicas == wanted(d)
+    return wanted(new) == recorded == new.status.available_replicas == wanted(d)
 
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#f6d8f9fe
 def replica_set_fraction(d: Deployment, rs: ReplicaSet) -> int:
     """Return the change in replicas that would preserve a ReplicaSet's share of the total."""
-    have = wanted(rs)
+    current = wanted(rs)
     if wanted(d) == 0:
-        return -have
+        return -current
     before = number_of(rs, MAX_REPLICAS) or d.status.replicas
     if before == 0:
         return 0
-    share = int32(have * int32(wanted(d) + max_surge(d))) / before
-    return math.trunc(share - 0.5 if share < 0 else share + 0.5) - have
+    share = int32(current * int32(wanted(d) + max_surge(d))) / before
+    return math.trunc(share - 0.5 if share < 0 else share + 0.5) - current
 
 
 def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: int) -> int:

@@ -89,8 +89,8 @@ async def check_paused_conditions(dc: DeploymentController, view: SyncState) -> 
     current = find_condition(d.status, PROGRESSING)
     if not has_progress_deadline(d) or (current is not None and current.reason == TIMED_OUT):
         return
-    noted = current is not None and current.reason == PAUSED
-    if noted == d.spec.paused:
+    recorded = current is not None and current.reason == PAUSED
+    if recorded == d.spec.paused:
         return
     reason, text = (PAUSED, "paused") if d.spec.paused else (RESUMED, "resumed")
     now, message = dc.clock.timestamp(), f"Deployment is {text}"

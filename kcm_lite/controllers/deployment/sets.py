@@ -188,16 +188,16 @@ async def scale_replica_set(
     Raises:
         StatusError: The write was rejected.
     """
-    have, meta = wanted(rs), rs.metadata
+    current, meta = wanted(rs), rs.metadata
     annotations = {**meta.annotations, **replicas_annotations(d)}
-    if have == size and not (force and annotations != meta.annotations):
+    if current == size and not (force and annotations != meta.annotations):
         return rs
     changed = replace(meta, annotations=annotations)
-    spec = rs.spec if have == size else replace(rs.spec, replicas=size)
+    spec = rs.spec if current == size else replace(rs.spec, replicas=size)
     updated = await dc.client.update(replace(rs, metadata=changed, spec=spec))
-    if have != size:
-        record_scaling_event(dc, d, meta.name, have, size)
-        decide(dc, d, "scale", rs, f"from {have} to {size}: {why}")
+    if current != size:
+        record_scaling_event(dc, d, meta.name, current, size)
+        decide(dc, d, "scale", rs, f"from {current} to {size}: {why}")
     return updated
 
 

@@ -155,8 +155,8 @@ def estimate_progress(
     was_done = current is not None and current.reason == DONE
     if was_done and status.replicas == status.updated_replicas:
         return status  # no rollout is under way
-    who: Deployment | ReplicaSet = d if new is None else new
-    name, second = f"{who.KIND} {quote(who.metadata.name)}", now.replace(microsecond=0)
+    subject: Deployment | ReplicaSet = d if new is None else new
+    name, second = f"{subject.KIND} {quote(subject.metadata.name)}", now.replace(microsecond=0)
     if deployment_complete(d, status):
         text = f"{name} has successfully progressed."
         return with_condition(status, condition(second, PROGRESSING, "True", DONE, text))
@@ -234,6 +234,6 @@ def record_timeout(
     if before is None or after is None or TIMED_OUT in (before.reason, None):
         return
     if after.reason == TIMED_OUT:
-        spent = (now - (before.last_update_time or EPOCH)).total_seconds()
+        elapsed = (now - (before.last_update_time or EPOCH)).total_seconds()
         limit = d.spec.progress_deadline_seconds
-        decide(dc, d, "deadline", d, f"no progress for {spent:g} s; the deadline is {limit} s")
+        decide(dc, d, "deadline", d, f"no progress for {elapsed:g} s; the deadline is {limit} s")

@@ -72,8 +72,8 @@ MAX_NAME_LENGTH = 253
 
 def generate_replica_set_name(deployment: str, digest: str) -> str:
     """Join the Deployment's name, truncated if necessary, and the hash into a ReplicaSet name."""
-    room = MAX_NAME_LENGTH - 1 - len(digest)
-    return f"{deployment[:room] if room > 0 else deployment}-{digest}"
+    max_prefix = MAX_NAME_LENGTH - 1 - len(digest)
+    return f"{deployment[:max_prefix] if max_prefix > 0 else deployment}-{digest}"
 
 
 def new_replica_set(d: Deployment, old: Sequence[ReplicaSet]) -> ReplicaSet:

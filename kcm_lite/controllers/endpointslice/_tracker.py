@@ -68,7 +68,7 @@ class SliceTracker:
         self._listed: dict[Identity, tuple[str, Endpoint]] = {}  # with the name of its slice
         self._differing: set[Identity] = set()  # may also contain some that no longer differ
 
-    def plan(self, slices: Sequence[EndpointSlice], most: int) -> Plan | None:
+    def plan(self, slices: Sequence[EndpointSlice], limit: int) -> Plan | None:
         """Return the result of `plan_writes`, or None if it needs all pods and slices.
 
         That is the case if there are no endpoints, ports or labels differ, a node is unknown, or an
@@ -92,7 +92,7 @@ class SliceTracker:
                 changed.append(with_endpoints(found, endpoints, self.service))
             else:
                 plan.delete.append(found)
-        place(plan, self.service, unchanged, changed, new, self._blank(ports), most)
+        place(plan, self.service, unchanged, changed, new, self._blank(ports), limit)
         reuse(plan)
         return plan
 
@@ -123,7 +123,7 @@ class SliceTracker:
         ports = None if node is None else self._ports_of(pod)
         return _Backend(rank, ports, identity(endpoint), endpoint)
 
-    def _relabelled(self, names: Iterable[str] | None) -> bool:
+    def _relabeled(self, names: Iterable[str] | None) -> bool:
         """Whether one of these nodes, or any node, has changed in a way that affects endpoints."""
         known = self._node_labels
         return any(
@@ -133,9 +133,9 @@ class SliceTracker:
         )
 
     def _read_pods(self) -> None:
-        if relabelled := self._relabelled(self._node_feed.read()):
+        if relabeled := self._relabeled(self._node_feed.read()):
             self._node_labels.clear()
-        removed, added = self._backends.update(everything=relabelled)
+        removed, added = self._backends.update(everything=relabeled)
         for backend in removed:
             self._ports[backend.ports] -= 1
             if not self._ports[backend.ports]:
@@ -168,9 +168,9 @@ class SliceTracker:
             had = frozenset() if old is None else old.members
             lost += had - members
             gained += [(name, endpoint) for endpoint in members - had]
-            usual = is_owned(found, self.service) and has_labels_of(found, self.service)
+            regular = is_owned(found, self.service) and has_labels_of(found, self.service)
             self._slices[name] = _Contents(
-                found, found.ports if usual and members else None, members
+                found, found.ports if regular and members else None, members
             )
         for old in before.values():
             lost += old.members

@@ -88,9 +88,9 @@ def build(context: ControllerContext) -> Run:
     Raises:
         ValueError: ``--max-endpoints-per-slice`` is less than 1.
     """
-    most = context.setting(MOST, 100)
-    if most < 1:
-        raise ValueError(f"--{MOST}: got {most}, want a number >= 1")
+    limit = context.setting(MOST, 100)
+    if limit < 1:
+        raise ValueError(f"--{MOST}: got {limit}, want a number >= 1")
     # Retries are slow because one sync may write many slices, and every node watches all of them.
     limiter = backoff_limiter(context.clock, 1.0, 1000.0)
     loop = ControlLoop(
@@ -105,7 +105,7 @@ def build(context: ControllerContext) -> Run:
         queue=loop.queue,
         recorder=loop.recorder,
         clock=loop.clock,
-        most=most,
+        most=limit,
         period=context.setting(PERIOD, 0.0),
         trace=loop.trace,
     )

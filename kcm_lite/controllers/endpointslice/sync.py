@@ -81,11 +81,11 @@ async def reconcile(
         if (plan := _tracked_plan(ec, service, own, family)) is not None:
             plans.append(plan)
             continue
-        wanted, lost = wanted_endpoints(ec, service, pods_of(service, ec.pods.indexer), family)
+        desired, lost = wanted_endpoints(ec, service, pods_of(service, ec.pods.indexer), family)
         for name in lost:
             node = ec.pods.indexer.items[f"{service.metadata.namespace}/{name}"].spec.node_name
             errors.append(f"skipping Pod {name} for Service {key}: Node {node} Not Found")
-        plans.append(plan_writes(service, own, wanted, family, ec.most))
+        plans.append(plan_writes(service, own, desired, family, ec.most))
     plans += [Plan(delete=[s]) for s in slices if s.address_type not in families]
     for plan in plans:
         try:
@@ -132,13 +132,13 @@ def wanted_endpoints(
     Returns:
         The endpoints, and the pods that were left out because their node is not known.
     """
-    wanted: dict[Ports, Wanted] = {}
+    desired: dict[Ports, Wanted] = {}
     lost, nodes = [], ec.nodes.indexer.items
     entries = ec.entries.of(service, pods, partial(_entry, service))
     for pod, entry in zip(pods, entries, strict=True):
         if entry is None:
             continue
-        group, node = wanted.setdefault(entry.ports, {}), nodes.get(pod.spec.node_name)
+        group, node = desired.setdefault(entry.ports, {}), nodes.get(pod.spec.node_name)
         if node is None and not service.spec.publish_not_ready_addresses:
             lost.append(pod.metadata.name)
             continue
@@ -149,7 +149,7 @@ def wanted_endpoints(
             endpoint = entry.endpoints[family] = frozen(endpoint_of(pod, node, service, family))
         if endpoint.addresses:
             group[identity(endpoint)] = endpoint
-    return wanted, lost
+    return desired, lost
 
 
 def _entry(service: Service, pod: Pod) -> Entry | None:

@@ -70,12 +70,12 @@ class Written:
     def is_behind(self, key: str, slices: list[EndpointSlice]) -> bool:
         """Whether the cached slices are older than the controller's own writes."""
         written = self._of.get(key, {})
-        seen = {s.metadata.uid: s.metadata.generation for s in slices}
+        cached = {s.metadata.uid: s.metadata.generation for s in slices}
         for uid, generation in written.items():
             if generation == GOING:
-                if uid in seen:
+                if uid in cached:
                     return True
-            elif seen.get(uid, GOING) < generation:
+            elif cached.get(uid, GOING) < generation:
                 return True
         return False
 

@@ -221,10 +221,10 @@ async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, 
     Otherwise a frequently updated object, such as a pod, might never be collected.
     """
     decide(gc, node, "collect", f"{why}: deleted with propagation {policy}")
-    who, meta = node.identity, latest.metadata
+    identity, meta = node.identity, latest.metadata
     version: str | None = meta.resource_version
     while True:
-        preconditions = Preconditions(uid=who.uid, resource_version=version)
+        preconditions = Preconditions(uid=identity.uid, resource_version=version)
         options = DeleteOptions(propagation_policy=policy, preconditions=preconditions)
         try:
             await gc.client.delete(type(latest), meta.namespace, meta.name, options)
@@ -232,7 +232,7 @@ async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, 
         except Conflict:
             if version is None:
                 raise
-            live = await get_live(gc, who)
+            live = await get_live(gc, identity)
             if live.metadata.owner_references != meta.owner_references:
                 raise
             version = None
@@ -242,11 +242,9 @@ async def delete(gc: GarbageCollector, node: Node, latest: Object, policy: str, 
 def decide(gc: GarbageCollector, node: Node, what: str, reason: str) -> None:
     """Record why a node is kept or deleted."""
     if gc.trace is not None and gc.trace.detail:
-        who = node.identity
-        subject = (
-            f"{who.kind}/{who.namespace}/{who.name}" if who.namespace else f"{who.kind}/{who.name}"
-        )
-        record_decision(gc, NAME, str(who), what, reason, subject)
+        identity = node.identity
+        subject = "/".join(filter(None, (identity.kind, identity.namespace, identity.name)))
+        record_decision(gc, NAME, str(identity), what, reason, subject)
 
 
 async def patch(gc: GarbageCollector, who: Identity, body: dict[str, Any]) -> None:

@@ -43,20 +43,20 @@ def connected(graph: Graph, uids: Iterable[str]) -> dict[str, Node]:
 def dot(nodes: Iterable[Node]) -> str:
     """Return a DOT graph of the objects that have owners or dependents."""
     shown = {n.identity.uid: n for n in nodes if n.dependents or n.owners}
-    boxes = {uid: vertex(node.identity, node) for uid, node in shown.items()}
+    vertices = {uid: vertex(node.identity, node) for uid, node in shown.items()}
     edges = set[tuple[str, str]]()
     for uid, node in shown.items():
         for ref in node.owners:
             edges.add((uid, ref.uid))
-            if ref.uid not in boxes:
+            if ref.uid not in vertices:
                 missing = Identity(ref.kind, ref.api_version, "", ref.name, ref.uid)
-                boxes[ref.uid] = vertex(missing, None)
+                vertices[ref.uid] = vertex(missing, None)
     lines = ["strict digraph full {"]
-    if boxes:
-        lines += ["  // Node definitions.", *(boxes[uid] for uid in sorted(boxes))]
+    if vertices:
+        lines += ["  // Node definitions.", *(vertices[uid] for uid in sorted(vertices))]
     if edges:
-        drawn = (f"  {quote(a)} -> {quote(b)};" for a, b in sorted(edges))
-        lines += ["  // Edge definitions.", *drawn]
+        edge_lines = (f"  {quote(a)} -> {quote(b)};" for a, b in sorted(edges))
+        lines += ["  // Edge definitions.", *edge_lines]
     return "\n".join([*lines, "}", ""])
 
 

@@ -25,8 +25,8 @@ class Identity(msgspec.Struct, frozen=True, order=True, gc=False):
     uid: str
 
     def __str__(self) -> str:
-        place = f"namespace: {self.namespace}, " if self.namespace else ""
-        return f"[{self.api_version}/{self.kind}, {place}name: {self.name}, uid: {self.uid}]"
+        scope = f"namespace: {self.namespace}, " if self.namespace else ""
+        return f"[{self.api_version}/{self.kind}, {scope}name: {self.name}, uid: {self.uid}]"
 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#15a14ca2
@@ -110,14 +110,14 @@ def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) ->
         owner.dependents[node] = None
         if suspicious:
             continue
-        home, here = owner.identity.namespace, node.identity.namespace
-        if home and home != here:
+        owner_namespace, namespace = owner.identity.namespace, node.identity.namespace
+        if owner_namespace and owner_namespace != namespace:
             if not owner.virtual:
                 graph.invalid_namespace(node, ref)
             suspicious = True
         else:
             wrong_name = not same_coordinates(ref, owner.identity)
-            perhaps_namespaced = owner.virtual and not home and bool(here)
+            perhaps_namespaced = owner.virtual and not owner_namespace and bool(namespace)
             suspicious = wrong_name or perhaps_namespaced
     if suspicious:
         graph.attempt_to_delete(node)

@@ -60,9 +60,9 @@ def _new_collector(context: ControllerContext) -> tuple[MonitoringLoop, GarbageC
     orphan: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_orphan")
 
     def invalid_namespace(node: Node, ref: OwnerReference) -> None:
-        here = node.identity.namespace
-        wrong = coordinates(ref, here)
-        text = f'ownerRef {wrong} does not exist in namespace "{here}"'
+        namespace = node.identity.namespace
+        wrong = coordinates(ref, namespace)
+        text = f'ownerRef {wrong} does not exist in namespace "{namespace}"'
         loop.recorder.event(
             stand_in(node.identity, gc.kinds), "Warning", "OwnerRefInvalidNamespace", text
         )

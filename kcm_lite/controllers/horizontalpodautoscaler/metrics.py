@@ -95,15 +95,15 @@ def quantity(thousandths: int, style: str = "decimal") -> str:
 # ---- per-pod metrics
 
 
-async def _resource(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
+async def _resource(hc: HorizontalController, state: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a CPU or memory metric for whole pods or for one container in each."""
     source = metric.resource or metric.container_resource
     assert source is not None
     name, target, container = source.name, source.target, getattr(source, "container", "")
     what = "utilization" if target.average_value is None else "usage"
     try:
-        found = await _pod_metrics(hc, view, name, container)
-        replicas, usage = _of_pods(hc, view, found, target, name, container)
+        found = await _pod_metrics(hc, state, name, container)
+        replicas, usage = _of_pods(hc, state, found, target, name, container)
     except ValueError as error:
         raise ValueError(f"failed to get {name} {what}: {error}") from error
     current = MetricValueStatus(
@@ -112,21 +112,21 @@ async def _resource(hc: HorizontalController, view: SyncState, metric: MetricSpe
     )
     status = ResourceMetricStatus(name=name, current=current, container=container)
     if metric.resource is not None:
-        told = MetricStatus(type=metric.type, resource=status)
+        metric_status = MetricStatus(type=metric.type, resource=status)
     else:
-        told = MetricStatus(type=metric.type, container_resource=status)
+        metric_status = MetricStatus(type=metric.type, container_resource=status)
     kind = f"{name} container resource" if container else f"{name} resource"
     if what == "usage":
-        return Proposal(replicas, f"{name} resource", told)
-    return Proposal(replicas, f"{kind} utilization (percentage of request)", told)
+        return Proposal(replicas, f"{name} resource", metric_status)
+    return Proposal(replicas, f"{kind} utilization (percentage of request)", metric_status)
 
 
 async def _pod_metrics(
-    hc: HorizontalController, view: SyncState, name: str, container: str
+    hc: HorizontalController, state: SyncState, name: str, container: str
 ) -> Mapping[str, PodMetric]:
     try:
         return await hc.metrics.resource(
-            name, view.hpa.metadata.namespace, view.selector, container
+            name, state.hpa.metadata.namespace, state.selector, container
         )
     except ValueError as error:
         raise ValueError(f"unable to get metrics for resource {name}: {error}") from error
@@ -134,54 +134,54 @@ async def _pod_metrics(
 
 def _of_pods(
     hc: HorizontalController,
-    view: SyncState,
+    state: SyncState,
     metrics: Mapping[str, PodMetric],
     target: MetricTarget,
     resource: str = "",
     container: str = "",
 ) -> tuple[int, Usage]:
     """Return the desired replica count and current usage for a per-pod metric."""
-    if not view.pods:
+    if not state.pods:
         raise ValueError(NO_PODS)
-    start_up, replicas = hc.settings.start_up, view.scale.spec.replicas
-    groups = group_pods(view.pods, metrics, resource, hc.clock.now(), start_up)
-    calculate = partial(replicas_for, replicas, metrics, groups, view.tolerances)
+    start_up, replicas = hc.settings.start_up, state.scale.spec.replicas
+    groups = group_pods(state.pods, metrics, resource, hc.clock.now(), start_up)
+    calculate = partial(replicas_for, replicas, metrics, groups, state.tolerances)
     if target.average_value is not None:
-        wanted = milli(target.average_value)
-        return calculate(lambda amounts: average_of(amounts, wanted), lambda name: wanted)
+        desired = milli(target.average_value)
+        return calculate(lambda amounts: average_of(amounts, desired), lambda name: desired)
     percent, requests = target.average_utilization or 0, dict[str, int]()
 
     def utilization(amounts: Mapping[str, int]) -> Usage:
-        requests.update(requests or requests_of(view.pods, resource, container))
+        requests.update(requests or requests_of(state.pods, resource, container))
         return utilization_of(amounts, requests, percent)
 
     return calculate(utilization, lambda name: requests[name] * max(100, percent) // 100)
 
 
-async def _pods(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
+async def _pods(hc: HorizontalController, state: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a custom per-pod metric."""
     source = metric.pods
     assert source is not None
     name, labels = source.metric.name, label_selector_as_selector(source.metric.selector)
     try:
-        found = await hc.metrics.pods(name, view.hpa.metadata.namespace, view.selector, labels)
+        found = await hc.metrics.pods(name, state.hpa.metadata.namespace, state.selector, labels)
     except ValueError as error:
         raise ValueError(f"unable to get metric {name}: {error}") from error
-    replicas, usage = _of_pods(hc, view, found, source.target)
+    replicas, usage = _of_pods(hc, state, found, source.target)
     current = MetricValueStatus(average_value=quantity(usage.average))
     status = NamedMetricStatus(metric=source.metric, current=current)
-    told = MetricStatus(type=metric.type, pods=status)
-    return Proposal(replicas, f"pods metric {name}", told)
+    metric_status = MetricStatus(type=metric.type, pods=status)
+    return Proposal(replicas, f"pods metric {name}", metric_status)
 
 
 # ---- object and external metrics
 
 
-async def _object(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
+async def _object(hc: HorizontalController, state: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate a metric that describes a single object."""
     source = metric.object
     assert source is not None
-    name, ref, where = source.metric.name, source.described_object, view.hpa.metadata.namespace
+    name, ref, where = source.metric.name, source.described_object, state.hpa.metadata.namespace
     labels = label_selector_as_selector(source.metric.selector)
     shared = source.target.type == "AverageValue"
     if _object_target(source.target) is None:
@@ -192,12 +192,12 @@ async def _object(hc: HorizontalController, view: SyncState, metric: MetricSpec)
     except ValueError as error:
         text = f"unable to get metric {name}: {ref.kind} on {where} {ref.name}/{error}"
         raise ValueError(text) from error
-    replicas, current = _of_total(view, total, source.target, shared=shared)
+    replicas, current = _of_total(state, total, source.target, shared=shared)
     status = ObjectMetricStatus(metric=source.metric, current=current, described_object=ref)
     kind = "external" if shared else ref.kind  # matches upstream's wording
     title = f"{name}({selector_text(source.metric.selector)})" if shared else name
-    told = MetricStatus(type=metric.type, object=status)
-    return Proposal(replicas, f"{kind} metric {title}", told)
+    metric_status = MetricStatus(type=metric.type, object=status)
+    return Proposal(replicas, f"{kind} metric {title}", metric_status)
 
 
 def _object_target(target: MetricTarget) -> str | int | float | None:
@@ -205,11 +205,11 @@ def _object_target(target: MetricTarget) -> str | int | float | None:
     return {"Value": target.value, "AverageValue": target.average_value}.get(target.type)
 
 
-async def _external(hc: HorizontalController, view: SyncState, metric: MetricSpec) -> Proposal:
+async def _external(hc: HorizontalController, state: SyncState, metric: MetricSpec) -> Proposal:
     """Evaluate an external metric, summing its values if there are several."""
     source = metric.external
     assert source is not None
-    name, where = source.metric.name, view.hpa.metadata.namespace
+    name, where = source.metric.name, state.hpa.metadata.namespace
     selector = selector_text(source.metric.selector)
     try:
         values = await hc.metrics.external(
@@ -219,22 +219,22 @@ async def _external(hc: HorizontalController, view: SyncState, metric: MetricSpe
         text = f"unable to get external metric {where}/{name}/{selector}: {error}"
         raise ValueError(text) from error
     shared = source.target.average_value is not None
-    replicas, current = _of_total(view, min(sum(values), MAX_INT64), source.target, shared=shared)
+    replicas, current = _of_total(state, min(sum(values), MAX_INT64), source.target, shared=shared)
     status = NamedMetricStatus(metric=source.metric, current=current)
-    told = MetricStatus(type=metric.type, external=status)
-    return Proposal(replicas, f"external metric {name}({selector})", told)
+    metric_status = MetricStatus(type=metric.type, external=status)
+    return Proposal(replicas, f"external metric {name}({selector})", metric_status)
 
 
 def _of_total(
-    view: SyncState, total: int, target: MetricTarget, *, shared: bool
+    state: SyncState, total: int, target: MetricTarget, *, shared: bool
 ) -> tuple[int, MetricValueStatus]:
     """Return the replica count for an ``AverageValue`` (``shared``) or ``Value`` target."""
     if shared:
-        wanted, current = milli(target.average_value), view.scale.status.replicas
-        replicas, share = replicas_for_share(current, total, wanted, view.tolerances)
+        desired, current = milli(target.average_value), state.scale.status.replicas
+        replicas, share = replicas_for_share(current, total, desired, state.tolerances)
         return replicas, MetricValueStatus(average_value=quantity(share))
-    current, wanted = view.scale.spec.replicas, milli(target.value)
-    replicas = replicas_for_total(current, total, wanted, view.tolerances, view.pods)
+    current, desired = state.scale.spec.replicas, milli(target.value)
+    replicas = replicas_for_total(current, total, desired, state.tolerances, state.pods)
     return replicas, MetricValueStatus(value=quantity(total))
 
 

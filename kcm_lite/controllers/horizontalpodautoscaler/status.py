@@ -39,11 +39,11 @@ def with_condition(
 ) -> HorizontalPodAutoscaler:
     """Return a copy of an HPA with a condition set."""
     old = find_condition(hpa.status.conditions, kind)
-    said = str(status)
-    since = old.last_transition_time if old is not None and old.status == said else None
+    value = str(status)
+    since = old.last_transition_time if old is not None and old.status == value else None
     new = Condition(
         type=kind,
-        status=said,
+        status=value,
         reason=reason,
         message=message,
         last_transition_time=since or hc.clock.timestamp(),

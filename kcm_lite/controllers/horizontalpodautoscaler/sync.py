@@ -67,22 +67,28 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
         ValueError: The metrics produced no recommendation. The next sync retries.
         StatusError: The target's scale could not be read, or a write was rejected.
     """
-    view = await read_target(hc, hpa)
+    state = await read_target(hc, hpa)
     memory = hc.memory.setdefault(object_key(hpa), Memory())
-    current = view.scale.spec.replicas
+    current = state.scale.spec.replicas
     if not memory.recommendations:
         memory.recommendations.append(Sample(hc.clock.time(), current))
     try:
-        wish = await _desired_replicas(hc, view, memory)
+        recommended = await _desired_replicas(hc, state, memory)
     except ValueError as error:
-        await report_failure(hc, hpa, view.hpa)
-        hc.recorder.event(view.hpa, "Warning", "FailedComputeMetricsReplicas", str(error))
+        await report_failure(hc, hpa, state.hpa)
+        hc.recorder.event(state.hpa, "Warning", "FailedComputeMetricsReplicas", str(error))
         raise
-    if wish.replicas != current:
-        await rescale(hc, hpa, view, wish)
-        note_scaling(memory, hpa.spec.behavior, current, wish.replicas, hc.clock.time())
-    set_replicas(hc, view, wish.replicas, wish.metrics, rescaled=wish.replicas != current)
-    await update_status(hc, hpa, view.hpa)
+    if recommended.replicas != current:
+        await rescale(hc, hpa, state, recommended)
+        note_scaling(memory, hpa.spec.behavior, current, recommended.replicas, hc.clock.time())
+    set_replicas(
+        hc,
+        state,
+        recommended.replicas,
+        recommended.metrics,
+        rescaled=recommended.replicas != current,
+    )
+    await update_status(hc, hpa, state.hpa)
 
 
 async def _desired_replicas(
@@ -90,7 +96,7 @@ async def _desired_replicas(
 ) -> _Recommendation:
     """Return the desired replica count after applying the bounds and scaling behavior."""
     spec, current = view.hpa.spec, view.scale.spec.replicas
-    least = 1 if spec.min_replicas is None else spec.min_replicas
+    minimum = 1 if spec.min_replicas is None else spec.min_replicas
     if current == 0:
         message = "scaling is disabled since the replica count of the target is zero"
         set_condition(hc, view, SCALING_ACTIVE, False, "ScalingDisabled", message)
@@ -99,26 +105,26 @@ async def _desired_replicas(
         return _Recommendation(
             spec.max_replicas, "Current number of replicas above Spec.MaxReplicas"
         )
-    if current < least:
-        return _Recommendation(least, "Current number of replicas below Spec.MinReplicas")
-    asked = await _compute_replicas_for_metrics(hc, view)
-    reason = f"{asked.reason} above target"
-    if asked.replicas < current:
+    if current < minimum:
+        return _Recommendation(minimum, "Current number of replicas below Spec.MinReplicas")
+    proposed = await _compute_replicas_for_metrics(hc, view)
+    reason = f"{proposed.reason} above target"
+    if proposed.replicas < current:
         reason = "All metrics below target"
     found = normalize(
         memory,
         spec.behavior,
-        Bounds(current, least, spec.max_replicas),
-        asked.replicas,
+        Bounds(current, minimum, spec.max_replicas),
+        proposed.replicas,
         hc.clock.time(),
         hc.settings.downscale_stabilization,
     )
     set_condition(hc, view, ABLE_TO_SCALE, True, *found.stabilized)
     set_condition(hc, view, SCALING_LIMITED, found.is_limited, *found.limited)
-    if found.replicas == current != asked.replicas:
-        held = found.limited if found.is_limited else found.stabilized
-        decide(hc, view.hpa, "hold", f"{asked.replicas} instead of {current} pods: {held[1]}")
-    return _Recommendation(found.replicas, reason, asked.metrics)
+    if found.replicas == current != proposed.replicas:
+        cause = found.limited if found.is_limited else found.stabilized
+        decide(hc, view.hpa, "hold", f"{proposed.replicas} instead of {current} pods: {cause[1]}")
+    return _Recommendation(found.replicas, reason, proposed.metrics)
 
 
 async def _compute_replicas_for_metrics(

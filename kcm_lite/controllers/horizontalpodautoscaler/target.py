@@ -87,24 +87,29 @@ def find_pods(hc: HorizontalController, view: SyncState) -> None:
     key = object_key(view.hpa)
     hc.memory.setdefault(key, Memory()).selector = selector
     pods = _selected(hc, meta.namespace, selector)
-    rivals = [
+    overlapping = [
         other
         for other, memory in hc.memory.items()
         if other.partition("/")[0] == meta.namespace and memory.selector is not None
         if any(memory.selector.matches(pod.metadata.labels) for pod in pods)
     ]
-    if len(rivals) > 1:
-        message = f"pods by selector {text} are controlled by multiple HPAs: [{' '.join(rivals)}]"
+    if len(overlapping) > 1:
+        message = (
+            f"pods by selector {text} are controlled by multiple HPAs: [{' '.join(overlapping)}]"
+        )
         raise _unusable(hc, view, "AmbiguousSelector", message)
     view.selector, view.pods = selector, pods
 
 
-def _unusable(hc: HorizontalController, view: SyncState, reason: str, message: str) -> ValueError:
-    hc.recorder.event(view.hpa, "Warning", reason, message)
-    said = message
+def _unusable(hc: HorizontalController, state: SyncState, reason: str, message: str) -> ValueError:
+    hc.recorder.event(state.hpa, "Warning", reason, message)
+    condition_message = message
     if reason == "SelectorRequired":
-        reason, said = "InvalidSelector", "the HPA target's scale is missing a selector"
-    set_condition(hc, view, SCALING_ACTIVE, False, reason, said)
+        reason, condition_message = (
+            "InvalidSelector",
+            "the HPA target's scale is missing a selector",
+        )
+    set_condition(hc, state, SCALING_ACTIVE, False, reason, condition_message)
     return ValueError(message)
 
 

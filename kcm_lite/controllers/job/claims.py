@@ -67,15 +67,15 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
 # %% book/kubernetes/12_job_policies.ipynb#c1d68584
 def _all_mine(job: Job, selector: Selector, pods: list[Pod]) -> bool:
     """Whether there is nothing to adopt or release. Labels shared by pods are checked once."""
-    uid, seen = job.metadata.uid, set[tuple[int, int]]()
+    uid, checked = job.metadata.uid, set[tuple[int, int]]()
     for pod in pods:
         meta = pod.metadata
         pair = id(meta.labels), id(meta.owner_references)
-        if pair not in seen:
+        if pair not in checked:
             ref = controller_of(pod)
             if ref is None or ref.uid != uid or not selector.matches(meta.labels):
                 return False
-            seen.add(pair)
+            checked.add(pair)
     return True
 
 

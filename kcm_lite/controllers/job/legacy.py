@@ -103,22 +103,22 @@ async def sync_job_1_22(jc: JobController, key: str) -> None:
 async def step_1_22(jc: JobController, job: Job) -> None:
     """Count the pods, check for failure, create or delete pods, and update the status."""
     key, may_act = object_key(job), jc.expectations.satisfied_expectations(object_key(job))
-    view = count_pods(job, await claim_pods(jc, job))
+    state = count_pods(job, await claim_pods(jc, job))
     if job.status.start_time is None and not job.spec.suspend:
-        view.status = replace(view.status, start_time=jc.clock.timestamp())
+        state.status = replace(state.status, start_time=jc.clock.timestamp())
         if job.spec.active_deadline_seconds is not None:
             jc.queue.add_after(key, job.spec.active_deadline_seconds)
-    new_failure, suspended, error = view.failed > job.status.failed, False, None
-    view.end = judge_1_22(jc, view, new_failure)
-    if view.end is not None:
-        active = len(view.active)
-        _, error = await delete_active_pods(jc, view)
-        view.active_count, view.failed = 0, view.failed + active  # even if a deletion failed
+    new_failure, suspended, error = state.failed > job.status.failed, False, None
+    state.end = judge_1_22(jc, state, new_failure)
+    if state.end is not None:
+        active = len(state.active)
+        _, error = await delete_active_pods(jc, state)
+        state.active_count, state.failed = 0, state.failed + active  # even if a deletion failed
     else:
-        error, suspended = await go_on_1_22(jc, view, may_act)
-    more = view.succeeded > job.status.succeeded
-    wrote = await write_counts(jc, view, suspended)
-    if wrote and new_failure and view.end is None:
+        error, suspended = await go_on_1_22(jc, state, may_act)
+    more = state.succeeded > job.status.succeeded
+    wrote = await write_counts(jc, state, suspended)
+    if wrote and new_failure and state.end is None:
         raise RuntimeError(f'failed pod(s) detected for job key "{key}"')
     if error is not None:
         raise error
@@ -128,16 +128,16 @@ async def step_1_22(jc: JobController, job: Job) -> None:
 
 def count_pods(job: Job, pods: list[Pod]) -> SyncState:
     """Count the existing pods. A pod that has been removed is no longer counted."""
-    view = SyncState(job, job.status, pods, filter_active_pods(pods))
+    state = SyncState(job, job.status, pods, filter_active_pods(pods))
     valid = [pod for pod in pods if has_valid_index(pod, job)]
-    view.active_count = len(view.active)
-    view.failed = sum(pod.status.phase == "Failed" for pod in valid)
+    state.active_count = len(state.active)
+    state.failed = sum(pod.status.phase == "Failed" for pod in valid)
     done = [pod for pod in valid if pod.status.phase == "Succeeded"]
-    view.succeeded = len(done)
+    state.succeeded = len(done)
     if is_indexed(job):
-        view.indexes = with_indexes((), map(completion_index, done))
-        view.succeeded = total(view.indexes)
-    return view
+        state.indexes = with_indexes((), map(completion_index, done))
+        state.succeeded = total(state.indexes)
+    return state
 
 
 def judge_1_22(jc: JobController, view: SyncState, new_failure: bool) -> Condition | None:
@@ -162,8 +162,8 @@ async def go_on_1_22(
     error, managed = None, may_act and view.job.metadata.deletion_timestamp is None
     if managed:
         error = await manage_job(jc, view)
-    wanted = view.job.spec.completions
-    enough = view.succeeded > 0 if wanted is None else view.succeeded >= wanted
+    desired = view.job.spec.completions
+    enough = view.succeeded > 0 if desired is None else view.succeeded >= desired
     if enough and view.active_count == 0:
         view.end = condition(COMPLETE, "True", "", "", jc.clock.timestamp())
         return error, False

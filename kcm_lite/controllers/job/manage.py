@@ -122,15 +122,15 @@ async def create_pods(
         decide(jc, key, "batch", key, f"{size} of {count} pods{end}")
 
     if indexes:
-        some = format_indexes(with_indexes((), indexes))
-        decide(jc, key, "index", key, f"{some}: the lowest pending indexes")
+        index_text = format_indexes(with_indexes((), indexes))
+        decide(jc, key, "index", key, f"{index_text}: the lowest pending indexes")
     start = SLOW_START_INITIAL_BATCH_SIZE
     successes, error = await slow_start_batch(count, start, create, on_batch=report)
     jc.expectations.lower_expectations(key, count - successes, 0)
     view.active_count += successes
     if jc.metrics is not None:
-        seen = {"failed": view.failed, "terminating": view.terminating}
-        count_created_pods(jc.metrics, job, made=made, refused=refused, **seen)
+        counts = {"failed": view.failed, "terminating": view.terminating}
+        count_created_pods(jc.metrics, job, made=made, refused=refused, **counts)
     return error
 
 

@@ -74,8 +74,8 @@ def note_ended_pods(view: SyncState, waiting: Container[str]) -> tuple[list[Pod]
             failed.append(uid)
         if full := new_indexes + len(succeeded) + len(failed) >= MAX_UNCOUNTED_PODS:
             break
-    noted = UncountedTerminatedPods(succeeded=tuple(succeeded), failed=tuple(failed))
-    view.status = replace(view.status, uncounted_terminated_pods=noted)
+    uncounted = UncountedTerminatedPods(succeeded=tuple(succeeded), failed=tuple(failed))
+    view.status = replace(view.status, uncounted_terminated_pods=uncounted)
     return free, full, new_indexes > 0
 
 

@@ -78,7 +78,7 @@ async def update_node(
     After a restart, the controller marks the pods again, because it cannot know whether the
     previous process did.
     """
-    unseen = node.metadata.name not in nc.health
+    first_check = node.metadata.name not in nc.health
     try:
         observed = await _observed(nc, node)
     except (StatusError, OSError):
@@ -93,7 +93,7 @@ async def update_node(
     await process_taint_based_eviction(nc, node, now)
     if now.status != "True" and before == "True":
         record_status_change(nc, node, "NodeNotReady")
-    elif before == "True" or not (unseen or name in nc.to_retry):
+    elif before == "True" or not (first_check or name in nc.to_retry):
         nc.to_retry.discard(name)
         return
     if await mark_pods_not_ready(nc, nc.pods.indexer.by_index(NODE_NAME_INDEX, name)):
@@ -128,12 +128,12 @@ async def process_taint_based_eviction(
             nc.ticks.wake()
         return
     pair = NOT_READY_TAINT, UNREACHABLE_TAINT
-    wanted, other = pair if ready.status == "False" else pair[::-1]
+    desired, other = pair if ready.status == "False" else pair[::-1]
     if has_taint(node, other):
-        if not await swapped(nc, node, [wanted], [other]):
+        if not await swapped(nc, node, [desired], [other]):
             nc.ticks.wake()
     else:
-        mark_node_for_tainting(nc, node, wanted)
+        mark_node_for_tainting(nc, node, desired)
 
 
 # ---- pods

@@ -55,13 +55,13 @@ def has_taint(node: Node, taint: Taint) -> bool:
 def no_schedule_taints(node: Node) -> tuple[list[Taint], list[Taint]]:
     """Return the NoSchedule taints to add and to remove, based on a node's conditions."""
     keys = [TAINTS_BY_CONDITION.get((c.type, c.status)) for c in node.status.conditions]
-    wanted = dict.fromkeys(key for key in keys if key is not None)
+    desired = dict.fromkeys(key for key in keys if key is not None)
     if node.spec.unschedulable:
-        wanted[UNSCHEDULABLE] = None
-    there = [t for t in node.spec.taints if t.effect == "NoSchedule" and t.key in OURS]
-    keys_there = {t.key for t in there}
-    missing = [Taint(key=key, effect="NoSchedule") for key in wanted if key not in keys_there]
-    return missing, [t for t in there if t.key not in wanted]
+        desired[UNSCHEDULABLE] = None
+    current = [t for t in node.spec.taints if t.effect == "NoSchedule" and t.key in OURS]
+    current_keys = {t.key for t in current}
+    missing = [Taint(key=key, effect="NoSchedule") for key in desired if key not in current_keys]
+    return missing, [t for t in current if t.key not in desired]
 
 
 def stale_labels(node: Node) -> dict[str, str]:

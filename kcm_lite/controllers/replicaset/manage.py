@@ -121,12 +121,12 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
             mine = selectors.setdefault(sibling.metadata.namespace, [])
             mine.append(rsc.kind.selector(sibling))
     related = []
-    for namespace, wanted in selectors.items():
+    for namespace, candidates in selectors.items():
         known: dict[int, bool] = {}  # pods from one template share a labels object
         for pod in rsc.pods.indexer.by_index(NAMESPACE_INDEX, namespace):
             labels = pod.metadata.labels
             if (match := known.get(id(labels))) is None:
-                match = known[id(labels)] = any(s.matches(labels) for s in wanted)
+                match = known[id(labels)] = any(s.matches(labels) for s in candidates)
             if match:
                 related.append(pod)
     return related

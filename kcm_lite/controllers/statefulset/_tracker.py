@@ -151,11 +151,11 @@ class ReplicaTracker:
         """Return the unsettled replicas, and one settled and one waiting replica per revision."""
         return [*self.unsettled.values(), *(pods.values[0] for pods in self._groups())]
 
-    def status(self, view: SyncState) -> StatefulSetStatus:
+    def status(self, state: SyncState) -> StatefulSetStatus:
         """Return the result of `calculate_status` for all replicas."""
-        status = calculate_status(view, self.unsettled.values())
+        status = calculate_status(state, self.unsettled.values())
         for pods in self._groups():
-            each = calculate_status(view, pods.values[:1])
+            each = calculate_status(state, pods.values[:1])
             status = with_counts(status, each, len(pods), COMPARED[:5])
         return status
 
@@ -177,15 +177,15 @@ def track(
 
 
 async def manage_tracked_replicas(
-    ssc: StatefulSetController, view: SyncState, tracker: ReplicaTracker
+    ssc: StatefulSetController, state: SyncState, tracker: ReplicaTracker
 ) -> tuple[StatefulSetStatus, Exception | None]:
     """Do what `manage_replicas` does, without visiting the settled replicas."""
-    sts, desired = view.sts, ordinals(view.sts)
-    tracker.read_clock(view.now)
+    sts, desired = state.sts, ordinals(state.sts)
+    tracker.read_clock(state.now)
     missing = len(desired) - len(tracker.replicas)
     creating = min(missing, 1) if is_ordered(sts) else missing
     numbers = islice(filterfalse(tracker.replicas.__contains__, desired), creating)
-    new = {number: new_pod(view, number) for number in numbers}
+    new = {number: new_pod(state, number) for number in numbers}
 
     def pending(among: range) -> list[Pod]:
         tracker.read_claims()  # they can change while an earlier pod waits for the API server
@@ -195,55 +195,57 @@ async def manage_tracked_replicas(
     stop, error = False, None
     if is_ordered(sts):
         while not stop and (pods := pending(desired)[:1]):
-            stop, error = await run_for_all(sts, pods, lambda pod: process_replica(ssc, view, pod))
+            stop, error = await run_for_all(sts, pods, lambda pod: process_replica(ssc, state, pod))
             desired = range(ordinal(pods[0]) + 1, desired.stop)
     else:
         size = SLOW_START_INITIAL_BATCH_SIZE
         while not stop and (batch := desired[:size]):
-            error = await _process_batch(ssc, view, pending(batch), len(batch))
+            error = await _process_batch(ssc, state, pending(batch), len(batch))
             stop, desired, size = error is not None, desired[size:], 2 * size
-    status = tracker.status(view)
+    status = tracker.status(state)
     if stop or sts.spec.update_strategy.type == "OnDelete":
         return status, error
-    pods_by_ordinal = {**tracker.unsettled, **new, **dict(_next_outdated(view, tracker))}
+    pods_by_ordinal = {**tracker.unsettled, **new, **dict(_next_outdated(state, tracker))}
     for waiting in tracker.waiting.values():
         # This many unavailable pods already block an update. Only the metric counts all of them.
         limit = max_unavailable(sts) if ssc.metrics is None else len(waiting)
         pods_by_ordinal.update(zip(waiting.keys[-limit:], waiting.values[-limit:], strict=True))
     replicas = [pods_by_ordinal[number] for number in sorted(pods_by_ordinal)]
-    return await update_replicas(ssc, _repartitioned(view, pods_by_ordinal), replicas, status)
+    return await update_replicas(ssc, _repartitioned(state, pods_by_ordinal), replicas, status)
 
 
 async def _process_batch(
-    ssc: StatefulSetController, view: SyncState, pods: list[Pod], size: int
+    ssc: StatefulSetController, state: SyncState, pods: list[Pod], size: int
 ) -> Exception | None:
     """Process the unsettled pods of a slow-start batch of ``size`` pods, and return any error."""
     remaining = iter(pods)
 
     async def step() -> None:
         if (pod := next(remaining, None)) is not None:
-            await process_replica(ssc, view, pod)
+            await process_replica(ssc, state, pod)
 
     # A batch of two or more yields to the event loop, which affects the order of writes.
     calls = max(len(pods), min(size, 2))
     return (await slow_start_batch(calls, calls, step))[1]
 
 
-def _next_outdated(view: SyncState, tracker: ReplicaTracker) -> Iterator[tuple[int, Pod]]:
+def _next_outdated(state: SyncState, tracker: ReplicaTracker) -> Iterator[tuple[int, Pod]]:
     """Yield the settled replicas that a rolling update could delete in this sync."""
-    limit = max_unavailable(view.sts)
+    limit = max_unavailable(state.sts)
     for revision, pods in tracker.settled.items():
-        if revision != view.update.metadata.name:
+        if revision != state.update.metadata.name:
             yield from zip(pods.keys[-limit:], pods.values[-limit:], strict=True)
 
 
-def _repartitioned(view: SyncState, numbers: Iterable[int]) -> SyncState:
+def _repartitioned(state: SyncState, numbers: Iterable[int]) -> SyncState:
     """Adjust the partition, which is a position in the list of replicas, to a partial list."""
-    sts, strategy = view.sts, view.sts.spec.update_strategy
+    sts, strategy = state.sts, state.sts.spec.update_strategy
     rolling = strategy.rolling_update
     if rolling is None or not rolling.partition:
-        return view
+        return state
     below = ordinals(sts)[: rolling.partition]
     rolling = replace(rolling, partition=sum(number in below for number in numbers))
     spec = replace(sts.spec, update_strategy=replace(strategy, rolling_update=rolling))
-    return SyncState(replace(sts, spec=spec), view.current, view.update, view.collisions, view.now)
+    return SyncState(
+        replace(sts, spec=spec), state.current, state.update, state.collisions, state.now
+    )

@@ -53,11 +53,11 @@ async def create_claims(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) 
         RuntimeError: A PVC could not be created or is being deleted.
     """
     errors: list[str] = []
-    there = {claim.metadata.name: claim for claim in known(ssc, sts, pod)}
+    existing = {claim.metadata.name: claim for claim in known(ssc, sts, pod)}
     for claim in claims_of(sts, pod):
         name = claim.metadata.name
-        if name in there:
-            if there[name].metadata.deletion_timestamp is not None:
+        if name in existing:
+            if existing[name].metadata.deletion_timestamp is not None:
                 errors.append(f"pvc {name} is being deleted")
             continue
         error: Exception | None = None
@@ -161,8 +161,10 @@ async def set_owners(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> 
         if changed is claim:
             continue
         owner = wanted_owner(sts, pod)
-        fate = "retained" if owner is None else f"deleted with {owner.KIND}/{owner.metadata.name}"
-        decide(ssc, sts, "claim", claim, f"will be {fate}")
+        outcome = (
+            "retained" if owner is None else f"deleted with {owner.KIND}/{owner.metadata.name}"
+        )
+        decide(ssc, sts, "claim", claim, f"will be {outcome}")
         try:
             wrote(ssc, sts, "persistentvolumeclaims", await ssc.client.update(changed))
         except (StatusError, OSError) as error:

@@ -98,11 +98,11 @@ async def update_stateful_set(
     Raises:
         Exception: The first error. The status is written even if a pod operation failed.
     """
-    view = await get_revisions(ssc, sts, revisions, ssc.clock.now())
+    state = await get_revisions(ssc, sts, revisions, ssc.clock.now())
     if tracker is None:
-        status, error = await manage_replicas(ssc, view, pods)
+        status, error = await manage_replicas(ssc, state, pods)
     else:
-        status, error = await manage_tracked_replicas(ssc, view, tracker)
+        status, error = await manage_tracked_replicas(ssc, state, tracker)
     status = completed(sts, status)
     if ssc.metrics is not None:
         ssc.metrics.max_unavailable.with_labels(*metric_labels(sts)).set(max_unavailable(sts))
@@ -110,7 +110,7 @@ async def update_stateful_set(
         await update_status(ssc, sts, status)
     except Exception as failure:
         error = error or failure
-    await truncate_history(ssc, view, pods, revisions)
+    await truncate_history(ssc, state, pods, revisions)
     if error is not None:
         raise error
     return status

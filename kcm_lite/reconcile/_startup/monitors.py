@@ -121,9 +121,9 @@ class MonitoringLoop(ControlLoop):
             async with timeout(self.clock, PERIOD):
                 await informers.wait_for_cache_sync()
         except TimeoutError:
-            late = ", ".join(unreliable(informers, informers.informers))
+            unsynced = ", ".join(unreliable(informers, informers.informers))
             logger.warning(
-                "%s: starting although these caches have not synced: %s", self.name, late
+                "%s: starting although these caches have not synced: %s", self.name, unsynced
             )
 
 
