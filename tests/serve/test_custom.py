@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._custom.schemas import check, defaulted, pruned, unknown
+from kcm_lite.api._custom.extensions import check
+from kcm_lite.api._custom.schemas import defaulted, pruned, unknown
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.scheme import define
 from kcm_lite.sim.cluster import Cluster

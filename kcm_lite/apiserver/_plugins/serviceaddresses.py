@@ -14,18 +14,11 @@ from ipaddress import IPv4Network
 from itertools import chain
 from zlib import crc32
 
+from kcm_lite.api._kinds.strategy import has_health_check
 from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.services import (
-    HEADLESS,
-    NODE_PORTS,
-    OUTSIDE,
-    Service,
-    ServicePort,
-    ServiceSpec,
-    _has_health_check,
-)
+from kcm_lite.api.services import HEADLESS, NODE_PORTS, OUTSIDE, Service, ServicePort, ServiceSpec
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver.registry import Registry, invalid
 
@@ -71,7 +64,7 @@ def allocate_addresses(reg: Registry, request: Request, obj: Object, old: Object
         ip_family_policy=policy,
         ports=_with_node_ports(reg, obj, before, others) if spec.type in OUTSIDE else spec.ports,
     )
-    if _has_health_check(spec) and not spec.extra.get(_HEALTH_PORT):
+    if has_health_check(spec) and not spec.extra.get(_HEALTH_PORT):
         port = before.extra.get(_HEALTH_PORT) or _free_port(reg, obj, _node_ports([spec, *others]))
         spec = replace(spec, extra={**spec.extra, _HEALTH_PORT: port})
     return obj if spec == obj.spec else replace(obj, spec=spec)

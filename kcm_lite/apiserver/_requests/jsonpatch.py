@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
 from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.meta import Object
@@ -33,7 +34,7 @@ def json_patch(document: Any, operations: Sequence[Mapping[str, Any]]) -> Any:
             case "copy":
                 found = get_at(document, pointer(step.get("from")))
                 copied += len(repr(found))
-                if copied > 3 << 20:  # each copy can double the document
+                if copied > MAX_REQUEST_BYTES:  # each copy can double the document
                     raise JSONPatchError("the patch copies more than 3 MB")
                 document = set_at(document, path, found, insert=True)
             case "move":

@@ -11,7 +11,7 @@ from typing import Any
 
 from aiohttp import web
 
-from kcm_lite.api._codec.strictjson import sanitize
+from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
 from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api._custom.versions import deprecation_warning
@@ -58,9 +58,6 @@ from kcm_lite.serve._http.rest import (
 from kcm_lite.serve._http.watches import Broken, begin, stream
 from kcm_lite.sim.cluster import Cluster
 
-MAX_BODY_BYTES = 3 << 20
-"""The maximum size of a request body, in bytes."""
-
 MAX_CACHED_EVENTS = 256
 """The maximum number of serialized watch events to cache."""
 
@@ -91,7 +88,7 @@ class ApiHandler:
 
     def application(self) -> web.Application:
         """Return the application to be served."""
-        app = web.Application(client_max_size=MAX_BODY_BYTES)
+        app = web.Application(client_max_size=MAX_REQUEST_BYTES)
         app.router.add_route("*", "/{path:.*}", self.handle)
         return app
 
@@ -102,7 +99,7 @@ class ApiHandler:
         except UnknownPath:
             return web.Response(status=404, text="404 page not found\n")
         except web.HTTPRequestEntityTooLarge:
-            text = f"Request entity too large: limit is {MAX_BODY_BYTES}"
+            text = f"Request entity too large: limit is {MAX_REQUEST_BYTES}"
             return self._error_response(TooLarge(text))
         except Denied as error:
             self._denied.add(error.message)
