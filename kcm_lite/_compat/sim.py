@@ -31,6 +31,11 @@ RETAINED = frozenset(
 )
 
 
+def plural(pods: int) -> str:
+    """Return "pod" or "pods" to match a count."""
+    return "pod" if pods == 1 else "pods"
+
+
 def removals(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
     """Return ``after`` with a null for every field that was removed since ``before``."""
     out = dict(after)

@@ -23,6 +23,7 @@ from kcm_lite.sim._analysis.results import (
 )
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.wording import omitted
 from kcm_lite.sim.report.chart import chart, encodable
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import digest, timeline
@@ -123,7 +124,7 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
         escaped = Table(table.columns, tuple(tuple(map(escape, row)) for row in table.rows))
         state += ["", name, *truncate(str(fit_table(escaped, look)).splitlines(), every_line)]
     if len(tables) > MAX_TABLES and not every_line:
-        state += ["", f"... {len(tables) - MAX_TABLES} tables omitted; use --all to show them"]
+        state += ["", omitted(len(tables) - MAX_TABLES, "tables")]
     results = [line for part in (ending, assertions) if part for line in ("", *part)]
     out = [look.bold(f"{title}  ({describe_settings(scenario)})")]
     if look.terminal:

@@ -19,7 +19,7 @@ from kcm_lite.api._codec.serial import format_time, to_wire
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import Invalid, NotFound, StatusError
-from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.limits import wanted
@@ -28,6 +28,7 @@ from kcm_lite.controllers.deployment.revisions import revision as number_of
 from kcm_lite.controllers.deployment.status import PROGRESSING, TIMED_OUT, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
 from kcm_lite.reconcile.revisions import in_order, template_data, template_of
+from kcm_lite.sim.report._common.history import owner_uid
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 CHANGE_CAUSE = "kubernetes.io/change-cause"
@@ -176,9 +177,9 @@ class Rollout:
         """
         target, obj = self._get(ref, namespace)
         if not isinstance(obj, Deployment):
-            raise _refused(target, "pausing is not supported")
+            raise _rejection(target, "pausing is not supported")
         if obj.spec.paused:
-            raise _refused(target, "is already paused")
+            raise _rejection(target, "is already paused")
         self._patch(target, {"spec": {"paused": True}})
         return said(target, "paused")
 
@@ -190,9 +191,9 @@ class Rollout:
         """
         target, obj = self._get(ref, namespace)
         if not isinstance(obj, Deployment):
-            raise _refused(target, "resuming is not supported")
+            raise _rejection(target, "resuming is not supported")
         if not obj.spec.paused:
-            raise _refused(target, "is not paused")
+            raise _rejection(target, "is not paused")
         self._patch(target, {"spec": {"paused": None}})
         return said(target, "resumed")
 
@@ -205,9 +206,9 @@ class Rollout:
         """
         target, obj = self._get(ref, namespace)
         if obj.KIND not in RESTARTABLE:
-            raise _refused(target, "restarting is not supported")
+            raise _rejection(target, "restarting is not supported")
         if isinstance(obj, Deployment) and obj.spec.paused:
-            raise _refused(target, "can't restart paused deployment (run rollout resume first)")
+            raise _rejection(target, "can't restart paused deployment (run rollout resume first)")
         now, template = format_time(self._now()), obj.spec.template
         if template.metadata.annotations.get(RESTARTED_AT) == now:
             raise CommandError(
@@ -225,28 +226,19 @@ class Rollout:
             CommandError: There is no such revision, or the Deployment is paused.
         """
         target, obj = self._get(ref, namespace)
+        patch: Any
         if isinstance(obj, StatefulSet | DaemonSet):
-            return self._restore(target, obj, to_revision)
-        target, d = self._deployment(ref, namespace, "rollbacker")
-        source = _set_of_revision(d, self._sets(d), to_revision)
-        if d.spec.paused:
-            raise CommandError(
-                "you cannot rollback a paused deployment; resume it first with "
-                "'kubectl rollout resume' and try again"
-            )
-        if equal_ignore_hash(source.spec.template, d.spec.template):
+            try:
+                patch, patch_type = rollback_patch(self._server, obj, to_revision), "strategic"
+            except LookupError as error:
+                raise CommandError(str(error)) from None
+        else:
+            d = _as_deployment(target, obj, "rollbacker")
+            patch, patch_type = _undo_patch(d, self._sets(d), to_revision), "json"
+        if patch is None:
             text = f"current template already matches revision {to_revision}"
             return said(target, f"skipped rollback ({text})")
-        template = to_wire(source.spec.template)
-        template["metadata"]["labels"].pop(HASH_LABEL, None)
-        own, old = d.metadata.annotations, source.metadata.annotations
-        annotations = {k: v for k, v in own.items() if k in NOT_COPIED}
-        annotations |= {k: v for k, v in old.items() if k not in NOT_COPIED}
-        steps = [
-            {"op": "replace", "path": "/spec/template", "value": template},
-            {"op": "replace", "path": "/metadata/annotations", "value": annotations},
-        ]
-        self._patch(target, steps, patch_type="json")
+        self._patch(target, patch, patch_type=patch_type)
         return said(target, "rolled back")
 
     def history(self, ref: str, *, revision: int = 0, namespace: str = "") -> str:
@@ -261,7 +253,7 @@ class Rollout:
             every = revisions_of(self._server, obj)
             found = {r.revision: (template_of(r.data), _cause(r)) for r in every}
         else:
-            target, d = self._deployment(ref, namespace, "history viewer", revision)
+            d = _as_deployment(target, obj, "history viewer", revision)
             sets = {n: rs for rs in self._sets(d) if (n := number_of(rs)) is not None}
             found = {n: (rs.spec.template, _cause(rs)) for n, rs in sets.items()}
         if not found:
@@ -281,13 +273,10 @@ class Rollout:
             CommandError: The progress deadline was exceeded, the revision does not match, or the
                 kind is not supported.
         """
-        _, obj = self._get(ref, namespace)
+        target, obj = self._get(ref, namespace)
         if isinstance(obj, StatefulSet | DaemonSet):
-            try:
-                return _update_status(obj)
-            except ValueError as error:
-                raise CommandError(str(error)) from None
-        _, d = self._deployment(ref, namespace, "status viewer", revision)
+            return _update_status(obj)
+        d = _as_deployment(target, obj, "status viewer", revision)
         running = number_of(d)
         if revision and revision != running:
             raise CommandError(
@@ -295,34 +284,9 @@ class Rollout:
             )
         return status_text(d)
 
-    def _restore(self, target: Target, obj: StatefulSet | DaemonSet, number: int) -> str:
-        """Restore the pod template from a ControllerRevision."""
-        try:
-            patch = rollback_patch(self._server, obj, number)
-        except LookupError as error:
-            raise CommandError(str(error)) from None
-        if patch is None:
-            text = f"current template already matches revision {number}"
-            return said(target, f"skipped rollback ({text})")
-        self._patch(target, patch)
-        return said(target, "rolled back")
-
-    def _deployment(
-        self, ref: str, namespace: str, what: str, revision: int = 0
-    ) -> tuple[Target, Deployment]:
-        """Return a Deployment, or raise kubectl's error for an unsupported kind."""
-        target, obj = self._get(ref, namespace)
-        if not isinstance(obj, Deployment):
-            resource = target[0]
-            kind = f"{resource.kind}.{resource.group}" if resource.group else resource.kind
-            raise CommandError(f'no {what} has been implemented for "{kind}"')
-        if revision < 0:
-            raise CommandError(f"revision must be a positive integer: {revision}")
-        return target, obj
-
     def _sets(self, d: Deployment) -> list[ReplicaSet]:
         sets = self._server.list(ReplicaSet, d.metadata.namespace).items
-        return [rs for rs in sets if (ref := controller_of(rs)) and ref.uid == d.metadata.uid]
+        return [rs for rs in sets if owner_uid(rs) == d.metadata.uid]
 
 
 def status_text(d: Deployment) -> str:
@@ -354,9 +318,40 @@ def _cause(obj: Object) -> str | None:
     return obj.metadata.annotations.get(CHANGE_CAUSE)
 
 
-def _refused(target: Target, why: str) -> CommandError:
+def _rejection(target: Target, why: str) -> CommandError:
     resource, _, name = target
     return CommandError(f'{resource.group_resource} "{name}" {why}')
+
+
+def _as_deployment(target: Target, obj: Object, what: str, revision: int = 0) -> Deployment:
+    """Return a Deployment, or raise kubectl's error for an unsupported kind."""
+    if not isinstance(obj, Deployment):
+        kind = ".".join(filter(None, (target[0].kind, target[0].group)))
+        raise CommandError(f'no {what} has been implemented for "{kind}"')
+    if revision < 0:
+        raise CommandError(f"revision must be a positive integer: {revision}")
+    return obj
+
+
+def _undo_patch(d: Deployment, sets: list[ReplicaSet], number: int) -> list[dict[str, Any]] | None:
+    """Return the JSON patch that restores a revision, or None if its template already matches."""
+    source = _set_of_revision(d, sets, number)
+    if d.spec.paused:
+        raise CommandError(
+            "you cannot rollback a paused deployment; resume it first with "
+            "'kubectl rollout resume' and try again"
+        )
+    if equal_ignore_hash(source.spec.template, d.spec.template):
+        return None
+    template = to_wire(source.spec.template)
+    template["metadata"]["labels"].pop(HASH_LABEL, None)
+    own, old = d.metadata.annotations, source.metadata.annotations
+    annotations = {k: v for k, v in own.items() if k in NOT_COPIED}
+    annotations |= {k: v for k, v in old.items() if k not in NOT_COPIED}
+    return [
+        {"op": "replace", "path": "/spec/template", "value": template},
+        {"op": "replace", "path": "/metadata/annotations", "value": annotations},
+    ]
 
 
 def _set_of_revision(d: Deployment, sets: list[ReplicaSet], number: int) -> ReplicaSet:
@@ -401,8 +396,7 @@ def _pairs(head: str, values: Mapping[str, str], sign: str) -> list[str]:
 def revisions_of(server: APIServer, obj: StatefulSet | DaemonSet) -> list[ControllerRevision]:
     """Return the revisions of an object, the oldest first."""
     every = server.list(ControllerRevision, obj.metadata.namespace).items
-    uid = obj.metadata.uid
-    return in_order(r for r in every if (ref := controller_of(r)) and ref.uid == uid)
+    return in_order(r for r in every if owner_uid(r) == obj.metadata.uid)
 
 
 def rollback_patch(
@@ -433,10 +427,10 @@ def _update_status(obj: StatefulSet | DaemonSet) -> str:
     """Return the rollout status message.
 
     Raises:
-        ValueError: The update strategy is not RollingUpdate.
+        CommandError: The update strategy is not RollingUpdate.
     """
     if obj.spec.update_strategy.type != ROLLING_UPDATE:
-        raise ValueError(f"rollout status is only available for {ROLLING_UPDATE} strategy type")
+        raise CommandError(f"rollout status is only available for {ROLLING_UPDATE} strategy type")
     seen = obj.status.observed_generation
     if obj.metadata.generation > seen or not seen:
         kind = "statefulset" if isinstance(obj, StatefulSet) else "daemon set"

@@ -6,7 +6,7 @@ list only fields that could change the outcome.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.serial import to_wire
@@ -16,7 +16,7 @@ from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
 from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import controller_of, replace
+from kcm_lite.api.meta import replace
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
@@ -25,7 +25,8 @@ from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.trace import ApiWrite
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.wording import first_names
 
 ASSUMED = {
     "containers[].readinessProbe": "probes succeed",
@@ -101,24 +102,21 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
 
 
-def _one_pod_per_owner(cluster: Cluster) -> Iterator[Pod]:
-    """Yield one pod per controller, and every standalone pod."""
-    known = set()
+def _one_pod_per_owner(cluster: Cluster) -> Iterable[Pod]:
+    """Return one pod per controller, and every standalone pod."""
+    first: dict[str, Pod] = {}
     for pod in cluster.objects(Pod, namespace=""):
-        ref = controller_of(pod)
-        if (key := ref.uid if ref else pod.metadata.uid) not in known:
-            known.add(key)
-            yield pod
+        first.setdefault(owner_uid(pod) or pod.metadata.uid, pod)
+    return first.values()
 
 
 def assumption_lines(cluster: Cluster) -> list[str]:
     """Format the assumptions as a single line, or return an empty list if there are none."""
-    lists, most = assumptions_of(cluster), 3
+    lists = assumptions_of(cluster)
     granted, missing, ignored = lists["granted"], lists["missing"], lists["ignored"]
     if missing:
-        more = ", ..." if len(missing) > most else ""
         verb = "exists" if len(missing) == 1 else "exist"
-        granted = [*granted, f"{', '.join(missing[:most])}{more} {verb}"]
+        granted = [*granted, f"{first_names(missing)} {verb}"]
     parts = [f"assumed: {', '.join(granted)}"] if granted else []
     parts += [f"ignored: {', '.join(ignored)}"] if ignored else []
     return ["; ".join(parts)] if parts else []
@@ -168,9 +166,8 @@ def _shared_claims(
     users: dict[str, dict[str, Pod]] = {}
     apart, together = dict[str, str](), dict[str, str]()
     placed = set()  # the pods that were created with a nodeName
-    for write in cluster.trace.of(ApiWrite, resource="pods"):
-        pod = write.new if write.new is not None else write.old
-        if not isinstance(pod, Pod) or not pod.spec.node_name or write.code >= 300:
+    for write, pod in accepted_writes(cluster.trace, resource="pods"):
+        if not isinstance(pod, Pod) or not pod.spec.node_name:
             continue
         for name, _ in pod_claims(pod):
             key, uid = f"{pod.metadata.namespace}/{name}", pod.metadata.uid

@@ -5,7 +5,7 @@ A status condition can be out of date, so the diagnosis uses the final objects a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -18,30 +18,31 @@ from kcm_lite.api._scheduling.taints import untolerated
 from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, Taint
+from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
-from kcm_lite.sim._analysis.volumes import binding_problem, mount_problem, volume_hints
+from kcm_lite.sim._analysis.volumes import (
+    binding_problem,
+    mount_problem,
+    node_problem,
+    volume_hints,
+)
 from kcm_lite.sim._kubelet.probes import fatal_probe
 from kcm_lite.sim._scheduler.binder import other_scheduler
 from kcm_lite.sim._scheduler.filters import NO_CLAIMS, NO_STATE
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import by_owner, is_owned_by, noted, owner_uid
+from kcm_lite.sim.report._common.wording import counted, first_names, format_taint
 from kcm_lite.sim.scenario._actions.drain import Drain, drains, is_drained
-from kcm_lite.sim.scenario._actions.nodeupgrade import node_upgrades
+from kcm_lite.sim.scenario._actions.nodeupgrade import NodeUpgrade
 from kcm_lite.trace import ApiWrite
 
 COMBINED_EVENT_PREFIX = "(combined from similar events): "
-MAX_NAMES = 3  # maximum number of names to list
-
-
-def plural(pods: int) -> str:
-    """Return "pod" or "pods" to match a count."""
-    return "pod" if pods == 1 else "pods"
 
 
 @dataclass(frozen=True)
@@ -53,22 +54,14 @@ class FinalState:
     @cached_property
     def pods(self) -> dict[str, list[Pod]]:
         """All pods by the uid of their controller, the oldest first."""
-        out: dict[str, list[Pod]] = {}
         rank = {uid: i for i, uid in enumerate(self.cluster.kubelets.pods)}
         every = self.cluster.objects(Pod, namespace="")
-        for pod in sorted(every, key=lambda p: rank.get(p.metadata.uid, 0)):
-            if (ref := controller_of(pod)) is not None:
-                out.setdefault(ref.uid, []).append(pod)
-        return out
+        return by_owner(sorted(every, key=lambda p: rank.get(p.metadata.uid, 0)))
 
     @cached_property
     def sets(self) -> dict[str, list[ReplicaSet]]:
         """All ReplicaSets, indexed by the UID of their Deployment."""
-        out: dict[str, list[ReplicaSet]] = {}
-        for rs in self.cluster.objects(ReplicaSet, namespace=""):
-            if (ref := controller_of(rs)) is not None:
-                out.setdefault(ref.uid, []).append(rs)
-        return out
+        return by_owner(self.cluster.objects(ReplicaSet, namespace=""))
 
     @cached_property
     def restarts(self) -> dict[str, Restarts]:
@@ -83,14 +76,12 @@ class FinalState:
         out: dict[str, tuple[float, str]] = {}
         for w in self.cluster.trace.of(ApiWrite):
             if isinstance(w.new, Event) and w.new.reason == "FailedCreate":
-                out[w.new.involved_object.uid] = (
-                    w.t,
-                    w.new.message.removeprefix(COMBINED_EVENT_PREFIX),
-                )
+                message = w.new.message.removeprefix(COMBINED_EVENT_PREFIX)
+                out[w.new.involved_object.uid] = w.t, message
             elif isinstance(w.new, Pod) and w.old is None:
-                ref = controller_of(w.new)
-                if ref is not None and w.t > out.get(ref.uid, (w.t, ""))[0]:
-                    del out[ref.uid]
+                owner = owner_uid(w.new)
+                if owner in out and w.t > out[owner][0]:
+                    del out[owner]
         return {uid: message for uid, (_, message) in out.items()}
 
 
@@ -152,7 +143,7 @@ def _replica_blockers(scene: FinalState, rs: Object, replicas: int) -> list[str]
     if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # these block new pods
         out += describe_pods(scene, [p for p in pods if p.metadata.deletion_timestamp is not None])
     if short > 0 and not out:
-        out.append(f"{short} {plural(short)} not created yet")
+        out.append(f"{counted(short)} not created yet")
     return out
 
 
@@ -174,7 +165,7 @@ def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -
     for pod in pods:
         groups.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
     return [
-        f"{len(names)} {adjective}{plural(len(names))} {state} ({first_names(names)})"
+        f"{counted(len(names), adjective + 'pod')} {state} ({first_names(names)})"
         for state, names in groups.items()
     ]
 
@@ -199,26 +190,19 @@ def stuck_pods(
     return describe_pods(scene, stuck, "standalone ")
 
 
-def first_names(names: Sequence[str]) -> str:
-    return ", ".join(names[:MAX_NAMES]) + (", ..." if len(names) > MAX_NAMES else "")
-
-
 def _lost_node(scene: FinalState, pod: Pod) -> str:
     """Describe a pod's node if it is unreachable or has been deleted."""
     name = pod.spec.node_name
-    machine = scene.cluster.machines.by_name.get(name)
-    if not name or (machine is not None and not machine.frozen):
-        return ""
-    return f"on {name}, which {'no longer exists' if machine is None else 'is unreachable'}"
+    problem = name and node_problem(scene.cluster, name)
+    return problem and f"on {name}, which {problem}"
 
 
 def _pod_state(scene: FinalState, pod: Pod) -> str:
     """Describe what a pod is waiting for."""
     where = _lost_node(scene, pod)
     if pod.metadata.deletion_timestamp is not None:
-        held = (
-            f"held by the finalizer {pod.metadata.finalizers[0]}" if _held_by_finalizer(pod) else ""
-        )
+        finalizers = pod.metadata.finalizers if is_pod_terminal(pod) else ()
+        held = f"held by the finalizer {finalizers[0]}" if finalizers else ""
         return " ".join(filter(None, ("being deleted", where or held)))
     if where:
         return where
@@ -236,15 +220,11 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
         return f"in {problem}"
     again = any(s.restart_count for s in pod.status.container_statuses)
     more = ", after restarts" if again else ""
-    if (ref := controller_of(pod)) is not None and ref.kind == "Job":
+    if is_owned_by(pod, Job):
         return f"running{more}"
     if is_ready(pod):
         return "ready but waiting for minReadySeconds"
     return f"running but not ready{more}"
-
-
-def _held_by_finalizer(pod: Pod) -> bool:
-    return is_pod_terminal(pod) and bool(pod.metadata.finalizers)
 
 
 def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
@@ -288,7 +268,7 @@ def terminating_namespaces(cluster: Cluster) -> list[str]:
 def upgrade_reports(cluster: Cluster) -> list[dict[str, Any]]:
     """Return the outcome of each node upgrade as JSON-compatible data."""
     out = []
-    for job in node_upgrades(cluster.trace):
+    for job in noted(cluster.trace, NodeUpgrade):
         seconds = (cluster.now if job.ended is None else job.ended) - job.began
         count = f"{len(job.upgraded)} of {len(job.nodes)} nodes upgraded"
         if job.ended is None:
@@ -352,10 +332,10 @@ def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
             others.append(pod)
         else:
             refused.setdefault(why, []).append(pod.metadata.name)
-    out = []
-    for why, names in refused.items():
-        which = first_names(names)
-        out.append(f"{len(names)} {plural(len(names))} not evicted ({which}): {why}")
+    out = [
+        f"{counted(len(names))} not evicted ({first_names(names)}): {why}"
+        for why, names in refused.items()
+    ]
     return out + describe_pods(FinalState(cluster), others)
 
 
@@ -383,8 +363,7 @@ class UnschedulablePods(NamedTuple):
 
     def lines(self) -> list[str]:
         """Format the reason and hints as lines of text."""
-        names = first_names(self.pods)
-        count = f"{len(self.pods)} {plural(len(self.pods))}"
+        count, names = counted(len(self.pods)), first_names(self.pods)
         return [f"cannot schedule {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
 
 
@@ -453,7 +432,7 @@ def _taint_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
     for node in nodes:
         taint = untolerated(node.spec.taints, spec.tolerations)
         if taint is not None:
-            found.setdefault(_format_taint(taint), []).append(node.metadata.name)
+            found.setdefault(format_taint(taint), []).append(node.metadata.name)
     for taint_text, names in found.items():
         yield f"no toleration for the taint {taint_text} on {first_names(names)}"
 
@@ -470,10 +449,6 @@ def _topology_hints(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:
             yield f"all nodes have the same {key}; vary it with --node-label {key}=a,b,c"
 
 
-def _format_taint(taint: Taint) -> str:
-    return f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
-
-
 def _resource_hints(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
     """Compare the pod's requests with node capacity for each insufficient resource."""
     requests = {name: str(amount) for name, amount in pod_requests(spec).items()}
@@ -484,7 +459,7 @@ def _resource_hints(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterato
         return
     asked = ", ".join(f"{name} {requests[name]}" for name in short if name in requests)
     sizes = dict.fromkeys(_format_allocatable(node.status.allocatable, short) for node in nodes)
-    has = "; ".join([*sizes][:MAX_NAMES]) + ("; ..." if len(sizes) > MAX_NAMES else "")
+    has = first_names([*sizes], "; ")
     who = "each node has" if len(sizes) == 1 else "the nodes have"
     flags = ", ".join(NODE_FLAGS[name] for name in short if name in NODE_FLAGS)
     change = f"{flags} or " if flags else ""

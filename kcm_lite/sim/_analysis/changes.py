@@ -21,8 +21,9 @@ from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import noted
 from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
-from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result, applied_releases
+from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result
 
 MAX_LISTED = 10
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
@@ -49,7 +50,7 @@ class Change:
 
 def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
     """Return a report for each set of files that was applied during the run."""
-    releases = applied_releases(cluster.trace)
+    releases = noted(cluster.trace, AppliedRelease)
     users = _configuration_users(cluster) if releases else {}
     return [_change(applied, users, every_line) for applied in releases]
 

@@ -7,10 +7,11 @@ from dataclasses import dataclass, field
 
 from kcm_lite.api._printers.cells import pod_status
 from kcm_lite.api.core import ContainerStatus, Pod
-from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.trace import ApiWrite, Trace
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.trace import Trace
 
 CRASH_LOOP = "CrashLoopBackOff"
 STARTING_REASONS = ("", "ContainerCreating", "PodInitializing")
@@ -64,9 +65,8 @@ class Restarts:
 
     def describe(self) -> str:
         """Summarize the restarts."""
-        times = "1 container restart" if self.count == 1 else f"{self.count} container restarts"
-        where = "1 pod" if self.pods == 1 else f"{self.pods} pods"
-        return f"{times} in {where}" + (f"; last termination: {self.last}" if self.last else "")
+        text = f"{counted(self.count, 'container restart')} in {counted(self.pods)}"
+        return text + (f"; last termination: {self.last}" if self.last else "")
 
 
 def restarts_by_workload(
@@ -80,33 +80,32 @@ def restarts_by_workload(
         recovered: The UIDs of the pods that are known to have stopped crashing.
     """
     owners: dict[str, str] = {}
-    counted: dict[str, tuple[int, float]] = {}  # by pod: its restarts, and the time of the last
+    restarted: dict[str, tuple[int, float]] = {}  # by pod: its restarts, and the time of the last
     alive: dict[str, tuple[Pod, Restarts]] = {}
     out: dict[str, Restarts] = {}
-    for w in trace.of(ApiWrite):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300 or obj is None:
-            continue
+    for w, obj in accepted_writes(trace):
         uid = obj.metadata.uid
         if not isinstance(obj, Pod):
-            if w.resource in ("replicasets", "jobs") and (ref := controller_of(obj)) is not None:
-                owners[uid] = ref.uid
+            if w.resource in ("replicasets", "jobs") and (owner := owner_uid(obj)):
+                owners[uid] = owner
             continue
         statuses = statuses_of(obj)
-        count, before = sum(s.restart_count for s in statuses), counted.get(uid, (0, 0.0))[0]
+        count, before = sum(s.restart_count for s in statuses), restarted.get(uid, (0, 0.0))[0]
         if count or uid in alive or any(waiting_reason(s) == CRASH_LOOP for s in statuses):
-            owner = ref.uid if (ref := controller_of(obj)) is not None else uid
+            owner = owner_uid(obj) or uid
             total = out.setdefault(owners.get(owner, owner), Restarts())
             alive[uid] = obj, total
             if count > before:
-                counted[uid] = count, w.t
+                restarted[uid] = count, w.t
                 total.count += count - before
                 total.pods += before == 0
                 total.last = _last_termination(statuses) or total.last
             if w.new is None or not is_pod_active(obj):
                 del alive[uid]
     for uid, (pod, total) in alive.items():
-        recent = uid in counted and uid not in recovered and end - counted[uid][1] <= BACKOFF_RESET
+        recent = (
+            uid in restarted and uid not in recovered and end - restarted[uid][1] <= BACKOFF_RESET
+        )
         if any(_is_looping(status, recent) for status in statuses_of(pod)):
             total.looping.append(pod.metadata.name)
     return out

@@ -8,11 +8,10 @@ from datetime import datetime, timedelta
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.cron import parse_schedule
-from kcm_lite.api.meta import controller_of
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.cronjob.types import AGENT
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.trace import ApiWrite
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 
 CREATE_TIME, START_TIME = 1.0, 30.0
 """Seconds that a Job may take to be created, and a pod to start, before the report mentions it."""
@@ -35,6 +34,7 @@ class CronRuns:
         reasons: Why runs were skipped.
         never_started: The number of pods that were deleted while Pending, or are long overdue.
         overdue: The UIDs of the Jobs that are old enough to have running pods.
+        jobs: The last state of each of its Jobs, by UID.
     """
 
     due: int = 0
@@ -42,6 +42,7 @@ class CronRuns:
     reasons: list[str] = field(default_factory=list)
     never_started: int = 0
     overdue: set[str] = field(default_factory=set)
+    jobs: dict[str, Job] = field(default_factory=dict)
 
     @property
     def skipped(self) -> int:
@@ -55,12 +56,8 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
     schedules: dict[str, tuple[str, float]] = {}  # each CronJob's current one, and since when
     of_job: dict[str, CronRuns] = {}
     pending: dict[str, tuple[CronRuns, float]] = {}  # by pod, with the time of its creation
-    for w in cluster.trace.of(ApiWrite):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300 or obj is None:
-            continue
-        uid, ref = obj.metadata.uid, controller_of(obj)
-        owner = ref.uid if ref else ""
+    for w, obj in accepted_writes(cluster.trace):
+        uid, owner = obj.metadata.uid, owner_uid(obj)
         if isinstance(obj, CronJob):
             runs = out.setdefault(uid, CronRuns())
             text = "" if obj.spec.suspend or w.new is None else format_schedule(obj)
@@ -68,11 +65,13 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
             if text != old:
                 runs.due += _count_runs(old, start, since, w.t)
                 schedules[uid] = text, w.t
-        elif isinstance(obj, Job) and w.old is None and owner in out:
-            of_job[uid] = out[owner]
-            out[owner].created += w.agent == AGENT
-            if w.t <= end - START_TIME:
-                out[owner].overdue.add(uid)
+        elif isinstance(obj, Job) and owner in out:
+            out[owner].jobs[uid] = obj
+            if w.old is None:
+                of_job[uid] = out[owner]
+                out[owner].created += w.agent == AGENT
+                if w.t <= end - START_TIME:
+                    out[owner].overdue.add(uid)
         elif isinstance(obj, Pod) and owner in of_job:
             if w.old is None:
                 pending[uid] = of_job[owner], w.t

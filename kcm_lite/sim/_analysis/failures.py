@@ -17,9 +17,9 @@ from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import Run
-from kcm_lite.trace import ApiWrite
 
 BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
 
@@ -79,12 +79,11 @@ def _already_failing(cluster: Cluster) -> set[Ref]:
     since = upgrade_time(cluster)
     if since is None:
         return set()
-    before = {}
-    for w in cluster.trace.of(ApiWrite):
-        if w.t >= since:
-            break
-        if w.code < 300 and w.new is not None:
-            before[w.new.KIND, w.namespace, w.new.metadata.name] = w.new
+    before = {
+        (obj.KIND, w.namespace, obj.metadata.name): obj
+        for w, obj in accepted_writes(cluster.trace)
+        if w.t < since and w.new is not None
+    }
     touched = {
         (entry["subject"], entry["namespace"])
         for change in changes_of(cluster)

@@ -12,7 +12,7 @@ from kcm_lite.controllers.endpointslice.types import MANAGED_BY, MANAGER, SERVIC
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.trace import ApiWrite
+from kcm_lite.sim.report._common.history import accepted_writes
 
 MAX_PERIODS = 3
 
@@ -75,10 +75,7 @@ def service_outages(cluster: Cluster) -> list[Outage]:
         if (start := down.pop(key, t)) < t:
             periods.setdefault(key, []).append((start, t))
 
-    for w in cluster.trace.of(ApiWrite):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300:
-            continue
+    for w, obj in accepted_writes(cluster.trace):
         if isinstance(obj, Service):
             key = w.namespace, obj.metadata.name
             homes.setdefault(key[1], set()).add(key[0])

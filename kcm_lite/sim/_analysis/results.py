@@ -38,6 +38,7 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.report._common.wording import counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario.expect import Outcome
@@ -148,12 +149,11 @@ def _unchecked_intervals(scenario: Scenario) -> list[str]:
 def describe_settings(scenario: Scenario) -> str:
     """Summarize a run's node count, seed, rate limits and Kubernetes version."""
     count = scenario.nodes + sum(isinstance(obj, Node) for obj in scenario.objects)
-    nodes = "1 node" if count == 1 else f"{count} nodes"
     limits = (
         f"QPS {scenario.qps:g}, burst {scenario.burst}" if scenario.qps > 0 else "no rate limit"
     )
     release = "" if scenario.release == RELEASES[-1] else f", release {scenario.release}"
-    return f"{nodes}, seed {scenario.seed}, {limits}{release}"
+    return f"{counted(count, 'node')}, seed {scenario.seed}, {limits}{release}"
 
 
 def truncate(lines: list[str], every_line: bool) -> list[str]:
@@ -161,8 +161,7 @@ def truncate(lines: list[str], every_line: bool) -> list[str]:
     if every_line or len(lines) <= MAX_LINES:
         return lines
     half = MAX_LINES // 2
-    left_out = f"... {len(lines) - 2 * half} lines omitted; use --all to show them"
-    return [*lines[:half], left_out, *lines[-half:]]
+    return [*lines[:half], omitted(len(lines) - 2 * half), *lines[-half:]]
 
 
 def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
@@ -200,10 +199,9 @@ def verdicts(run: Run) -> list[WorkloadOutcome]:
 
 def assertion_lines(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str]:
     """Format the assertion results, with a timeline excerpt around each failure."""
-    out = []
-    good = [o for o in outcomes if o.ok]
-    bad = [o for o in outcomes if not o.ok]
-    for outcome in bad:
+    outcomes, out = [*outcomes], []
+    failed = [o for o in outcomes if not o.ok]
+    for outcome in failed:
         e = outcome.expectation
         what = {
             "at": f"not true at {stamp(outcome.t)}",
@@ -212,7 +210,7 @@ def assertion_lines(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[
         }[e.mode]
         out.append(f"FAILED {e.where} ({e.text}): {what}, found {outcome.found!r}")
         out += [f"    {line}" for line in around(lines, outcome.t)]
-    out.append(f"{len(good)} of {len(good) + len(bad)} assertions passed")
+    out.append(f"{len(outcomes) - len(failed)} of {len(outcomes)} assertions passed")
     return out
 
 

@@ -9,12 +9,13 @@ from kcm_lite.api._codec.fieldtable import kinds, normalize
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
-from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import find_port
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.report._common.history import owner_uid
 
 
 def service_warnings(cluster: Cluster) -> list[str]:
@@ -92,17 +93,12 @@ def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
     """Yield one pod per owner and label set, plus one built from each workload's template."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):
-        ref = controller_of(pod)
-        sort = ref.uid if ref else pod.metadata.uid, *sorted(pod.metadata.labels.items())
+        sort = owner_uid(pod) or pod.metadata.uid, *sorted(pod.metadata.labels.items())
         if sort not in known:
             known.add(sort)
             yield pod
     for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController):
         for obj in cluster.objects(kind, namespace=""):
             if (template := obj.spec.template) is not None:  # type: ignore[attr-defined]
-                meta = obj.metadata
-                labels = template.metadata.labels
-                yield Pod(
-                    metadata=type(meta)(name=meta.name, namespace=meta.namespace, labels=labels),
-                    spec=template.spec,
-                )
+                meta = replace(template.metadata, namespace=obj.metadata.namespace)
+                yield Pod(metadata=meta, spec=template.spec)

@@ -33,6 +33,7 @@ from kcm_lite.sim._storage.scheduling import (
 from kcm_lite.sim._storage.state import is_bound
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.trace import ApiWrite
 
 RECREATE = "use strategy: {type: Recreate} to terminate the old pod first"
@@ -157,8 +158,7 @@ def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterato
         yield f"{text}, and there are none; add one with --node-label or a Node manifest"
     else:
         names = [name for name in cluster.machines.by_name if name in nodes]
-        listed = ", ".join(names[:3]) + (", ..." if len(names) > 3 else "")
-        yield f"{text} ({listed}); make room for the pod there, or add such a node"
+        yield f"{text} ({first_names(names)}); make room for the pod there, or add such a node"
 
 
 # ---- pods that do not start
@@ -180,12 +180,14 @@ def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
             return obstacle.claim.partition("/")[2], node, pods
     for attachment in map(spec_of, cluster.objects(VOLUME_ATTACHMENT)):  # on a deleted node
         source, node = attachment.get("source") or {}, attachment.get("nodeName", "")
-        if source.get("persistentVolumeName") == volume.metadata.name and _lost(cluster, node):
+        if source.get("persistentVolumeName") == volume.metadata.name and node_problem(
+            cluster, node
+        ):
             return obstacle.claim.partition("/")[2], node, []
     return None
 
 
-def _lost(cluster: Cluster, node: str) -> str:
+def node_problem(cluster: Cluster, node: str) -> str:
     """Return what is wrong with a node, or an empty string if its kubelet is running."""
     machine = cluster.machines.by_name.get(node)
     return "no longer exists" if machine is None else "is unreachable" if machine.frozen else ""
@@ -200,7 +202,7 @@ def mount_problem(cluster: Cluster, pod: Pod) -> str:
         return obstacle.message.rpartition("]: ")[2] or waiting
     claim, node, users = holder
     text = f"Multi-Attach error: the volume of PVC {claim} is still attached to {node}"
-    if lost := _lost(cluster, node):
+    if lost := node_problem(cluster, node):
         return f"{text}, which {lost}"
     return f"{text}, where {users[0].metadata.name} is using it" if users else text
 

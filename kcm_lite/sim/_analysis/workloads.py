@@ -7,7 +7,7 @@ ReplicaSets that belong to a Deployment are covered by the Deployment's outcome.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -18,7 +18,7 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.cron import Every, parse_schedule
-from kcm_lite.api.meta import Condition, Object, controller_of, replace
+from kcm_lite.api.meta import Condition, Object, replace
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
@@ -26,22 +26,17 @@ from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
-from kcm_lite.sim._analysis.blockers import (
-    FinalState,
-    blockers_of,
-    describe_pods,
-    first_names,
-    plural,
-    unavailable_pods,
-)
+from kcm_lite.sim._analysis.blockers import FinalState, blockers_of, describe_pods, unavailable_pods
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import is_owned_by, noted
+from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.deployments import Course, Point, courses
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._actions.release import applied_releases
+from kcm_lite.sim.scenario._actions.release import AppliedRelease
 from kcm_lite.trace import ApiWrite
 
 
@@ -89,12 +84,9 @@ def workload_outcomes(
     by_uid = {course.last.metadata.uid: course for course in histories}
     for resource in RESOURCES:
         for obj in cluster.objects(resource.type, namespace=""):
-            verdict = verdict_of(obj)
-            if (
-                verdict
-                and not isinstance(obj, Pod | Deployment | Job)
-                and not _owned_by_deployment(obj)
-            ):
+            if isinstance(obj, Pod | Deployment | Job) or is_owned_by(obj, Deployment):
+                continue
+            if verdict := verdict_of(obj):
                 outcome = _replicated_outcome(scene, obj, verdict, settled)
                 if (course := by_uid.get(obj.metadata.uid)) is not None:
                     outcome = _with_course(outcome, course, end, upgrade)
@@ -110,7 +102,7 @@ def workload_outcomes(
 
 def upgrade_time(cluster: Cluster) -> float | None:
     """Return when the manifests of ``--apply`` were applied, if they were."""
-    found = (a.t for a in applied_releases(cluster.trace) if a.release.where == "--apply")
+    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
     return next(found, None)
 
 
@@ -131,7 +123,7 @@ def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> 
         return outcome
     facts = [found.describe()] if found.count else []
     if names := found.looping:
-        facts.append(f"{len(names)} {plural(len(names))} in a crash loop ({first_names(names)})")
+        facts.append(f"{counted(len(names))} in a crash loop ({first_names(names)})")
     data = outcome.data | {"restarts": found.count, "crashLoop": found.looping}
     reason = outcome.reason or (facts[-1] if names else "")
     healthy = outcome.state in ("finished", "complete")
@@ -215,12 +207,7 @@ def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
         why = f": updateStrategy.rollingUpdate.partition is {rolling.partition}"
     else:
         why = " until deleted manually: updateStrategy.type is OnDelete"
-    yield f"{pods - new} of {pods} {plural(pods)} with the old template{why}"
-
-
-def _owned_by_deployment(obj: Object) -> bool:
-    ref = controller_of(obj)
-    return ref is not None and ref.kind == "Deployment"
+    yield f"{pods - new} of {counted(pods)} with the old template{why}"
 
 
 # ---- Deployment
@@ -370,7 +357,7 @@ def _describe_stats(
 ) -> list[str]:
     """Describe a rollout's peak pod count and lowest availability."""
     top = max(points, key=lambda p: p.pods)
-    peak = f"peak of {top.pods} {plural(top.pods)} ({top.wanted} desired"
+    peak = f"peak of {counted(top.pods)} ({top.wanted} desired"
     if top.wanted < top.pods <= top.ceiling:
         peak += f", maxSurge {top.ceiling - top.wanted}"
     peak += ")"
@@ -406,8 +393,9 @@ def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOu
     seconds = stop - course.started
     why: list[str] = []
     if verdict is not None:
-        state, ending = verdict.type, _reason_suffix(verdict)
-        line = f"{subject} is {state} after {_format_seconds(seconds)}, at {stamp(stop)}{ending}"
+        state = verdict.type
+        line = f"{subject} is {state} after {_format_seconds(seconds)}, at {stamp(stop)}"
+        line = ": ".join(filter(None, (line, verdict.reason, verdict.message)))
     elif course.gone is not None:
         state, line = "deleted", f"{subject} was deleted before it finished"
     elif job.spec.suspend:
@@ -422,7 +410,7 @@ def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOu
     counts += f", {status.active} active" if status.active else ""
     counts += f", {other} not counted" if other > 0 else ""
     facts = [f"held up by: {text}" for text in why[1:]]
-    facts.append(f"{course.pods} {plural(course.pods)} created: {counts}")
+    facts.append(f"{counted(course.pods)} created: {counts}")
     if course.stopped:
         facts.append(f"{course.stopped} of them terminated early by the controller")
     if course.backoff:
@@ -438,12 +426,6 @@ def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOu
         "heldUpBy": why,
     }
     return WorkloadOutcome(subject, state, line, tuple(facts), data, why[0] if why else "")
-
-
-def _reason_suffix(condition: Condition) -> str:
-    said: Iterable[str] = filter(None, (condition.reason, condition.message))
-    text = ": ".join(said)
-    return f": {text}" if text else ""
 
 
 # ---- CronJob
@@ -464,41 +446,30 @@ def next_runs(cron_job: CronJob, after: datetime, count: int) -> list[datetime]:
 def cron_job_outcomes(cluster: Cluster, end: float) -> list[WorkloadOutcome]:
     """Return the outcome of each CronJob in the cluster."""
     cron_jobs = cluster.objects(CronJob, namespace="")
-    made: dict[str, dict[str, Job]] = {}
-    for w in cluster.trace.of(ApiWrite, resource="jobs") if cron_jobs else ():
-        job = w.new if w.new is not None else w.old
-        ref = controller_of(job) if job is not None else None
-        if isinstance(job, Job) and ref is not None and w.code < 300:
-            made.setdefault(ref.uid, {})[job.metadata.uid] = job
     start = cluster.clock.now() - timedelta(seconds=cluster.now)
     runs, scene, out = cron_runs(cluster, start, end) if cron_jobs else {}, FinalState(cluster), []
     for cron_job in cron_jobs:
-        jobs = [*made.get(cron_job.metadata.uid, {}).values()]
-        outcome = _cron_job_outcome(cron_job, jobs, start, end)
-        outcome = _with_missed_runs(outcome, scene, cron_job, jobs, runs[cron_job.metadata.uid])
+        outcome = _cron_job_outcome(scene, cron_job, runs[cron_job.metadata.uid], start, end)
         out.append(_with_restarts(outcome, scene, cron_job))
     return out
 
 
-def _with_missed_runs(
-    outcome: WorkloadOutcome, scene: FinalState, cron_job: CronJob, jobs: list[Job], runs: CronRuns
-) -> WorkloadOutcome:
-    """Add a CronJob's skipped runs, and the reasons that its Jobs' pods do not start."""
+def _missed_runs(
+    scene: FinalState, cron_job: CronJob, runs: CronRuns
+) -> tuple[list[str], list[str]]:
+    """Describe a CronJob's skipped runs, and return the reasons that its pods do not start."""
     facts = []
     if runs.skipped:
         why = f": {'; '.join(runs.reasons)}" if runs.reasons else ""
         facts.append(f"{runs.skipped} of {runs.due} scheduled runs skipped{why}")
     if count := runs.never_started:
-        facts.append(f"{count} {plural(count)} never started")
+        facts.append(f"{counted(count)} never started")
     active = runs.overdue & {ref.uid for ref in cron_job.status.active}
     held: list[str] = []
-    for job in jobs:
-        pods = scene.pods.get(job.metadata.uid, [])
-        if job.metadata.uid in active and all(pod.status.phase == "Pending" for pod in pods):
+    for uid, job in runs.jobs.items():
+        if uid in active and all(pod.status.phase == "Pending" for pod in scene.pods.get(uid, [])):
             held = blockers_of(scene, job) or held  # the newest Job stands for the others
-    facts += [f"held up by: {text}" for text in held]
-    data = {"skipped": runs.skipped, "neverStarted": runs.never_started, "heldUpBy": held}
-    return replace(outcome, facts=tuple(facts), data=outcome.data | data)
+    return [*facts, *(f"held up by: {text}" for text in held)], held
 
 
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
@@ -511,10 +482,10 @@ def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
 
 
 def _cron_job_outcome(
-    cron_job: CronJob, jobs: list[Job], start: datetime, end: float
+    scene: FinalState, cron_job: CronJob, runs: CronRuns, start: datetime, end: float
 ) -> WorkloadOutcome:
     subject = f"CronJob/{cron_job.metadata.name}"
-    ends = [finished_condition(job) for job in jobs]
+    ends = [finished_condition(job) for job in runs.jobs.values()]
     counts = Counter(end or "active" for end in ends)
     state, last = "scheduled", next((e for e in reversed(ends) if e), "")
     if cron_job.spec.suspend:
@@ -523,20 +494,20 @@ def _cron_job_outcome(
         state = "Failed"
     following = next_runs(cron_job, _counted_from(cron_job, start + timedelta(seconds=end)), 1)
     then = "no more runs scheduled"
-    data = {"subject": subject, "namespace": cron_job.metadata.namespace, "state": state}
     if following:
         seconds = round((following[0] - start).total_seconds())
         then = f"next run at {stamp(seconds)} ({following[0].astimezone(UTC):%Y-%m-%d %H:%M} UTC)"
     names = {"Complete": "complete", "Failed": "failed", "active": "active"}
     parts = ", ".join(f"{counts[key]} {name}" for key, name in names.items() if counts[key])
-    told = (
-        f"created {len(jobs)} {'Job' if len(jobs) == 1 else 'Jobs'}" if jobs else "created no Jobs"
-    )
-    line = f"{subject} {told}{f' ({parts})' if parts else ''}; {then}"
+    created = counted(len(ends), "Job") if ends else "no Jobs"
+    line = f"{subject} created {created}{f' ({parts})' if parts else ''}; {then}"
     reason = "its most recently finished Job failed" if state == "Failed" else ""
-    more = {name: counts[key] for key, name in names.items()}
-    data_of_runs = {"jobs": len(jobs), **more, "reason": reason}
-    return WorkloadOutcome(subject, state, line, data=data | data_of_runs, reason=reason)
+    facts, held = _missed_runs(scene, cron_job, runs)
+    data: dict[str, Any]
+    data = {"subject": subject, "namespace": cron_job.metadata.namespace, "state": state}
+    data |= {"jobs": len(ends), **{name: counts[key] for key, name in names.items()}}
+    data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
+    return WorkloadOutcome(subject, state, line, tuple(facts), data | {"heldUpBy": held}, reason)
 
 
 # ---- HorizontalPodAutoscaler
@@ -566,7 +537,7 @@ def _autoscaler_outcome(
         (c for c in status.conditions if c.status == "False" and c.type != SCALING_LIMITED), None
     )
     if bad is not None:
-        reason = f"{bad.reason}: {bad.message}"
+        reason = _condition_text(bad)
         line = f"{subject} cannot scale {target}: {reason}"
         return WorkloadOutcome(
             subject, "stuck", line, data={**data, "state": "stuck"}, reason=reason
@@ -578,6 +549,5 @@ def _autoscaler_outcome(
         span = f"between {min(sizes)} and {max(sizes)} pods, {sizes[-1]} at the end"
         line = f"{subject} scaled {target} {times}: {span}"
     else:
-        pods = status.current_replicas
-        line = f"{subject} kept {target} at {pods} {plural(pods)}"
+        line = f"{subject} kept {target} at {counted(status.current_replicas)}"
     return WorkloadOutcome(subject, "scaling", line, data={**data, "state": "scaling"})

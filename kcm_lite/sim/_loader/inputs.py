@@ -86,15 +86,8 @@ def read_input(options: Options) -> Scenario:
     if options.scenario is not None:
         for document in read_path(_resolve_example(options.scenario)):
             if "kind" in document.raw:
-                raise BadInput(
-                    [
-                        Problem(
-                            "kind",
-                            "this file is a manifest, not a scenario; pass it without --scenario",
-                        )
-                    ],
-                    document,
-                )
+                text = "this file is a manifest, not a scenario; pass it without --scenario"
+                raise BadInput([Problem("kind", text)], document)
             scenarios.append(document)
     validate_what_if(options.questions, scenario=bool(scenarios), upgrade=bool(options.apply))
     if len(scenarios) > 1:

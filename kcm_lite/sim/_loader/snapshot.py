@@ -13,11 +13,17 @@ from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._analysis.containers import CRASH_LOOP, STARTING_REASONS
+from kcm_lite.sim._analysis.containers import (
+    CRASH_LOOP,
+    STARTING_REASONS,
+    statuses_of,
+    waiting_reason,
+)
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
 from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.report._common.history import is_owned_by
 
 
 def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
@@ -101,8 +107,8 @@ def _exit_like(state: ContainerStateTerminated) -> Exit:
 def _failure_of(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
     """Return the behavior that reproduces a pod's failure, and a description of it."""
     status, meta = pod.status, pod.metadata
-    for state in (*status.init_container_statuses, *status.container_statuses):
-        reason = (state.state.waiting or {}).get("reason") or ""
+    for state in statuses_of(pod):
+        reason = waiting_reason(state)
         if reason == CRASH_LOOP:
             last = state.last_state.terminated
             end = _exit_like(last) if last else Exit(after=1.0, code=1)
@@ -142,9 +148,7 @@ def nodes_of_pods(
     """
     pods = [obj for obj in objects if isinstance(obj, Pod) and obj.metadata.uid]
     names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))
-    everywhere = any(
-        (ref := controller_of(pod)) is not None and ref.kind == DaemonSet.KIND for pod in pods
-    )
+    everywhere = any(is_owned_by(pod, DaemonSet) for pod in pods)
     if not names:
         return []
     out = []

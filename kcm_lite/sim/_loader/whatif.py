@@ -19,9 +19,7 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.sim._analysis.workloads import (
-    next_runs,
-)
+from kcm_lite.sim._analysis.workloads import next_runs
 from kcm_lite.sim._kubelet.containers import command_result, helpers
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim._manifests.reading import Key, key_of
@@ -151,15 +149,11 @@ def validate_what_if(questions: WhatIf, *, scenario: bool, upgrade: bool = False
         )
         problems = [Problem(flag(name), where) for name in [*names, *extra, *["apply"] * upgrade]]
     elif questions.target is not None and not names:
-        problems.append(
-            Problem(
-                "--target", f"this option requires one of {', '.join(map(flag, SUPPORTED_KINDS))}"
-            )
-        )
+        text = f"this option requires one of {', '.join(map(flag, SUPPORTED_KINDS))}"
+        problems.append(Problem("--target", text))
     if not scenario and questions.at is not None and not (upgrade or TIMED & {*names}):
-        problems.append(
-            Problem("--at", "this option requires --apply, --set-image, --scale or --do")
-        )
+        text = "this option requires --apply, --set-image, --scale or --do"
+        problems.append(Problem("--at", text))
     if questions.fail is not None and questions.exit_code == 0:
         problems.append(Problem("--fail", "failing pods need a nonzero --exit-code"))
     if problems:
@@ -390,10 +384,7 @@ def _require_name(target: Workload, where: str) -> list[Problem]:
 
 
 def _do_steps(
-    objects: Sequence[Object],
-    questions: WhatIf,
-    namespace: str,
-    problems: list[Problem],
+    objects: Sequence[Object], questions: WhatIf, namespace: str, problems: list[Problem]
 ) -> list[Step]:
     """Parse the ``--do`` actions. Each applies to the target unless it specifies an object."""
     steps = []

@@ -129,41 +129,58 @@ def read_manifest(
     Raises:
         BadInput: The manifest is malformed, or the API server would reject it.
     """
-    problems: list[Problem] = []
-    for field in ("apiVersion", "kind"):
-        if not isinstance(raw.get(field), str) or not raw[field]:
-            problems.append(
-                Problem(join(where, field), f"got {show(raw.get(field))}, want a string")
-            )
+    try:
+        return _decode_manifest(raw, namespace, release)
+    except BadInput as error:
+        raise BadInput(Problem(join(where, p.path), p.message) for p in error.problems) from None
+
+
+def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Loaded:
+    problems = [
+        Problem(field, f"got {show(raw.get(field))}, want a string")
+        for field in ("apiVersion", "kind")
+        if not isinstance(raw.get(field), str) or not raw[field]
+    ]
     meta = raw.get("metadata")
     if not isinstance(meta, Mapping):
-        problems.append(Problem(join(where, "metadata"), f"got {show(meta)}, want a mapping"))
+        problems.append(Problem("metadata", f"got {show(meta)}, want a mapping"))
         meta = {}
     elif all(meta.get(key) in (None, "") for key in ("name", "generateName")):
         text = "the object's name is missing; set metadata.name or metadata.generateName"
-        problems.append(Problem(join(where, "metadata.name"), text))
+        problems.append(Problem("metadata.name", text))
     if problems:
         raise BadInput(problems)
     version, kind = raw["apiVersion"], raw["kind"]
     if problem := misnamed(version, kind, release):
-        raise BadInput([Problem(join(where, "kind"), problem)])
+        raise BadInput([Problem("kind", problem)])
     raw = from_old_version(raw)
     version = raw["apiVersion"]
     if (version, kind) not in BY_KIND:
         if problems := refused(raw, release):
-            raise BadInput([Problem(join(where, p.path), p.message) for p in problems])
+            raise BadInput(problems)
         name = str(meta.get("name") or meta.get("generateName"))
         return Inert(version, kind, str(meta.get("namespace") or namespace), name, raw)
     if release != LATEST and (problems := wrong_fields(raw, release)):
-        raise BadInput([Problem(join(where, p.path), p.message) for p in problems])
+        raise BadInput(problems)
     try:
         obj = without_generated(in_namespace(decode(raw, strict=True), namespace))
     except DecodeError as error:  # decoding stops at the first error, so collect the rest
         problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
-        raise BadInput([Problem(join(where, p.path), p.message) for p in problems]) from None
+        raise BadInput(problems) from None
     if causes := would_be_refused(obj):
-        raise BadInput([Problem(join(where, c.field), c.message) for c in causes])
+        raise BadInput([Problem(c.field, c.message) for c in causes])
     return obj
+
+
+def check_manifest(
+    raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str, release: str
+) -> Loaded | None:
+    """Decode a manifest that is part of a scenario, and record its problems if it is invalid."""
+    try:
+        return read_manifest(raw, namespace=namespace, where=path, release=release)
+    except BadInput as error:
+        problems.extend(error.problems)
+        return None
 
 
 GENERATED = (CONTROLLER_UID, LEGACY_CONTROLLER_UID, JOB_NAME, LEGACY_JOB_NAME)

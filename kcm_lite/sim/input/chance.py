@@ -114,12 +114,11 @@ def parse_share(text: str) -> Fraction:
     """
     number, percent, rest = text.strip().partition("%")
     plain = number.replace(".", "", 1)
-    if rest or not (plain.isascii() and plain.isdigit() and len(plain) < 10):
-        raise ValueError(f"got {show(text)}, want a percentage from 0% to 100%, such as 20%")
-    part = Fraction(number) / (100 if percent else 1)
-    if part > 1:
-        raise ValueError(f"got {show(text)}, want a percentage from 0% to 100%, such as 20%")
-    return part
+    if not rest and plain.isascii() and plain.isdigit() and len(plain) < 10:
+        part = Fraction(number) / (100 if percent else 1)
+        if part <= 1:
+            return part
+    raise ValueError(f"got {show(text)}, want a percentage from 0% to 100%, such as 20%")
 
 
 def span(value: Any, path: str, problems: list[Problem]) -> float | Range:

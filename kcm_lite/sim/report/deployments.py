@@ -10,9 +10,9 @@ A pod is available when it has been ready for ``minReadySeconds`` and is not ter
 from __future__ import annotations
 
 import math
-from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 from typing import Any, NamedTuple
 
 import msgspec
@@ -20,7 +20,7 @@ import msgspec
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object, controller_of, object_key, replace
+from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.daemonset.manage import surge_count
 from kcm_lite.controllers.daemonset.rolling import unavailable_count
 from kcm_lite.controllers.deployment.limits import (
@@ -34,6 +34,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as _AUTOSCA
 from kcm_lite.controllers.statefulset.replicas import max_unavailable
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Trace
 
@@ -120,6 +121,9 @@ class _Set(msgspec.Struct):
     spans: list[tuple[str, float, float]] = []
     changes: list[Change] = []
 
+    def count(self, t: float, *, pods: int = 0, terminating: int = 0, available: int = 0) -> None:
+        self.changes.append((t, pods, terminating, available))
+
 
 class _Reader(msgspec.Struct):
     """The state accumulated while reading the trace, indexed by UID."""
@@ -144,10 +148,7 @@ def courses(
     autoscaler scales the workload afterward.
     """
     reader = _Reader(upgrade=math.inf if upgrade is None else upgrade)
-    for w in trace.of(ApiWrite):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300 or obj is None:
-            continue
+    for w, obj in accepted_writes(trace):
         if isinstance(obj, _Rolling):
             _workload(reader, w, obj)
         elif isinstance(obj, ReplicaSet):
@@ -221,7 +222,7 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
 
 
 def _set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
-    owner = _owner(rs) if w.new is not None else ""
+    owner = owner_uid(rs) if w.new is not None else ""
     known = reader.sets.get(rs.metadata.uid)
     if known is None:
         known = reader.sets[rs.metadata.uid] = _Set(rs.spec.min_ready_seconds)
@@ -244,21 +245,21 @@ def _pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
     uid = pod.metadata.uid
     life = reader.lives.get(uid)
     if life is None:
-        owner = _owner(pod)
+        owner = owner_uid(pod)
         if owner not in reader.sets or w.new is None:
             return
         life = reader.lives[uid] = _Life(owner)
-        _count(reader, life, w.t, pods=1)
+        reader.sets[owner].count(w.t, pods=1)
+    replica_set = reader.sets[life.owner]
     if w.new is None:
         _unready(reader, life, w.t)
-        left = {"terminating": -1} if life.terminating else {"pods": -1}
-        _count(reader, life, w.t, **left)
+        replica_set.count(w.t, **{"terminating" if life.terminating else "pods": -1})
         del reader.lives[uid]
         return
     ends = not is_pod_active(pod)
     if ends and not life.terminating:
         life.terminating = True
-        _count(reader, life, w.t, pods=-1, terminating=1)
+        replica_set.count(w.t, pods=-1, terminating=1)
     if ends or not is_ready(pod):
         _unready(reader, life, w.t)
     elif life.ready_since is None:
@@ -269,32 +270,14 @@ def _unready(reader: _Reader, life: _Life, t: float, *, at_end: bool = False) ->
     """Record a pod's period of availability when that period or the run ends."""
     if life.ready_since is None:
         return
-    wait = reader.sets[life.owner].min_ready
-    since = life.ready_since
-    if wait:  # counted from the time of the condition, which is in whole seconds
+    owner, since = reader.sets[life.owner], life.ready_since
+    if wait := owner.min_ready:  # counted from the time of the condition, which is in whole seconds
         since = max(since, math.floor(since + FRACTION) - FRACTION + wait)
     life.ready_since = None
     if since <= t:
-        _count(reader, life, since, available=1)
+        owner.count(since, available=1)
         if not at_end:
-            _count(reader, life, t, available=-1)
-
-
-def _count(
-    reader: _Reader,
-    life: _Life,
-    t: float,
-    *,
-    pods: int = 0,
-    terminating: int = 0,
-    available: int = 0,
-) -> None:
-    reader.sets[life.owner].changes.append((t, pods, terminating, available))
-
-
-def _owner(obj: Object) -> str:
-    ref = controller_of(obj)
-    return ref.uid if ref else ""
+            owner.count(t, available=-1)
 
 
 def _changes_for(rs: _Set, uid: str) -> Iterator[Change]:
@@ -317,18 +300,12 @@ def _sum(t: float, changes: list[Change], sign: int = 1) -> Change:
 
 def _points(limits: list[tuple[float, int, int, int]], changes: list[Change]) -> list[Point]:
     """Return a point for each time at which a limit or count changes."""
-    moments = sorted({t for t, *_ in limits} | {t for t, *_ in changes})
-    steps, left = iter(sorted(changes)), deque(limits)
-    step = next(steps, None)
-    now, counts = left[0], [0, 0, 0]
-    out: list[Point] = []
-    for t in moments:
-        while left and left[0][0] <= t:
-            now = left.popleft()
-        while step is not None and step[0] <= t:
-            counts = [a + b for a, b in zip(counts, step[1:], strict=True)]
-            step = next(steps, None)
-        out.append(Point(t, *now[1:], *counts))
+    limits_at = {step[0]: step[1:] for step in limits}
+    changes_at = {t: [*group] for t, group in groupby(sorted(changes), key=lambda c: c[0])}
+    current, total, out = limits[0][1:], _sum(0.0, []), []
+    for t in sorted(limits_at.keys() | changes_at.keys()):
+        current, total = limits_at.get(t, current), _sum(t, [total, *changes_at.get(t, ())])
+        out.append(Point(t, *current, *total[1:]))
     return out
 
 

@@ -70,16 +70,19 @@ Explanations also include these details from other trace records:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Pod
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.wording import omitted
 from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings, is_furniture
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
 
@@ -135,13 +138,11 @@ def in_short(explanation: Explanation, most: int) -> list[str]:
     if len(lines) > most:
         half = most // 2
         lines = [*lines[:half], "  ...", *lines[-half:]]
-    left_out = len(explanation.reasons) - len(lines)
-    end = f"  ... {left_out} lines omitted; use --all to show them"
-    return [explanation.subject, *lines, end]
+    return [explanation.subject, *lines, f"  {omitted(len(explanation.reasons) - len(lines))}"]
 
 
 def _joined(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
-    """Merge identical messages that became adjacent after filtering."""
+    """Merge adjacent identical messages, including those that were merged before."""
     out: list[tuple[float, str, int, str]] = []
     for t, text in reasons:
         found = REPEATED.fullmatch(text)
@@ -150,11 +151,9 @@ def _joined(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
             out[-1] = out[-1][0], bare, out[-1][2] + n, last
         else:
             out.append((t, bare, n, last))
-    return [(t, text if n == 1 else _times(text, n, last)) for t, text, n, last in out]
-
-
-def _times(text: str, n: int, last: str) -> str:
-    return f"{text} ({n} times, last at {last})"
+    return [
+        (t, text if n == 1 else f"{text} ({n} times, last at {last})") for t, text, n, last in out
+    ]
 
 
 def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Explanation:
@@ -166,51 +165,34 @@ def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Expl
         reasons = _lease(trace, namespace, name)
     else:
         reasons = _workload(trace, resource, key)
-    merged = tuple(_merge(sorted(reasons, key=lambda r: r[0])))
+    merged = tuple(_joined(sorted(reasons, key=lambda r: r[0])))
     if merged:
         return Explanation(f"{resource.kind}/{name}", merged)
     writes = trace.of(ApiWrite, resource=resource.name)
-    homes = {w.namespace for w in writes if w.name == name and w.code < 300} - {namespace}
-    hint = _hint(trace, resource, namespace, name)
-    return Explanation(f"{resource.kind}/{name}", (), hint, homes.pop() if len(homes) == 1 else "")
+    known = {(w.namespace, w.name): None for w in writes if w.code < 300 and w.name}
+    others = {where for where, other in known if other == name} - {namespace}
+    hint = "" if (namespace, name) in known else _hint(resource, namespace, name, known)
+    return Explanation(
+        f"{resource.kind}/{name}", (), hint, others.pop() if len(others) == 1 else ""
+    )
 
 
-def _hint(trace: Trace, resource: Resource, namespace: str, name: str) -> str:
-    """Suggest a similarly named object of the same kind if the name is unknown."""
-    writes = trace.of(ApiWrite, resource=resource.name)
-    there = {(w.namespace, w.name): None for w in writes if w.code < 300 and w.name}
-    if (namespace, name) in there:
-        return ""
+def _hint(resource: Resource, namespace: str, name: str, known: Iterable[tuple[str, str]]) -> str:
+    """Suggest a similarly named object among the known namespaces and names."""
     kind = resource.kind.lower()
-    names = [f"{kind}/{n}" if w == namespace else f"{kind}/{w}/{n}" for w, n in there]
+    names = [f"{kind}/{n}" if w == namespace else f"{kind}/{w}/{n}" for w, n in known]
     if len(names) == 1:
         return f' (did you mean "{names[0]}"?)'
     return nearest(f"{kind}/{name}", names)
-
-
-def _merge(reasons: list[tuple[float, str]]) -> Reasons:
-    """Merge adjacent identical messages."""
-    i = 0
-    while i < len(reasons):
-        t, text = reasons[i]
-        n = 1
-        while i + n < len(reasons) and reasons[i + n][1] == text:
-            n += 1
-        last = reasons[i + n - 1][0]
-        yield t, text if n == 1 else _times(text, n, stamp(last))
-        i += n
 
 
 # ---- pods
 
 
 def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
-    for w in trace.of(ApiWrite, resource="pods", namespace=namespace, name=name):
-        obj = w.new if w.new is not None else w.old
-        if w.code >= 300 or not isinstance(obj, Pod):
-            continue
+    for w, pod in accepted_writes(trace, resource="pods", namespace=namespace, name=name):
         if w.old is None:
-            yield w.t, f"created by {w.agent}{_slow_start_batch(trace, obj, w.t)}"
+            yield w.t, f"created by {w.agent}{_slow_start_batch(trace, pod, w.t)}"
         elif w.subresource == "binding" and isinstance(w.new, Pod):
             yield w.t, f"assigned to {w.new.spec.node_name} by the scheduler"
         else:
@@ -222,7 +204,7 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
             yield decision.t, _indirect_decision(decision)
 
 
-def _slow_start_batch(trace: Trace, pod: Pod, t: float) -> str:
+def _slow_start_batch(trace: Trace, pod: Object, t: float) -> str:
     """Describe the slow-start batch in which a pod was created."""
     ref = controller_of(pod)
     if ref is None:
@@ -265,12 +247,11 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
             yield decision.t, f"{decision.what}{whom}: {decision.reason}"
         elif decision.subject == me:
             yield decision.t, _indirect_decision(decision)
-    for w in trace.of(ApiWrite, resource=resource.name):
-        if _key(w) == key and w.code < 300:
-            for thing in happenings(w):
-                yield w.t, thing.what
-            obj = w.new if w.old is None else w.old if w.new is None else None
-            if obj is not None and is_furniture(obj) and w.agent != "user":  # not in timelines
+    for w, obj in accepted_writes(trace, resource=resource.name):
+        if object_key(obj) == key:
+            yield from ((w.t, thing.what) for thing in happenings(w))
+            if (w.old is None or w.new is None) and is_furniture(obj) and w.agent != "user":
+                # Timelines omit these writes.
                 yield w.t, f"{'created' if w.old is None else 'deleted'} by {w.agent}"
     for w in trace.of(ApiWrite, resource="events"):
         event = w.new
@@ -286,16 +267,12 @@ def _short(subject: str) -> str:
     return f"{parts[0]}/{parts[2]}" if len(parts) == 3 else f"Pod/{parts[-1]}"
 
 
-def _key(w: ApiWrite) -> str:
-    return f"{w.namespace}/{w.name}" if w.namespace else w.name
-
-
 def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reasons:
     """Yield the trigger of each sync of a key, along with failures and requeues."""
     causes: dict[str, None] = {}
     planned: dict[str, float] = {}  # when each is due
     arrived: list[Delivery] = []
-    failed = False
+    own, failed = [(agent, key) for agent in agents], False
     for record in trace.records:
         if isinstance(record, Delivery):
             if arrived and arrived[-1].t != record.t:
@@ -310,7 +287,7 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
                 why = " because the sync failed" if failed else ""
                 yield record.t, f"requeued with a delay of {record.delay:g} s{why}"
                 planned["a retry"] = record.t + record.delay
-        elif isinstance(record, SyncStart) and _mine(record, agents, key):
+        elif isinstance(record, SyncStart) and (record.controller, record.key) in own:
             due = [text for text, t in planned.items() if t <= record.t + 1e-9]
             why = ", ".join(c for c in [*causes, *due] if c) or "a timer"
             yield record.t, f"sync by worker {record.worker}, triggered by {why}"
@@ -318,13 +295,11 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
             for text in due:
                 del planned[text]
             failed = False
-        elif isinstance(record, SyncEnd) and _mine(record, agents, key) and record.error:
+        elif (
+            isinstance(record, SyncEnd) and (record.controller, record.key) in own and record.error
+        ):
             failed = True
             yield record.t, _failure(record.error)
-
-
-def _mine(record: SyncStart | SyncEnd, agents: tuple[str, ...], key: str) -> bool:
-    return record.key == key and record.controller in agents
 
 
 def _failure(error: str) -> str:
@@ -345,10 +320,7 @@ def _cause(arrived: list[Delivery], t: float, key: str) -> str:
     """
     now = [d for d in arrived if d.t == t and d.type != "BOOKMARK"]
     mine = [d for d in now if d.key == key or d.key.startswith(f"{key}-")]
-    kinds: dict[str, int] = {}
-    for d in mine or now:
-        what = f"{d.type} {d.resource}"
-        kinds[what] = kinds.get(what, 0) + 1
+    kinds = Counter(f"{d.type} {d.resource}" for d in mine or now)
     return ", ".join(f"{n} x {what}" for what, n in kinds.items())
 
 

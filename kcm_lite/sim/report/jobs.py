@@ -9,6 +9,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, controller_of, object_key
 from kcm_lite.controllers.job.types import AGENT
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim.report._common.history import owner_uid
 from kcm_lite.trace import ApiWrite, Decision, Trace
 
 BACKOFF = "back-off"
@@ -62,10 +63,8 @@ def job_courses(trace: Trace, end: float) -> list[JobCourse]:
             obj = record.new if record.new is not None else record.old
             if isinstance(obj, Job) and controller_of(obj) is None:
                 _job(record, obj, by_uid, by_key)
-            elif isinstance(obj, Pod) and (record.old is None or record.verb == "delete"):
-                ref = controller_of(obj)
-                if ref is not None and (course := by_uid.get(ref.uid)) is not None:
-                    _pod(record, course)
+            elif isinstance(obj, Pod) and (course := by_uid.get(owner_uid(obj))) is not None:
+                _pod(record, course)
     for course in by_uid.values():
         waits = course.waits
         course.wake(end)
@@ -78,8 +77,8 @@ def _pod(w: ApiWrite, course: JobCourse) -> None:
     if w.old is None:
         course.pods += 1
         course.wake(w.t)
-    elif w.agent == AGENT and isinstance(w.old, Pod) and not is_pod_terminal(w.old):
-        course.stopped += 1
+    elif (w.agent, w.verb) == (AGENT, "delete") and isinstance(w.old, Pod):
+        course.stopped += not is_pod_terminal(w.old)
 
 
 def _job(w: ApiWrite, job: Job, by_uid: dict[str, JobCourse], by_key: dict[str, JobCourse]) -> None:

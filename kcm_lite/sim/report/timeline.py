@@ -32,6 +32,7 @@ from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.wording import counted, format_taint
 from kcm_lite.trace import ApiWrite, Note, Record, Refusal, Trace
 
 CLOSE = 0.5  # similar events within this many seconds are merged
@@ -78,7 +79,7 @@ class Line(msgspec.Struct):
         """The line without its time."""
         what = self.what
         if "{pods}" in what:
-            what = what.replace("{pods}", "1 pod" if self.count == 1 else f"{self.count} pods")
+            what = what.replace("{pods}", counted(self.count))
         elif self.count > 1:
             what += f" (x{self.count})"
         return f"{self.subject}: {what}" if self.subject else what
@@ -244,10 +245,7 @@ def _storage_steps(old: Object | None, new: Object | None) -> list[Happening] | 
 
 def _taints(agent: str, old: Node, new: Node) -> Iterator[Happening]:
     """Yield an event for each taint that was added or removed."""
-    before, after = (
-        {f"{t.key}{f'={t.value}' if t.value else ''}:{t.effect}": None for t in node.spec.taints}
-        for node in (old, new)
-    )
+    before, after = (dict.fromkeys(map(format_taint, node.spec.taints)) for node in (old, new))
     for taint in (t for t in after if t not in before):
         yield Happening(name_of(new), f"{agent} adds the taint {taint}")
     for taint in (t for t in before if t not in after):
@@ -398,10 +396,9 @@ def is_furniture(obj: Object) -> bool:
     return isinstance(obj, Endpoints | ServiceAccount)
 
 
-def _endpoint_counts(found: Any) -> str:
+def _endpoint_counts(found: EndpointSlice) -> str:
     """Summarize the endpoint counts of an EndpointSlice."""
-    endpoints: Iterable[Any] = found.endpoints
-    conditions = [e.conditions for e in endpoints]
+    conditions = [e.conditions for e in found.endpoints]
     text = f"endpoints: {len(conditions)}, ready {sum(bool(c.ready) for c in conditions)}"
     going = sum(bool(c.terminating) for c in conditions)
     return text + (f", terminating {going}" if going else "")
@@ -430,17 +427,12 @@ def digest(lines: Sequence[Line], most: int) -> list[str]:
     distance = _distances(lines)
     order = sorted(range(len(lines)), key=lambda i: (distance[i], i))
     kept = {i for n, i in enumerate(order) if n < most or distance[i] == 0}
-    out, hidden = list[str](), 0
-    for i, line in enumerate(lines):
-        alone = i not in kept and {i - 1, i + 1} <= kept  # a marker would take up a line too
-        if i not in kept and not alone:
-            hidden += 1
-            continue
-        if hidden:
-            out.append(LEFT_OUT.format(hidden))
-            hidden = 0
-        out.append(str(line))
-    return [*out, LEFT_OUT.format(hidden)] if hidden else out
+    kept |= {i + 1 for i in kept if i + 2 in kept}  # a marker would take up a line too
+    out: list[str] = []
+    for shown, group in groupby(range(len(lines)), kept.__contains__):
+        texts = [str(lines[i]) for i in group]
+        out += texts if shown else [LEFT_OUT.format(len(texts))]
+    return out
 
 
 def _merge_similar(lines: Sequence[Line]) -> list[Line]:
@@ -480,15 +472,8 @@ def _effect(lines: Sequence[Line], action: int) -> int | None:
     """Return the index of an action's first effect, preferring lines about the same object."""
     about = lines[action].subject
     after = [i for i in range(action + 1, min(action + FAR, len(lines))) if not lines[i].outside]
-    for i in after:
-        subject = lines[i].subject
-        if about and (
-            subject == about or subject.partition("/")[2].startswith(_dependent_prefix(about))
-        ):
+    prefix = about.partition("/")[2] + "-"  # of the names of its dependents
+    for i in after if about else ():
+        if lines[i].subject == about or lines[i].subject.partition("/")[2].startswith(prefix):
             return i
     return after[0] if after else None
-
-
-def _dependent_prefix(subject: str) -> str:
-    """Return the name prefix of an object's dependents."""
-    return subject.partition("/")[2] + "-"

@@ -262,7 +262,7 @@ def _comparison(
 ) -> Test:
     given = {k: raw[k] for k in COMPARISONS if k in raw}
     if "count" in raw:
-        if raw.keys() & {"path"}:
+        if "path" in raw:
             problems.append(
                 Problem(f"{path}.count", "count cannot be combined with path; use equals instead")
             )
@@ -270,7 +270,8 @@ def _comparison(
     if not given and default is not None:
         given["atLeast"] = default
     if not given:
-        problems.append(Problem(path, f"the assertion has no comparison; add one of {_words(raw)}"))
+        words = ", ".join(COMPARISONS if "path" in raw else ("count", *COMPARISONS))
+        problems.append(Problem(path, f"the assertion has no comparison; add one of {words}"))
     for word in ("atLeast", "atMost"):
         bound = given.get(word, 0)
         if isinstance(bound, bool) or not isinstance(bound, int | float):
@@ -283,10 +284,6 @@ def _comparison(
                 Problem(f"{path}.matches", f"the value is not a regular expression: {error}")
             )
     return lambda found: all(holds(word, wanted, found) for word, wanted in given.items())
-
-
-def _words(raw: dict[str, Any]) -> str:
-    return ", ".join(COMPARISONS if "path" in raw else ("count", *COMPARISONS))
 
 
 # ---- evaluation
@@ -363,9 +360,7 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
             watcher.take(happened)
     for watcher in watchers:
         watcher.judge(now, inf)
-    outcomes = [w.outcome for w in watchers if w.outcome is not None]
-    missing = {id(w.outcome) for w in watchers if w.lacks}
-    return [_without_object(o) if id(o) in missing else o for o in outcomes]
+    return [_without_object(w.outcome) if w.lacks else w.outcome for w in watchers if w.outcome]
 
 
 def _without_object(outcome: Outcome) -> Outcome:

@@ -31,6 +31,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
@@ -47,7 +48,7 @@ from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import Inert, Loaded, read_manifest
+from kcm_lite.sim._manifests.reading import Inert, Loaded, check_manifest
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -233,12 +234,13 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     profile = changed(profile, version=raw.get("version", 1))
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", RELEASES[-1])
-    objects = [_manifest(o, f"objects[{i}]", problems, name, now) for i, o in _list(raw, "objects")]
-    with custom_kinds(raw.get("objects") or ()):
+    manifests, check = raw.get("objects", ()), partial(check_manifest, namespace=name, release=now)
+    objects = list_of(check)(manifests, "objects", problems)
+    with custom_kinds(manifests):
         steps = _actions(raw.get("actions") or (), problems, name, now, document.source)
-    faults = [check_fault(f, f"faults[{i}]", problems) for i, f in _list(raw, "faults")]
+    faults = list_of(check_fault)(raw.get("faults", ()), "faults", problems)
     load = check_load(raw.get("load"), "load", problems)
-    with custom_kinds([*(raw.get("objects") or ()), *_untyped_manifests(steps)]):
+    with custom_kinds([*manifests, *_untyped_manifests(steps)]):
         expect = check_expect(raw.get("expect") or [], "expect", problems, namespace=name)
     if problems:
         raise BadInput(problems, document)
@@ -316,20 +318,6 @@ def expected_too_late(expect: Iterable[Expectation], until: float) -> list[Probl
         "use an earlier time or make the run longer"
     )
     return [Problem(f"{e.where}.{e.mode}", text) for e in expect if until < e.start < math.inf]
-
-
-def _list(raw: Mapping[str, Any], key: str) -> list[tuple[int, Any]]:
-    return list(enumerate(raw.get(key) or ()))
-
-
-def _manifest(
-    raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str, release: str
-) -> Loaded | None:
-    try:
-        return read_manifest(raw, namespace=namespace, where=path, release=release)
-    except BadInput as error:
-        problems.extend(error.problems)
-        return None
 
 
 def _substituted(value: Any, namespace: str) -> Any:

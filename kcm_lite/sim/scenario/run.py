@@ -11,7 +11,6 @@ from functools import partial
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
-from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.apiserver._plugins.serviceaddresses import reserve
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
@@ -21,6 +20,7 @@ from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._manifests.reading import after_their_crds, key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
+from kcm_lite.sim.report._common.history import is_owned_by, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.release import restore_last_applied
 from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
@@ -220,7 +220,7 @@ def _has_rolled_out(cluster: Cluster, *, jobs: bool) -> bool:
     """Return whether every workload is complete, or has failed to become so."""
     for kind in _REPLICATED:
         for obj in cluster.objects(kind, namespace=""):
-            if not _is_owned_by(obj, Deployment) and verdict_of(obj) == "progressing":
+            if not is_owned_by(obj, Deployment) and verdict_of(obj) == "progressing":
                 return False
     return not jobs or _jobs_are_done(cluster, scheduled=False)
 
@@ -269,8 +269,7 @@ def at_rest(cluster: Cluster, *, _scheduled: bool = True) -> bool:
     runtimes = cluster.kubelets._runtimes()
     if cluster.faults.busy or any(runtime.busy for runtime in runtimes):
         return False
-    owners = (controller_of(runtime.pod) for runtime in runtimes if runtime.looping)
-    looping = _finished_rollouts(cluster, {ref.uid for ref in owners if ref is not None})
+    looping = _finished_rollouts(cluster, {owner_uid(r.pod) for r in runtimes if r.looping})
     return has_converged(cluster, _scheduled=_scheduled, _except=looping)
 
 
@@ -288,8 +287,8 @@ def _finished_rollouts(cluster: Cluster, uids: set[str]) -> set[str]:
     return {
         uid
         for rs in (cluster.objects(ReplicaSet, namespace="") if done else ())
-        if rs.metadata.uid in uids and (owner := controller_of(rs)) and owner.uid in done
-        for uid in (rs.metadata.uid, owner.uid)
+        if rs.metadata.uid in uids and owner_uid(rs) in done
+        for uid in (rs.metadata.uid, owner_uid(rs))
     }
 
 
@@ -319,12 +318,8 @@ def _jobs_are_done(cluster: Cluster, *, scheduled: bool) -> bool:
     return all(
         is_job_finished(job) and job.spec.ttl_seconds_after_finished is None
         for job in cluster.objects(Job, namespace="")
-        if scheduled or not _is_owned_by(job, CronJob)
+        if scheduled or not is_owned_by(job, CronJob)
     )
-
-
-def _is_owned_by(obj: Object, kind: type[Object]) -> bool:
-    return (ref := controller_of(obj)) is not None and ref.kind == kind.KIND
 
 
 def is_leaving(cluster: Cluster, seen: PodState) -> bool:

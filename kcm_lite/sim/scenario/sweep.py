@@ -81,8 +81,8 @@ class Variants:
         if len(documents) != 1:
             raise BadInput([Problem("", f"got {len(documents)} documents, want one scenario")])
         parse_scenario(documents[0])
-        found = documents[0]
-        document = Document(found.source, found.index, found.line, found.raw)  # without the text
+        first = documents[0]
+        document = Document(first.source, first.index, first.line, first.raw)  # without the text
         return cls(document, _target(document.raw.get("objects") or (), target))
 
     def __call__(self, **settings: Any) -> dict[str, Any]:

@@ -6,6 +6,7 @@ emptyDir data is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
 
 from __future__ import annotations
 
+from asyncio import Task
 from dataclasses import dataclass, field
 
 from kcm_lite.api.core import Node, Pod
@@ -17,6 +18,7 @@ from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._target import evict
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.report._common.history import noted
 from kcm_lite.trace import Note, Trace
 
 AGAIN = 5.0
@@ -84,7 +86,7 @@ def drain(
 
 def begin_drain(
     cluster: Cluster, name: str, force: bool, grace_period_seconds: int | None
-) -> tuple[Drain, object]:
+) -> tuple[Drain, Task[None]]:
     """Start a drain without a timeout, and return its progress and its task."""
     cordon(cluster, name)
     pods = [seen for seen in cluster.kubelets.pods.values() if is_drained(seen.pod, name)]
@@ -162,9 +164,9 @@ def _settle(cluster: Cluster, job: Drain, uid: str) -> None:
             _end(cluster, job, "could not be drained" if job.failed else "drained")
 
 
-def give_up_drain(cluster: Cluster, job: Drain, task: object) -> None:
+def give_up_drain(cluster: Cluster, job: Drain, task: Task[None]) -> None:
     if job.ended is None:
-        task.cancel()  # type: ignore[attr-defined]
+        task.cancel()
         job.failed = True
         _end(cluster, job, "drain did not complete within its timeout")
 
@@ -182,5 +184,4 @@ def _note(cluster: Cluster, job: Drain, text: str) -> None:
 
 def drains(trace: Trace) -> list[Drain]:
     """Return the drains that have ended or have had an eviction rejected."""
-    notes = (note for note in trace.of(Note) if isinstance(note.data, Drain))
-    return list({id(note.data): note.data for note in notes}.values())
+    return noted(trace, Drain)

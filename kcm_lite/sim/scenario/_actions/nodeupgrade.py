@@ -12,7 +12,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.nodes.machines import report_node
 from kcm_lite.sim.scenario._actions.drain import begin_drain, cordon, give_up_drain
-from kcm_lite.trace import Note, Trace
+from kcm_lite.trace import Note
 
 DOWNTIME = 60.0
 """Default seconds for which each node is down."""
@@ -123,9 +123,3 @@ async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
 
 def _note(cluster: Cluster, job: NodeUpgrade, text: str) -> None:
     cluster.trace.write(Note(cluster.now, "node upgrade", text, job))
-
-
-def node_upgrades(trace: Trace) -> list[NodeUpgrade]:
-    """Return the upgrades that started during a run."""
-    notes = (note for note in trace.of(Note) if isinstance(note.data, NodeUpgrade))
-    return list({id(note.data): note.data for note in notes}.values())

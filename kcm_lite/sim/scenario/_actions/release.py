@@ -19,7 +19,7 @@ from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, complaint
-from kcm_lite.trace import Note, Refusal, Trace
+from kcm_lite.trace import Note, Refusal
 
 FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
 """The kinds that other objects depend on, in the order in which they are applied."""
@@ -197,8 +197,3 @@ def _stored(cluster: Cluster, key: Key) -> Object | None:
     except NotFound:
         return None
     return found
-
-
-def applied_releases(trace: Trace) -> list[AppliedRelease]:
-    """Return the releases that were applied during a run."""
-    return [note.data for note in trace.of(Note) if isinstance(note.data, AppliedRelease)]

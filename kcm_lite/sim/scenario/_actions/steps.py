@@ -16,7 +16,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
-from kcm_lite.sim._manifests.reading import read_manifest
+from kcm_lite.sim._manifests.reading import check_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
@@ -89,12 +89,7 @@ def check_action(
             problems.append(Problem(f"{path}.kind", f"{name}: {error}"))
     if isinstance(manifest := args.get("object"), Mapping):
         args["manifest"] = manifest
-        try:
-            args["object"] = read_manifest(
-                manifest, namespace=namespace, where=f"{path}.object", release=release
-            )
-        except BadInput as error:
-            problems.extend(error.problems)
+        args["object"] = check_manifest(manifest, f"{path}.object", problems, namespace, release)
     if name == "apply" and ("object" in args) == ("files" in args):
         text = 'set either "object" to a manifest, or "files" to the paths of manifests'
         problems.append(Problem(f"{path}.object", text))

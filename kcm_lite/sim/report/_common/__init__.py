@@ -1,0 +1,1 @@
+"""What all reports share: reading the history of a run, and wording."""

@@ -1,0 +1,45 @@
+"""Read a run's writes and notes from its trace, and find the controllers of objects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, TypeVar
+
+from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.trace import ApiWrite, Note, Trace
+
+T = TypeVar("T")
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
+
+def accepted_writes(trace: Trace, **equal: Any) -> Iterator[tuple[ApiWrite, Object]]:
+    """Yield each accepted write with its object, which is the last state if it was deleted."""
+    for write in trace.of(ApiWrite, **equal):
+        obj = write.new if write.new is not None else write.old
+        if write.code < 300 and obj is not None:
+            yield write, obj
+
+
+def noted(trace: Trace, kind: type[T]) -> list[T]:
+    """Return the distinct values of a type that the notes carry as their data."""
+    values = (note.data for note in trace.of(Note) if isinstance(note.data, kind))
+    return list({id(value): value for value in values}.values())
+
+
+def owner_uid(obj: Object) -> str:
+    """Return the UID of an object's controller, or an empty string."""
+    ref = controller_of(obj)
+    return ref.uid if ref else ""
+
+
+def is_owned_by(obj: Object, kind: type[Object]) -> bool:
+    """Return whether an object's controller is of a kind."""
+    return (ref := controller_of(obj)) is not None and ref.kind == kind.KIND
+
+
+def by_owner(objects: Iterable[O]) -> dict[str, list[O]]:
+    """Group objects by `owner_uid`, keeping their order."""
+    groups: dict[str, list[O]] = {}
+    for obj in objects:
+        groups.setdefault(owner_uid(obj), []).append(obj)
+    return groups
