@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from datetime import datetime
 
@@ -474,7 +474,7 @@ class Kubelets:
         seen: PodState,
         code: int,
         *,
-        conditions: Iterable[Condition] = (),
+        conditions: Collection[Condition] = (),
         reason: str = "",
         message: str = "",
     ) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
@@ -123,7 +123,7 @@ def _running(
 
 
 def finished_status(
-    seen: PodState, code: int, now: datetime, conditions: Iterable[Condition]
+    seen: PodState, code: int, now: datetime, conditions: Collection[Condition]
 ) -> PodStatus:
     """Return the status of a pod whose containers have exited, or that never started."""
     pod, restarts = seen.pod, seen.restarts + seen.behaviour.initial_restart_count
@@ -164,7 +164,7 @@ def runtime_status(
     now: datetime,
     host_ips: tuple[PodIP, ...],
     code: int | None = None,
-    conditions: Iterable[Condition] = (),
+    conditions: Collection[Condition] = (),
 ) -> PodStatus:
     """Return the status of a pod that has a runtime. ``code`` is set if the pod has finished."""
     runtime, before = state.runtime, state.pod.status
@@ -260,5 +260,5 @@ def _conditions(
     return (*stamped, *(c for c in before if c.type not in own))
 
 
-def _stamped(conditions: Iterable[Condition], now: datetime) -> tuple[Condition, ...]:
-    return tuple(replace(c, last_transition_time=now) for c in conditions)
+def _stamped(conditions: Collection[Condition], now: datetime) -> tuple[Condition, ...]:
+    return tuple(replace(c, last_transition_time=now) for c in conditions) if conditions else ()

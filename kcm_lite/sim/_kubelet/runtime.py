@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import lru_cache
 from math import inf
 from typing import NamedTuple
 
@@ -70,6 +71,7 @@ def waiting(reason: str, message: str = "") -> ContainerState:
     return ContainerState(waiting={"reason": reason} | ({"message": message} if message else {}))
 
 
+@lru_cache(maxsize=64)  # many pods exit together
 def terminated(code: int, started: datetime | None, finished: datetime) -> ContainerState:
     """Return the state of a container that has exited."""
     reason = "Error" if code else "Completed"

@@ -41,19 +41,18 @@ class Agenda:
 
     Thousands of transitions can be due at the same time, and they are usually added in order.
     Sorting each group when it is due is therefore cheaper than keeping them all in a heap.
+
+    Attributes:
+        first: The time of the next transition, or infinity if there is none.
     """
 
-    __slots__ = ("_at", "_open", "_times")
+    __slots__ = ("_at", "_open", "_times", "first")
 
     def __init__(self) -> None:
+        self.first = math.inf
         self._times: list[float] = []  # a heap
         self._at: dict[float, list[Due]] = {}
         self._open: list[Due] = []  # the group being processed, in reverse order
-
-    @property
-    def first(self) -> float:
-        """The time of the next transition, or infinity if there is none."""
-        return self._times[0] if self._times else math.inf
 
     def put(self, time: float, due: Due) -> None:
         """Schedule a transition."""
@@ -61,6 +60,7 @@ class Agenda:
         if planned is None:
             self._at[time] = [due]
             heapq.heappush(self._times, time)
+            self.first = self._times[0]
         elif planned is not self._open:
             planned.append(due)
         else:
@@ -71,14 +71,14 @@ class Agenda:
 
     def take(self) -> Due:
         """Remove and return the next transition."""
-        time = self._times[0]
-        planned = self._at[time]
+        planned = self._at[self.first]
         if planned is not self._open:
             planned.sort(reverse=True)
             self._open = planned
         due = planned.pop()
         if not planned:
             del self._at[heapq.heappop(self._times)]
+            self.first = self._times[0] if self._times else math.inf
         return due
 
 

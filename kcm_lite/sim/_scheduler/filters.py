@@ -87,7 +87,7 @@ def filter_by_room(
     occupancy: Occupancy, machine: Machine, demands: Demands
 ) -> FilterFailure | None:
     """Run the filters that depend only on the node's own pods: ports and resources."""
-    place, has = occupancy.place(machine.name), machine.allocatable
+    place, has = occupancy.places[machine.name], machine.allocatable
     if demands.ports and collide(demands.ports, place.ports):
         return FilterFailure((PORTS_TAKEN,), False)
     short = list(insufficient(demands.asked, has, place.taken)) if demands.asked else ()

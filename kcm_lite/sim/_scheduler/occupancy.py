@@ -6,6 +6,7 @@ cluster.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -103,7 +104,7 @@ class Occupancy:
 
     def __init__(self, machines: Machines) -> None:
         self.machines = machines
-        self.places: dict[str, NodeUsage] = {}
+        self.places: dict[str, NodeUsage] = defaultdict(NodeUsage)
         self.state = self.epoch = 0
         self.namespaces: dict[str, Labels] = {}
         self.repelled: dict[PodTerm, Tally] = {}
@@ -117,7 +118,8 @@ class Occupancy:
         self._domains: dict[Hashable, dict[str, str]] = {}
         self._buckets: dict[str, dict[str, Bucket]] = {}  # by label key and value
         self._unindexed: list[Tally] = []  # the tallies that are in no bucket
-        self._last_match: tuple[object, list[Tally]] | None = None  # consecutive pods are alike
+        # The tallies of the last active and the last terminating pod. The next is usually alike.
+        self._last_match: dict[bool, tuple[object, list[Tally]]] = {}
         self._log: list[str] = []  # the node of each of the latest changes
         self._version = -1
 
@@ -128,20 +130,17 @@ class Occupancy:
         self.namespaces[namespace.metadata.name] = namespace.metadata.labels
         if event.type == "DELETED":
             del self.namespaces[namespace.metadata.name]
-        self._version, self._last_match = -1, None
+        self._version, self._last_match = -1, {}
 
     def place(self, node: str) -> NodeUsage:
         """Return the pods and resource usage of a node, which does not have to exist."""
-        found = self.places.get(node)
-        if found is None:
-            found = self.places[node] = NodeUsage()
-        return found
+        return self.places[node]
 
     def add(self, seen: PodInfo) -> None:
         """Count a pod on its node."""
         pod, priority = seen.pod, seen.demands.priority
         node = pod.spec.node_name
-        seen.place = place = self.place(node)
+        seen.place = place = self.places[node]
         place.pods[pod.metadata.uid] = seen
         self.priorities[priority] = self.priorities.get(priority, 0) + 1
         if seen.demands.neighbours:
@@ -170,10 +169,11 @@ class Occupancy:
         if (was.labels, was.deletion_timestamp) == (now.labels, now.deletion_timestamp):
             return False
         seen = self.places[node].pods[now.uid]
-        self._shift(node, seen, old, -1)
-        self._unindex(seen, old)
-        self._index(seen, new)
-        self._shift(node, seen, new, 1)
+        self._count(node, seen, old, -1)
+        if was.labels != now.labels:
+            self._unindex(seen, old)
+            self._index(seen, new)
+        self._count(node, seen, new, 1)
         self._changed(node)
         return True
 
@@ -210,7 +210,7 @@ class Occupancy:
 
     def _shift(self, node: str, seen: PodInfo, pod: Pod, by: int) -> None:
         """Add a pod to the usage of a node and to the tallies, or subtract it."""
-        place, demands = self.place(node), seen.demands
+        place, demands = self.places[node], seen.demands
         cpu, memory = demands.scored
         place.count += by
         place.cpu += by * cpu
@@ -220,18 +220,23 @@ class Occupancy:
                 place.taken[name] = place.taken.get(name, 0) + by * amount
         for port in demands.ports:
             (place.ports.append if by > 0 else place.ports.remove)(port)
-        if demands.neighbours:
-            self._declare(node, pod, by)
-        meta = pod.metadata
         if demands.claims:
             for name, _ in pod_claims(pod):
-                key = f"{meta.namespace}/{name}"
+                key = f"{pod.metadata.namespace}/{name}"
                 if count := self.claims.pop(key, 0) + by:
                     self.claims[key] = count
-        likeness = meta.labels, meta.namespace, meta.deletion_timestamp
-        if self._last_match is None or self._last_match[0] != likeness:
-            self._last_match = likeness, self._tallies_of(pod)
-        for tally in self._last_match[1]:
+        self._count(node, seen, pod, by)
+
+    def _count(self, node: str, seen: PodInfo, pod: Pod, by: int) -> None:
+        """Add a pod to the tallies, or subtract it."""
+        if seen.demands.neighbours:
+            self._declare(node, pod, by)
+        meta = pod.metadata
+        active, key = meta.deletion_timestamp is None, (meta.labels, meta.namespace)
+        last = self._last_match.get(active)
+        if last is None or last[0] != key:
+            last = self._last_match[active] = key, self._tallies_of(pod)
+        for tally in last[1]:
             tally.shift(node, by)
 
     def _tallies_of(self, pod: Pod) -> list[Tally]:
@@ -261,7 +266,7 @@ class Occupancy:
         labels = pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels:
-                _bucket(buckets, labels[key]).pods[seen] = None
+                buckets[labels[key]].pods[seen] = None
 
     def _unindex(self, seen: PodInfo, pod: Pod) -> None:
         labels = pod.metadata.labels
@@ -282,11 +287,11 @@ class Occupancy:
             if needed.operator in (EQUALS, IN) and len(needed.values) == 1:
                 key = needed.key
                 if key not in self._buckets:
-                    buckets = self._buckets[key] = {}
+                    buckets = self._buckets[key] = defaultdict(Bucket)
                     for seen in self._bound():
                         if key in seen.pod.metadata.labels:
-                            _bucket(buckets, seen.pod.metadata.labels[key]).pods[seen] = None
-                found.append(_bucket(self._buckets[key], needed.values[0]))
+                            buckets[seen.pod.metadata.labels[key]].pods[seen] = None
+                found.append(self._buckets[key][needed.values[0]])
         return min(found, key=lambda b: (len(b.tallies), len(b.pods)), default=None)
 
     # ---- tallies
@@ -297,7 +302,7 @@ class Occupancy:
             return
         self._version = self.machines.version
         self.epoch += 1
-        self._last_match = None
+        self._last_match = {}
         for cache in (self._tallies, self._domains, self._unindexed, self.repelled, self._weighted):
             cache.clear()
         for buckets in self._buckets.values():
@@ -319,14 +324,15 @@ class Occupancy:
 
         Args:
             key: Identifies the pod selector and the topology.
-            wants: Returns whether a pod matches, by its labels, namespace and deletion timestamp.
+            wants: Returns whether a pod matches, by its labels, namespace and whether it is
+                terminating.
             nodes: Returns the domain of each eligible node.
             selector: A selector that every matching pod satisfies.
         """
         found = self._tallies.get(key)
         if found is None:
             found = self._tallies[key] = Tally(wants, nodes())
-            bucket, self._last_match = self._bucket_for(selector), None
+            bucket, self._last_match = self._bucket_for(selector), {}
             (bucket.tallies if bucket else self._unindexed).append(found)
             for seen in bucket.pods if bucket else self._bound():
                 if wants(seen.pod):
@@ -405,10 +411,3 @@ class Occupancy:
         labels = self.namespaces.get(pod.metadata.namespace, {})
         weighted = self._weighted.items()
         return [(tally, weight) for (term, weight), tally in weighted if term.matches(pod, labels)]
-
-
-def _bucket(buckets: dict[str, Bucket], value: str) -> Bucket:
-    found = buckets.get(value)
-    if found is None:
-        found = buckets[value] = Bucket()
-    return found

@@ -115,7 +115,7 @@ def _select_victims(
 def _lower(occupancy: Occupancy, node: str, pod: Pod) -> list[PodInfo]:
     priority = pod.spec.priority or 0
     return [
-        seen for seen in occupancy.place(node).pods.values() if seen.demands.priority < priority
+        seen for seen in occupancy.places[node].pods.values() if seen.demands.priority < priority
     ]
 
 

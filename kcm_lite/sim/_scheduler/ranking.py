@@ -70,7 +70,7 @@ class Ranking:
     def _resources(self, machine: Machine) -> int | None:
         """Return a node's resource score, or None if it has no room. Similar nodes share it."""
         occupancy, demands, known = self._occupancy, self._demands, self._known
-        usage = occupancy.place(machine.name)
+        usage = occupancy.places[machine.name]
         size, ports = id(machine.allocatable), usage.ports if demands.ports else ()
         key = size, usage.count, usage.cpu, usage.memory, *usage.taken.items(), *ports
         if key not in known:

@@ -147,7 +147,7 @@ class Scheduler:
                 m.name,
                 [position],
                 node_traits(m, pod.spec),
-                resource_score(m, occupancy.place(m.name), demands),
+                resource_score(m, occupancy.places[m.name], demands),
             )
             for position, m in enumerate(fit)
         ]
