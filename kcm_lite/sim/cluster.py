@@ -214,7 +214,7 @@ class Cluster:
         # Use a separate random stream so that startup does not affect the UIDs of user objects.
         registry = self.server.registry
         chance, registry.rng = registry.rng, random.Random(f"{seed}/start")
-        self.kubelets.hearts.begin_all()
+        self.kubelets.heartbeats.begin_all()
         self.transport = FaultyWire(
             self.server, self.clock, latency=Latency(0.0, 0.0), trace=self.trace
         )

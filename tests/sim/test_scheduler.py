@@ -349,13 +349,13 @@ def test_pods_of_one_template_share_the_answer(monkeypatch: pytest.MonkeyPatch) 
         made.create(replace(template, metadata=replace(template.metadata, name=f"p{i}")))
     made.run_for(1)
     scheduler = made.kubelets.scheduler
-    look = scheduler.obstacles
+    look = scheduler._diagnose
 
-    def watched(new: Pod) -> Any:
+    def watched(new: Pod, demands: Any) -> Any:
         looked.append(new)
-        return look(new)
+        return look(new, demands)
 
-    monkeypatch.setattr(scheduler, "obstacles", watched)
+    monkeypatch.setattr(scheduler, "_diagnose", watched)
     made.create(node("another"))
     made.run_for(5)
     assert len(looked) == 1

@@ -6,6 +6,8 @@ from collections import Counter
 import pytest
 
 from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.api.selectors import selector_from_set
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._scheduler import occupancy as _occupancy
 from kcm_lite.sim._scheduler import ranking as _ranking
@@ -22,7 +24,7 @@ from kcm_lite.sim._scheduler.scoring import (
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.shape import NodeShape
-from tests.support.manifests import deployment, workload
+from tests.support.manifests import deployment, manifest, workload
 from tests.support.placement import (
     APPS,
     REQUIRED,
@@ -119,8 +121,7 @@ def test_the_work_per_pod_does_not_grow_with_the_cluster(monkeypatch):
     assert 180 <= calls.total() <= 60 + 180
 
 
-def plain_pick(cluster, new, demands, turn):
-    """Count all pods anew, then filter and score every node by itself."""
+def recount(cluster):
     occupancy = Occupancy(cluster.machines)
     for seen in cluster.kubelets.pods.values():
         copy = PodState(seen.pod, seen.index, seen.behaviour, demands=seen.demands)
@@ -129,6 +130,12 @@ def plain_pick(cluster, new, demands, turn):
         elif not seen.pod.spec.node_name:
             occupancy.nominate(copy, seen.pod.status.nominated_node_name)
     occupancy.refresh()
+    return occupancy
+
+
+def plain_pick(cluster, new, demands, turn):
+    """Count all pods anew, then filter and score every node by itself."""
+    occupancy = recount(cluster)
     nodes = [m for m in cluster.machines.by_name.values() if not filter_by_node(m, demands)]
     candidates = [
         Candidate(
@@ -153,20 +160,27 @@ def plain_pick(cluster, new, demands, turn):
 def test_the_incremental_choice_equals_the_plain_computation(seed, monkeypatch):
     rng = random.Random(seed)
     if seed % 4 == 0:
-        monkeypatch.setattr(_occupancy, "LONGEST_LOG", 4)
-        monkeypatch.setattr(_occupancy, "MOST_TALLIES", 5)
-        monkeypatch.setattr(_scheduler, "MOST_RANKINGS", 2)
+        monkeypatch.setattr(_occupancy, "MAX_LOG_LENGTH", 4)
+        monkeypatch.setattr(_occupancy, "MAX_TALLIES", 5)
+        monkeypatch.setattr(_scheduler, "MAX_RANKINGS", 2)
     nodes = [random_node(rng, f"n{i}") for i in range(10)]
     cluster = cluster_with(*nodes, priority_class("high", 1))
     scheduler, picks = cluster.kubelets.scheduler, []
-    pick = scheduler.pick
+    pick, diagnose = scheduler.pick, scheduler.diagnose
 
     def checked(new, forced, demands):
         expected = plain_pick(cluster, new, demands, scheduler.turn)
         picks.append((pick(new, forced, demands), expected))
         return picks[-1][0]
 
+    def checked_diagnosis(new, forced, demands):
+        diagnosis = diagnose(new, forced, demands)
+        plain = _scheduler.Scheduler(cluster.machines, recount(cluster)).diagnose(new, forced)
+        assert diagnosis[:2] == plain[:2]
+        return diagnosis
+
     monkeypatch.setattr(scheduler, "pick", checked)
+    monkeypatch.setattr(scheduler, "diagnose", checked_diagnosis)
     templates = [
         {"app": rng.choice(APPS), "cpu": rng.choice(["", "500m", "2"]), **random_rules(rng)}
         for _ in range(4)
@@ -189,3 +203,25 @@ def test_the_incremental_choice_equals_the_plain_computation(seed, monkeypatch):
         cluster.run_for(0.3)
     assert len(picks) > 30
     assert [got for got, _ in picks] == [expected for _, expected in picks]
+
+
+def test_the_index_of_services_finds_all_that_select_a_pod():
+    rng, cluster, selectors = random.Random(0), Cluster(controllers=()), {}
+    siblings = Siblings(cluster.server)
+
+    def labels():
+        return {key: rng.choice("xy") for key in rng.sample("abc", rng.randint(1, 3))}
+
+    for _ in range(200):
+        name = f"s{rng.randrange(5)}"
+        if selectors.pop(name, None):
+            cluster.delete(f"service/{name}")
+        if rng.random() < 0.8:
+            selectors[name] = labels()
+            spec = {"selector": selectors[name], "ports": [{"port": 80}]}
+            cluster.apply(manifest("v1", "Service", name, spec=spec))
+        own = labels()
+        matching = (s for s in selectors.values() if s.items() <= own.items())
+        expected = selector_from_set({k: v for s in matching for k, v in s.items()})
+        new = Pod(metadata=ObjectMeta(namespace="default", labels=own))
+        assert set(siblings.selector(new).requirements) == set(expected.requirements or ())

@@ -40,10 +40,10 @@ from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
 from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim._kubelet.transitions import GRIDDED, TransitionQueue
 from kcm_lite.sim._scheduler.binder import Binder
+from kcm_lite.sim._scheduler.podinfo import demands_of
 from kcm_lite.sim._storage.driver import Driver
 from kcm_lite.sim._storage.mounts import Mounts
 from kcm_lite.sim.input.chance import Chance
-from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviour_of
@@ -104,7 +104,7 @@ class Kubelets:
         self.binder.plan = self._plan_binding
         self.scheduler = self.binder.scheduler
         register_new_nodes(server, clock)
-        self.hearts = Heartbeats(server, clock, heartbeat)
+        self.heartbeats = self.hearts = Heartbeats(server, clock, heartbeat)  # and its old name
         self.pods: dict[str, PodState] = {}  # by uid, in the order of their creation
         self.count = 0
         self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses
@@ -130,124 +130,124 @@ class Kubelets:
         """Handle a pod watch event and schedule the resulting transitions."""
         pod = event.object
         assert isinstance(pod, Pod)
-        if (seen := self._reporting) is not None and seen.pod.metadata.uid is pod.metadata.uid:
-            seen.pod, self._reporting = pod, None
+        if (state := self._reporting) is not None and state.pod.metadata.uid is pod.metadata.uid:
+            state.pod, self._reporting = pod, None
             return
         meta, spec = pod.metadata, pod.spec
         uid = meta.uid
-        seen = self.pods.get(uid)
+        state = self.pods.get(uid)
         if event.type == "DELETED":
-            if seen is not None:
+            if state is not None:
                 del self.pods[uid]
-                seen.gone = True
-                if seen.runtime is not None:
-                    self._forget_runtime(seen)
-                self.binder.forget(seen)
+                state.gone = True
+                if state.runtime is not None:
+                    self._forget_runtime(state)
+                self.binder.forget(state)
             return
         now = self.clock.time() + self._watch
-        if seen is None:
+        if state is None:
             self.count += 1
             behaviour = behaviour_of(self.profile, pod, self.count, self._chance)
             if COMPLETION_INDEX in meta.annotations:
                 behaviour = with_job_index(behaviour, spec, meta.annotations[COMPLETION_INDEX])
-            seen = self.pods[uid] = PodState(pod, self.count, behaviour, demands=demands_of(spec))
+            state = self.pods[uid] = PodState(pod, self.count, behaviour, demands=demands_of(spec))
             if not spec.node_name:
-                self.binder.begin(seen, now)
-        before, seen.pod = seen.pod, pod
-        self.binder.follow(seen, before, now)
-        if not seen.bound and spec.node_name:
-            seen.bound = True
+                self.binder.begin(state, now)
+        before, state.pod = state.pod, pod
+        self.binder.follow(state, before, now)
+        if not state.bound and spec.node_name:
+            state.bound = True
             if pod.status.phase == "Pending":
-                if before is pod and seen.demands.ports and _has_port_conflict(seen):
-                    self._plan(now, "reject", seen)
-                elif not seen.behaviour.never_start:
-                    self._plan(now + seen.behaviour.start_after, "start", seen)
+                if before is pod and state.demands.ports and _has_port_conflict(state):
+                    self._plan(now, "reject", state)
+                elif not state.behaviour.never_start:
+                    self._plan(now + state.behaviour.start_after, "start", state)
             if (deadline := pod.spec.active_deadline_seconds) is not None:
-                self._plan(now + deadline, "deadline", seen)
-        elif spec is not before.spec and seen.bound and not seen.done and spec != before.spec:
-            self._on_spec_change(seen, before, now)
-        if seen.started is not None and not seen.done and is_pod_ready(pod) != seen.ready:
-            self._plan(now + 1, "correct", seen)
+                self._plan(now + deadline, "deadline", state)
+        elif spec is not before.spec and state.bound and not state.done and spec != before.spec:
+            self._on_spec_change(state, before, now)
+        if state.started is not None and not state.done and is_pod_ready(pod) != state.ready:
+            self._plan(now + 1, "correct", state)
         if meta.deletion_timestamp is None:
             return
         shortened = meta.deletion_timestamp != before.metadata.deletion_timestamp
-        if not seen.deleting or (shortened and not seen.done):
-            again, seen.deleting = seen.deleting, True
+        if not state.deleting or (shortened and not state.done):
+            again, state.deleting = state.deleting, True
             if pod.spec.node_name:
-                seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(seen).after
+                seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(state).after
                 if not again or seconds <= (meta.deletion_grace_period_seconds or 0):
-                    self._plan(now + seconds, "term", seen)
+                    self._plan(now + seconds, "term", state)
 
-    def _on_spec_change(self, seen: PodState, before: Pod, now: float) -> None:
+    def _on_spec_change(self, state: PodState, before: Pod, now: float) -> None:
         """Apply a new deadline or image, and report the new generation."""
-        spec, old = seen.pod.spec, before.spec
+        spec, old = state.pod.spec, before.spec
         deadline = spec.active_deadline_seconds
         if deadline is not None and deadline != old.active_deadline_seconds:
-            start = seen.pod.status.start_time or self.clock.timestamp()
+            start = state.pod.status.start_time or self.clock.timestamp()
             elapsed = (self.clock.timestamp() - start).total_seconds()
-            self._plan(now + max(deadline - elapsed, 0.0), "deadline", seen)
-        if seen.started is None and seen.runtime is None:
+            self._plan(now + max(deadline - elapsed, 0.0), "deadline", state)
+        if state.started is None and state.runtime is None:
             return
         if (spec.containers, spec.init_containers) != (old.containers, old.init_containers):
-            self._runtime_of(seen, before).update(seen.pod)
-        self._plan(now, "sync", seen)
+            self._runtime_of(state, before).update(state.pod)
+        self._plan(now, "sync", state)
 
-    def _stop_of(self, seen: PodState) -> Exit:
+    def _stop_of(self, state: PodState) -> Exit:
         """Return how the containers of a deleted pod stop."""
-        spec, behaviour = seen.pod.spec, seen.behaviour
+        spec, behaviour = state.pod.spec, state.behaviour
         running: Iterable[Container] = ()
-        if seen.runtime is not None:
-            running = [run.spec for run in seen.runtime.runs if run.state.running]
+        if state.runtime is not None:
+            running = [run.spec for run in state.runtime.runs if run.state.running]
             if not running:
                 return Exit(after=0.0, code=behaviour.termination_exit_code)
-        elif seen.started is not None:
+        elif state.started is not None:
             running = spec.containers
-        grace = seen.pod.metadata.deletion_grace_period_seconds or 0
+        grace = state.pod.metadata.deletion_grace_period_seconds or 0
         stop = stop_of(running, behaviour, grace, self.profile.version)
         if stop.after > grace > 0:
             self.hints[_IGNORES_GRACE] = None
         return stop
 
-    def _plan_binding(self, due: float, seen: PodState) -> None:
-        self._plan(due, "bind", seen)
+    def _plan_binding(self, due: float, state: PodState) -> None:
+        self._plan(due, "bind", state)
 
-    def _plan(self, due: float, kind: str, seen: PodState) -> None:
+    def _plan(self, due: float, kind: str, state: PodState) -> None:
         """Schedule a transition."""
         if self.profile.gap and kind in GRIDDED:
-            self._transitions.add_aligned(due, kind, seen, self._rank(seen), self.profile.gap)
+            self._transitions.add_aligned(due, kind, state, self._rank(state), self.profile.gap)
         else:
-            self._transitions.add(due, kind, seen)
+            self._transitions.add(due, kind, state)
 
-    def _rank(self, seen: PodState) -> int:
+    def _rank(self, state: PodState) -> int:
         """Completion index in an Indexed job, node number in a DaemonSet, else the pod's index."""
-        meta = seen.pod.metadata
+        meta = state.pod.metadata
         index = meta.annotations.get(COMPLETION_INDEX)
         if index is not None:
             with suppress(ValueError):  # any pod can have this annotation
                 return int(index)
         if any(ref.kind == "DaemonSet" for ref in meta.owner_references):
-            machine = self.machines.by_name.get(seen.pod.spec.node_name)
+            machine = self.machines.by_name.get(state.pod.spec.node_name)
             return machine.ordinal if machine else 0
-        return seen.index
+        return state.index
 
-    def _run(self, kind: str, seen: PodState, due: float) -> None:
+    def _run(self, kind: str, state: PodState, due: float) -> None:
         """Run a transition, or defer it if the kubelet is stopped."""
-        if node := seen.pod.spec.node_name:
+        if node := state.pod.spec.node_name:
             machine = self.machines.by_name.get(node)
             if machine is None:
                 return
             if machine.frozen:
-                self._missed.setdefault(node, []).append((kind, seen))
+                self._missed.setdefault(node, []).append((kind, state))
                 return
         try:
-            TRANSITIONS[kind](self, seen, due)
+            TRANSITIONS[kind](self, state, due)
         except (NotFound, Conflict):
             return  # another client changed the pod, and a watch event will follow
 
     def fall_silent(self, node: str, last: float | None = None) -> None:
         """Stop a node's kubelet. `Heartbeats.stop` describes the ``last`` argument."""
         self.machines.set_frozen(node, True)
-        self.hearts.stop(node, last)
+        self.heartbeats.stop(node, last)
 
     def resume(self, node: str, *, ready: bool = True) -> None:
         """Resume a stopped kubelet.
@@ -256,33 +256,33 @@ class Kubelets:
         """
         now = self.clock.time()
         self.machines.set_frozen(node, False)
-        self.hearts.resume(node)
+        self.heartbeats.resume(node)
         report_node(self.server, node, ready, self.clock.timestamp())
         self._mounts.report(node)
         missed = self._missed.pop(node, [])
-        for seen in list(self.pods.values()):
-            if seen.pod.spec.node_name == node and seen.started is not None and not seen.done:
+        for state in list(self.pods.values()):
+            if state.pod.spec.node_name == node and state.started is not None and not state.done:
                 with suppress(NotFound, Conflict):
-                    self._report(seen, self._status(seen))
-        for kind, seen in missed:
-            if not seen.gone:
-                self._plan(now, kind, seen)
+                    self._report(state, self._status(state))
+        for kind, state in missed:
+            if not state.gone:
+                self._plan(now, kind, state)
 
     # ---- transitions
 
-    def _bind(self, seen: PodState, due: float) -> None:
-        self.binder.bind(seen, due)
+    def _bind(self, state: PodState, due: float) -> None:
+        self.binder.bind(state, due)
 
-    def _reject(self, seen: PodState, due: float) -> None:
+    def _reject(self, state: PodState, due: float) -> None:
         """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
-        seen.done = True
-        status = replace(seen.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
-        self.events.record(seen.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
-        self._report(seen, replace(status, start_time=self.clock.timestamp()))
+        state.done = True
+        status = replace(state.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
+        self.events.record(state.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
+        self._report(state, replace(status, start_time=self.clock.timestamp()))
 
-    def _start(self, seen: PodState, due: float) -> None:
-        behaviour, now, spec = seen.behaviour, self.clock.timestamp(), seen.pod.spec
-        if seen.done:
+    def _start(self, state: PodState, due: float) -> None:
+        behaviour, now, spec = state.behaviour, self.clock.timestamp(), state.pod.spec
+        if state.done:
             return
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):
@@ -291,127 +291,131 @@ class Kubelets:
             plan.needs_runtime
             or (
                 plan.references
-                and self.config.problem(seen.pod.metadata.namespace, plan.references)
+                and self.config.problem(state.pod.metadata.namespace, plan.references)
             )
-            or (seen.demands.claims and self._mounts.obstacle(seen.pod))
+            or (state.demands.claims and self._mounts.obstacle(state.pod))
         ):
-            seen.runtime = PodRuntime(seen.pod, behaviour, self._environment)
-            self._sync(seen, due)
+            state.runtime = PodRuntime(state.pod, behaviour, self._environment)
+            self._sync(state, due)
             return
-        seen.plan, seen.running_since, seen.ready_since = plan, now, now
-        self._start_containers(seen, plan, due, now)
-        self._report(seen, started_status(seen, now, self._host_ips(seen)))
+        state.plan, state.running_since, state.ready_since = plan, now, now
+        self._start_containers(state, plan, due, now)
+        self._report(state, started_status(state, now, self._host_ips(state)))
 
-    def _start_containers(self, seen: PodState, plan: StartPlan, due: float, now: datetime) -> None:
+    def _start_containers(
+        self, state: PodState, plan: StartPlan, due: float, now: datetime
+    ) -> None:
         """Start or restart the containers of a pod that runs as a whole."""
-        seen.started, seen.since = now, due
-        _update_readiness(seen, plan.ready_after == 0, now)
+        state.started, state.since = now, due
+        _update_readiness(state, plan.ready_after == 0, now)
         if 0 < plan.ready_after < math.inf:
-            self._plan(due + plan.ready_after, "ready", seen)
+            self._plan(due + plan.ready_after, "ready", state)
         if plan.exit is not None:
-            self._plan(due + plan.exit.after, "exit", seen)
+            self._plan(due + plan.exit.after, "exit", state)
 
-    def _host_ips(self, seen: PodState) -> tuple[PodIP, ...]:
-        return self.host_ips.get(seen.pod.spec.node_name, HOST_IPS)
+    def _host_ips(self, state: PodState) -> tuple[PodIP, ...]:
+        return self.host_ips.get(state.pod.spec.node_name, HOST_IPS)
 
-    def _status(self, seen: PodState) -> PodStatus:
+    def _status(self, state: PodState) -> PodStatus:
         """Return the current status of a pod that has started and not finished."""
-        if seen.runtime is None:
-            return running_status(seen)
-        return runtime_status(seen, self.clock.timestamp(), self._host_ips(seen))
+        if state.runtime is None:
+            return running_status(state)
+        return runtime_status(state, self.clock.timestamp(), self._host_ips(state))
 
-    def _ready(self, seen: PodState, due: float) -> None:
-        if not seen.done and seen.started is not None and seen.runtime is None:
-            self._set_ready(seen, True)
+    def _ready(self, state: PodState, due: float) -> None:
+        if not state.done and state.started is not None and state.runtime is None:
+            self._set_ready(state, True)
 
-    def _correct(self, seen: PodState, due: float) -> None:
+    def _correct(self, state: PodState, due: float) -> None:
         """Restore a pod's status after another client changed it, as a real kubelet does."""
-        if not seen.done and is_pod_ready(seen.pod) != seen.ready:
-            self._report(seen, self._status(seen))
+        if not state.done and is_pod_ready(state.pod) != state.ready:
+            self._report(state, self._status(state))
 
-    def _set_ready(self, seen: PodState, ready: bool) -> None:
-        if seen.runtime is not None:
-            for run in seen.runtime.main:
+    def _set_ready(self, state: PodState, ready: bool) -> None:
+        if state.runtime is not None:
+            for run in state.runtime.main:
                 run.ready = ready and run.state.running is not None
-            self._report_runtime(seen)
+            self._report_runtime(state)
             return
-        _update_readiness(seen, ready, self.clock.timestamp())
-        self._report(seen, running_status(seen))
+        _update_readiness(state, ready, self.clock.timestamp())
+        self._report(state, running_status(state))
 
-    def _exit(self, seen: PodState, due: float) -> None:
+    def _exit(self, state: PodState, due: float) -> None:
         """Finish a pod that runs as a whole. Version 1 can restart it in place instead."""
-        plan, limit = seen.plan, seen.behaviour.restarts
-        if seen.done or seen.runtime is not None:
+        plan, limit = state.plan, state.behaviour.restarts
+        if state.done or state.runtime is not None:
             return
         assert plan is not None and plan.exit is not None
-        code, policy = plan.exit.code, seen.pod.spec.restart_policy
+        code, policy = plan.exit.code, state.pod.spec.restart_policy
         if policy == "Always":
             self.hints[_ENDS_POD] = None
         if not code or policy != "OnFailure":
-            self.finish(seen, code, conditions=plan.exit.pod_conditions)
-        elif 0 <= limit <= seen.restarts:
-            self.finish(seen, 0, conditions=plan.exit.pod_conditions)
+            self.finish(state, code, conditions=plan.exit.pod_conditions)
+        elif 0 <= limit <= state.restarts:
+            self.finish(state, 0, conditions=plan.exit.pod_conditions)
         else:
-            seen.restarts += 1
-            self._start_containers(seen, plan, due, self.clock.timestamp())
-            self._report(seen, running_status(seen))
+            state.restarts += 1
+            self._start_containers(state, plan, due, self.clock.timestamp())
+            self._report(state, running_status(state))
 
     # ---- pods whose containers run individually
 
-    def _sync(self, seen: PodState, due: float) -> None:
+    def _sync(self, state: PodState, due: float) -> None:
         """Run the container steps that are due, report the result and plan the next sync."""
-        runtime, uid = seen.runtime, seen.pod.metadata.uid
-        if seen.done:
+        runtime, uid = state.runtime, state.pod.metadata.uid
+        if state.done:
             return
         if runtime is None:
-            self._report(seen, running_status(seen))
+            self._report(state, running_status(state))
             return
-        runtime.pod = seen.pod
+        runtime.pod = state.pod
         runtime.advance(due)
         if (code := runtime.exit_code) is not None:
-            if seen.pod.spec.restart_policy == "Always" and self.profile.version == 1:
+            if state.pod.spec.restart_policy == "Always" and self.profile.version == 1:
                 self.hints[_ENDS_POD] = None
             runtime.stop(0)  # only sidecars can still be running
-            self.finish(seen, code, conditions=runtime.conditions)
+            self.finish(state, code, conditions=runtime.conditions)
             return
         if runtime.blocked:
-            self._blocked[uid] = seen
+            self._blocked[uid] = state
         step = when, steady = runtime.next_step()
         if step != self._syncs.get(uid) and when < math.inf:
             if steady:
-                self._sync_in_background(seen, when)
+                self._sync_in_background(state, when)
             else:
-                self._plan(when, "step" if runtime.is_aligned(when) else "sync", seen)
+                self._plan(when, "step" if runtime.is_aligned(when) else "sync", state)
         self._syncs[uid] = step
-        self._report_runtime(seen)
+        self._report_runtime(state)
 
-    def _sync_in_background(self, seen: PodState, when: float) -> None:
+    def _sync_in_background(self, state: PodState, when: float) -> None:
         """Plan a sync that does not keep the simulation from settling."""
         timer = self.clock.sleep(max(when - self.clock.time(), 0.0), background=True)
-        asyncio.ensure_future(timer).add_done_callback(lambda _: self._plan(when, "sync", seen))
+        asyncio.ensure_future(timer).add_done_callback(lambda _: self._plan(when, "sync", state))
 
-    def _report_runtime(self, seen: PodState) -> None:
-        assert seen.runtime is not None
+    def _report_runtime(self, state: PodState) -> None:
+        assert state.runtime is not None
         now = self.clock.timestamp()
-        _update_readiness(seen, not seen.runtime.unready, now)
-        status = self._status(seen)
-        if seen.started is None and status.phase == "Running":
-            seen.started = seen.running_since = now
-        if status != seen.pod.status:
-            self._report(seen, status)
+        _update_readiness(state, not state.runtime.unready, now)
+        status = self._status(state)
+        if state.started is None and status.phase == "Running":
+            state.started = state.running_since = now
+        if status != state.pod.status:
+            self._report(state, status)
 
-    def _runtime_of(self, seen: PodState, pod: Pod) -> PodRuntime:
+    def _runtime_of(self, state: PodState, pod: Pod) -> PodRuntime:
         """Return a started pod's runtime. If it has none, create one that continues ``pod``."""
-        if seen.runtime is None:
-            assert seen.started is not None
-            seen.runtime = PodRuntime(pod, seen.behaviour, self._environment)
-            seen.runtime.resume(seen.since, seen.started, ready=seen.ready, restarts=seen.restarts)
-        return seen.runtime
+        if state.runtime is None:
+            assert state.started is not None
+            state.runtime = PodRuntime(pod, state.behaviour, self._environment)
+            state.runtime.resume(
+                state.since, state.started, ready=state.ready, restarts=state.restarts
+            )
+        return state.runtime
 
-    def _forget_runtime(self, seen: PodState) -> None:
-        self._blocked.pop(seen.pod.metadata.uid, None)
-        self._syncs.pop(seen.pod.metadata.uid, None)
-        self._mounts.forget(seen.pod.metadata.uid)
+    def _forget_runtime(self, state: PodState) -> None:
+        self._blocked.pop(state.pod.metadata.uid, None)
+        self._syncs.pop(state.pod.metadata.uid, None)
+        self._mounts.forget(state.pod.metadata.uid)
 
     def _mount(self, pod: Pod) -> bool:
         """Return whether a pod's PVCs can be mounted, and otherwise wait until they can."""
@@ -427,45 +431,45 @@ class Kubelets:
 
     def _on_config(self, namespace: str) -> None:
         """Retry the blocked pods of a namespace in which a ConfigMap or Secret has changed."""
-        for uid, seen in list(self._blocked.items()):
-            if seen.pod.metadata.namespace == namespace and seen.runtime is not None:
+        for uid, state in list(self._blocked.items()):
+            if state.pod.metadata.namespace == namespace and state.runtime is not None:
                 del self._blocked[uid]
-                seen.runtime.retry_config()
-                self._plan(self.clock.time() + SYNC_DELAY, "sync", seen)
+                state.runtime.retry_config()
+                self._plan(self.clock.time() + SYNC_DELAY, "sync", state)
 
-    def _fail_probe(self, seen: PodState, kind: str, seconds: float) -> bool:
+    def _fail_probe(self, state: PodState, kind: str, seconds: float) -> bool:
         """Make a running pod's liveness or readiness probes fail. Return False if it has none."""
-        containers = (*seen.pod.spec.init_containers, *seen.pod.spec.containers)
-        if seen.started is None or seen.done or not any(probe_of(c, kind) for c in containers):
+        containers = (*state.pod.spec.init_containers, *state.pod.spec.containers)
+        if state.started is None or state.done or not any(probe_of(c, kind) for c in containers):
             return False
-        self._runtime_of(seen, seen.pod).fail_probe(kind, seconds)
-        self._plan(self.clock.time(), "sync", seen)
+        self._runtime_of(state, state.pod).fail_probe(kind, seconds)
+        self._plan(self.clock.time(), "sync", state)
         return True
 
     def _runtimes(self) -> list[PodRuntime]:
         """Return the runtimes of the pods that are meant to keep running."""
         pods = (self.pods[uid] for uid in self._syncs)
         kept = (s for s in pods if s.pod.spec.restart_policy == "Always" and not s.deleting)
-        return [seen.runtime for seen in kept if seen.runtime is not None]
+        return [state.runtime for state in kept if state.runtime is not None]
 
     # ---- termination
 
-    def _deadline(self, seen: PodState, due: float) -> None:
+    def _deadline(self, state: PodState, due: float) -> None:
         """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
-        if not seen.done:
-            code = seen.behaviour.termination_exit_code or KILLED
-            self.finish(seen, code, reason="DeadlineExceeded", message=TOO_LONG)
+        if not state.done:
+            code = state.behaviour.termination_exit_code or KILLED
+            self.finish(state, code, reason="DeadlineExceeded", message=TOO_LONG)
 
-    def _term(self, seen: PodState, due: float) -> None:
+    def _term(self, state: PodState, due: float) -> None:
         """Terminate a deleted pod's containers. The next request removes the pod."""
-        if is_pod_terminal(seen.pod) or seen.done:
-            self._remove(seen, due)
+        if is_pod_terminal(state.pod) or state.done:
+            self._remove(state, due)
         else:
-            self.finish(seen, self._stop_of(seen).code)
-            self._plan(due + 2 * self._call, "remove", seen)
+            self.finish(state, self._stop_of(state).code)
+            self._plan(due + 2 * self._call, "remove", state)
 
-    def _remove(self, seen: PodState, due: float) -> None:
-        meta = seen.pod.metadata
+    def _remove(self, state: PodState, due: float) -> None:
+        meta = state.pod.metadata
         options = DeleteOptions(grace_period_seconds=0, preconditions=Preconditions(uid=meta.uid))
         self.server.delete(Pod, meta.namespace, meta.name, options, agent="kubelet")
 
@@ -505,33 +509,33 @@ class Kubelets:
         if seen.started is not None and not seen.done:
             self._set_ready(seen, ready)
 
-    def _report(self, seen: PodState, status: PodStatus) -> None:
-        meta = seen.pod.metadata
+    def _report(self, state: PodState, status: PodStatus) -> None:
+        meta = state.pod.metadata
         request = Request(
             verb="update",
             type=Pod,
             namespace=meta.namespace,
             name=meta.name,
             subresource="status",
-            body=replace(seen.pod, status=status),
+            body=replace(state.pod, status=status),
             agent="kubelet",
         )
-        if status.phase == "Running" and seen.place and not seen.deleting:
-            self._reporting = seen  # this update triggers nothing, so `on_pod` can return early
+        if status.phase == "Running" and state.place and not state.deleting:
+            self._reporting = state  # this update triggers nothing, so `on_pod` can return early
         try:
             self.server.handle(request)
         finally:
             self._reporting = None
 
 
-def _update_readiness(seen: PodState, ready: bool, now: datetime) -> None:
-    if seen.ready != ready or seen.ready_since is None:
-        seen.ready, seen.ready_since = ready, now
+def _update_readiness(state: PodState, ready: bool, now: datetime) -> None:
+    if state.ready != ready or state.ready_since is None:
+        state.ready, state.ready_since = ready, now
 
 
-def _has_port_conflict(seen: PodState) -> bool:
-    pods = seen.place.pods.values() if seen.place else ()
-    return any(collide(seen.demands.ports, p.demands.ports) for p in pods if p is not seen)
+def _has_port_conflict(state: PodState) -> bool:
+    pods = state.place.pods.values() if state.place else ()
+    return any(collide(state.demands.ports, p.demands.ports) for p in pods if p is not state)
 
 
 TRANSITIONS = {

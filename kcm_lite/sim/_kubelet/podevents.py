@@ -9,7 +9,7 @@ Upstream: ``pkg/scheduler/schedule_one.go``,
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable
+from contextlib import suppress
 from datetime import datetime
 from typing import NamedTuple
 
@@ -30,7 +30,7 @@ from kcm_lite.client.events import (
     make_event,
 )
 from kcm_lite.clock import Clock
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET, backoff_message
 from kcm_lite.sim.nodes.machines import Machines
 
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"
@@ -101,21 +101,21 @@ class PodEvents:
         """Handle a Pod watch event."""
         pod = event.object
         assert isinstance(pod, Pod)
-        uid, gone = pod.metadata.uid, event.type == "DELETED"
-        known = self._pods.pop(uid, None) if gone else self._pods.get(uid)
-        if known is None:
-            if not gone:
+        uid, deleted = pod.metadata.uid, event.type == "DELETED"
+        observed = self._pods.pop(uid, None) if deleted else self._pods.get(uid)
+        if observed is None:
+            if not deleted:
                 self._pods[uid] = ObservedPod(pod)
             return
-        before, known.pod = known.pod, pod
+        before, observed.pod = observed.pod, pod
         if not pod.spec.node_name:
             return
         if not before.spec.node_name:
             self._scheduled(pod)
         if pod.status is not before.status:
-            self._follow(known, before.status)
-        if (gone or pod.metadata.deletion_timestamp is not None) and not known.stopped:
-            self._stop(known, before.status)
+            self._follow(observed, before.status)
+        if (deleted or pod.metadata.deletion_timestamp is not None) and not observed.stopped:
+            self._stop(observed, before.status)
 
     def _scheduled(self, pod: Pod) -> None:
         """Record a Scheduled event. Non-default schedulers record their own."""
@@ -124,9 +124,9 @@ class PodEvents:
             text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
             self.record(pod, "Scheduled", text, source=SCHEDULER)
 
-    def _follow(self, known: ObservedPod, before: PodStatus) -> None:
+    def _follow(self, observed: ObservedPod, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""
-        pod, status = known.pod, known.pod.status
+        pod, status = observed.pod, observed.pod.status
         earlier = {c.name: c for c in (*before.init_container_statuses, *before.container_statuses)}
         specs = {c.name: c for c in (*pod.spec.init_containers, *pod.spec.containers)}
         for now in (*status.init_container_statuses, *status.container_statuses):
@@ -135,43 +135,36 @@ class PodEvents:
                 continue
             if old is None or (old.state.waiting is not None and not old.last_state.terminated):
                 if status.phase != "Failed" or pod.metadata.deletion_timestamp is None:
-                    self._start(pod, (container,))
+                    self._start(pod, container)
             elif now.restart_count > old.restart_count:
                 # With a last state, the kubelet has applied a real backoff and reported it.
-                if now.last_state.terminated:
-                    self._start(pod, (container,))
-                else:
-                    self._restart(known, (container,))
+                if not now.last_state.terminated:
+                    self._back_off(observed, container)
+                self._start(pod, container)
         if status.reason == DEADLINE and before.reason != DEADLINE:
             self.record(pod, DEADLINE, status.message)
-            self._stop(known, before)
+            self._stop(observed, before)
 
-    def _start(self, pod: Pod, containers: Iterable[Container]) -> None:
-        for container in containers:
-            there = "already present on machine and can be accessed by the pod"
-            self.record(pod, "Pulled", f'Container image "{container.image}" {there}', container)
-            self.record(pod, "Created", "Container created", container)
-            self.record(pod, "Started", "Container started", container)
+    def _start(self, pod: Pod, container: Container) -> None:
+        present = "already present on machine and can be accessed by the pod"
+        self.record(pod, "Pulled", f'Container image "{container.image}" {present}', container)
+        self.record(pod, "Created", "Container created", container)
+        self.record(pod, "Started", "Container started", container)
 
-    def _restart(self, known: ObservedPod, containers: Iterable[Container]) -> None:
-        """Report container restarts. The first failure does not cause a backoff."""
-        pod, meta, now = known.pod, known.pod.metadata, self.clock.time()
-        for container in containers:
-            name = container.name
-            if now - known.restarted.get(name, -BACKOFF_RESET) < BACKOFF_RESET:
-                where = f"{meta.name}_{meta.namespace}({meta.uid})"
-                text = f"Back-off restarting failed container {name} in pod {where}"
-                self.record(pod, "BackOff", text, container, type="Warning")
-            known.restarted = {**known.restarted, name: now}
-            self._start(pod, (container,))
+    def _back_off(self, observed: ObservedPod, container: Container) -> None:
+        """Report the backoff of a restart in place. The first failure does not cause one."""
+        pod, name, now = observed.pod, container.name, self.clock.time()
+        if now - observed.restarted.get(name, -BACKOFF_RESET) < BACKOFF_RESET:
+            self.record(pod, "BackOff", backoff_message(pod, name), container, "Warning")
+        observed.restarted[name] = now
 
-    def _stop(self, known: ObservedPod, before: PodStatus) -> None:
+    def _stop(self, observed: ObservedPod, before: PodStatus) -> None:
         """Report that running containers are being stopped, unless the kubelet is unresponsive."""
-        pod = known.pod
+        pod = observed.pod
         machine = self.machines.by_name.get(pod.spec.node_name)
         if machine is None or machine.frozen:
             return
-        known.stopped = True
+        observed.stopped = True
         statuses = (*before.init_container_statuses, *before.container_statuses)
         running = {c.name for c in statuses if c.state.running is not None}
         for container in (*pod.spec.init_containers, *pod.spec.containers):
@@ -203,41 +196,39 @@ class PodEvents:
                 self._write(self._waiting.popleft())
             self.clock.call_later(PAUSE, self._write_some)
 
-    def _write(self, what: PendingEvent) -> None:
+    def _write(self, pending: PendingEvent) -> None:
         """Create an event or increment its count, following upstream's correlation rules."""
-        pod, meta, source = what.pod, what.pod.metadata, what.source
+        pod, meta, source = pending.pod, pending.pod.metadata, pending.source
         host = pod.spec.node_name if source == KUBELET else ""
-        path = path_of(pod, what.container)
-        about = (source, host, pod.KIND, meta.namespace, meta.name, meta.uid, what.type)
+        path = path_of(pod, pending.container)
+        about = (source, host, pod.KIND, meta.namespace, meta.name, meta.uid, pending.type)
         name = self._correlator.names.next(meta.name)
-        told = Occurrence(about, pod, what.type, what.reason, what.message, name, what.stamp)
-        told, key = combine(self._correlator, told)
-        seen = count(self._correlator, told, key if told.combined else (key, path))
-        if is_spam(self._correlator, told):
+        occurrence = Occurrence(
+            about, pod, pending.type, pending.reason, pending.message, name, pending.stamp
+        )
+        occurrence, key = combine(self._correlator, occurrence)
+        log = count(self._correlator, occurrence, key if occurrence.combined else (key, path))
+        if is_spam(self._correlator, occurrence):
             return
-        event = make_event(source, told, seen)
+        event = make_event(source, occurrence, log)
         event = replace(
             event,
             involved_object=replace(event.involved_object, field_path=path),
             source=EventSource(component=source, host=host),
             reporting_instance=host,
         )
-        place = event.metadata.namespace, event.metadata.name
+        stored = event.metadata.namespace, event.metadata.name
         try:
             self.server.update(event, agent=source)  # creates the event if necessary
         except StatusError:
             return  # the namespace is being deleted, for example
-        self._stored.pop(place, None)
-        self._stored[place] = None
+        self._stored.pop(stored, None)
+        self._stored[stored] = None
         if len(self._stored) > MAX_EVENTS:
-            self._forget(*next(iter(self._stored)))
-
-    def _forget(self, namespace: str, name: str) -> None:
-        del self._stored[namespace, name]
-        try:
-            self.server.delete(Event, namespace, name, agent="kube-apiserver")
-        except StatusError:
-            return  # already deleted
+            namespace, name = oldest = next(iter(self._stored))
+            del self._stored[oldest]
+            with suppress(StatusError):  # already deleted
+                self.server.delete(Event, namespace, name, agent="kube-apiserver")
 
 
 def path_of(pod: Pod, container: Container | None) -> str:

@@ -25,8 +25,7 @@ from kcm_lite.api.meta import Condition, replace
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime, terminated
 from kcm_lite.sim._kubelet.startplan import StartPlan
-from kcm_lite.sim._scheduler.podinfo import NodeUsage
-from kcm_lite.sim.nodes.demands import NOTHING, Demands
+from kcm_lite.sim._scheduler.podinfo import NOTHING, Demands, NodeUsage
 from kcm_lite.sim.nodes.profile import Behaviour
 
 OWN_CONDITIONS = (
@@ -75,8 +74,8 @@ def _network(number: int) -> str:
     return f"10.{1 + number // 250}.{number % 250}."
 
 
-def _pod_ip(seen: PodState) -> str:
-    high, low = divmod(seen.index, 250)
+def _pod_ip(state: PodState) -> str:
+    high, low = divmod(state.index, 250)
     return _network(high) + _HOSTS[low]
 
 

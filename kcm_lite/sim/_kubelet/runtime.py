@@ -50,6 +50,15 @@ def backoff(failures: int) -> float:
     return min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 8), MAX_BACKOFF) if failures > 0 else 0.0
 
 
+def backoff_message(pod: Pod, container: str) -> str:
+    """Return the message of the event for a container in a crash loop."""
+    return f"Back-off restarting failed container {container} in pod {_format_pod(pod)}"
+
+
+def _format_pod(pod: Pod) -> str:
+    return f"{pod.metadata.name}_{pod.metadata.namespace}({pod.metadata.uid})"
+
+
 class Environment(NamedTuple):
     """What all the pods of a cluster share.
 
@@ -428,11 +437,10 @@ class PodRuntime:
         if not (delay := backoff(run.failures - 1)):
             self._start(run)
             return
-        meta, name = self.pod.metadata, run.spec.name
-        pod = f"{meta.name}_{meta.namespace}({meta.uid})"
+        name, pod = run.spec.name, _format_pod(self.pod)
         text = f"back-off {format_duration(delay)} restarting failed container={name} pod={pod}"
         self._wait(run, "CrashLoopBackOff", text)
-        self._record(run, "BackOff", f"Back-off restarting failed container {name} in pod {pod}")
+        self._record(run, "BackOff", backoff_message(self.pod, name))
         run.pending[PodRuntime._start] = self._now - SYNC_DELAY + delay
 
     def _fail_pull(self, run: ContainerRun) -> None:

@@ -55,6 +55,9 @@ class Inert(NamedTuple):
 Loaded = Object | Inert
 Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
 
+SCENARIO_VERSION = 2
+"""The latest version of the scenario format."""
+
 SIMULATED_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver", "PriorityClass")
 """The kinds that have no class, although controllers or the scheduler act on them."""
 

@@ -30,19 +30,18 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.podinfo import PodInfo
+from kcm_lite.sim._scheduler.podinfo import Demands, PodInfo, demands_of
 from kcm_lite.sim._scheduler.preemption import PREEMPTED, Preemption
 from kcm_lite.sim._scheduler.scheduler import Scheduler
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim._storage.scheduling import Claims, VolumeRules, claims_of
 from kcm_lite.sim._storage.state import BINDER, Storage
 from kcm_lite.sim._storage.waiting import Waiting
-from kcm_lite.sim.nodes.demands import Demands, demands_of
 from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.trace import Decision
 
 RETRY = 1.0  # minimum seconds between scheduling attempts for a pod
-PATIENCE = 10.0  # seconds until a pod that another scheduler has not touched gets an Event
+UNCLAIMED_TIMEOUT = 10.0  # seconds until a pod that another scheduler has not touched gets an Event
 ROUNDING = 1e-6  # planned times come back rounded
 AGENT, COMPONENT = "scheduler", "default-scheduler"
 VOLUMES, CLASSES = "volumes", "classes"  # what a pod can wait for, besides the key of a PVC
@@ -108,20 +107,20 @@ class Binder:
             return  # the API server reports gated pods itself
         elif why := other_scheduler(seen.pod):
             self._unscheduled.record(seen.pod, why)
-            self.plan(now + PATIENCE, seen)
+            self.plan(now + UNCLAIMED_TIMEOUT, seen)
         else:
             self._enqueue(seen, now + seen.behaviour.schedule_after, retry=False)
 
-    def _enqueue(self, seen: PodInfo, due: float, *, retry: bool) -> None:
-        self._queued.setdefault(seen.demands.priority, {})[seen] = due, retry
-        self.plan(due, seen)
+    def _enqueue(self, info: PodInfo, due: float, *, retry: bool) -> None:
+        self._queued.setdefault(info.demands.priority, {})[info] = due, retry
+        self.plan(due, info)
 
-    def _dequeue(self, seen: PodInfo) -> None:
-        queue = self._queued.get(seen.demands.priority)
-        if queue is not None and seen in queue:
-            del queue[seen]
+    def _dequeue(self, info: PodInfo) -> None:
+        queue = self._queued.get(info.demands.priority)
+        if queue is not None and info in queue:
+            del queue[info]
             if not queue:
-                del self._queued[seen.demands.priority]
+                del self._queued[info.demands.priority]
 
     def follow(self, seen: PodInfo, before: Pod, now: float) -> None:
         """Handle a pod update. For a new pod, ``before`` is the pod itself."""
@@ -176,19 +175,19 @@ class Binder:
                 constraints.
         """
         if self._waiting:
-            for seen, _ in list(self._waiting.values()):
-                if seen.demands.neighbours or not neighbours:
-                    self._retry(seen)
+            for info, _ in list(self._waiting.values()):
+                if info.demands.neighbours or not neighbours:
+                    self._retry(info)
 
-    def _retry(self, seen: PodInfo) -> None:
-        self._retry_after(seen, self._waiting[seen.pod.metadata.uid][1])
+    def _retry(self, info: PodInfo) -> None:
+        self._retry_after(info, self._waiting[info.pod.metadata.uid][1])
 
-    def _retry_after(self, seen: PodInfo, tried: float) -> None:
+    def _retry_after(self, info: PodInfo, tried: float) -> None:
         """Schedule the next attempt at a multiple of `RETRY` after the previous one."""
-        self._waiting.pop(seen.pod.metadata.uid, None)
-        self._for_storage.discard(seen.pod.metadata.uid)
+        self._waiting.pop(info.pod.metadata.uid, None)
+        self._for_storage.discard(info.pod.metadata.uid)
         passed = self.clock.time() + self._watch - tried
-        self._enqueue(seen, tried + RETRY * (1 + max(0, math.floor(passed / RETRY))), retry=True)
+        self._enqueue(info, tried + RETRY * (1 + max(0, math.floor(passed / RETRY))), retry=True)
 
     def bind(self, seen: PodInfo, due: float) -> None:
         """Run a planned attempt, after those of the pods with a higher priority."""
@@ -208,16 +207,16 @@ class Binder:
                             self._attempt(other, due)
         self._attempt(seen, due)
 
-    def _attempt(self, seen: PodInfo, due: float) -> None:
+    def _attempt(self, info: PodInfo, due: float) -> None:
         """Bind a pod to a node, or else report why it is unschedulable and preempt others."""
-        self._dequeue(seen)
-        pod, meta = seen.pod, seen.pod.metadata
+        self._dequeue(info)
+        pod, meta = info.pod, info.pod.metadata
         if pod.spec.node_name or meta.deletion_timestamp is not None:
             return
-        if seen.demands.claims:
-            node = self._pick_with_claims(seen, due)
-        elif (node := self.scheduler.pick(pod, seen.behaviour.node, seen.demands)) is None:
-            self._fail(seen, due, seen.demands)
+        if info.demands.claims:
+            node = self._pick_with_claims(info, due)
+        elif (node := self.scheduler.pick(pod, info.behaviour.node, info.demands)) is None:
+            self._fail(info, due, info.demands)
         if node is None:
             return
         binding = Binding(
@@ -239,28 +238,28 @@ class Binder:
             if not is_namespace_terminating(error):  # which deletes the pod, so no retry is needed
                 raise
 
-    def _fail(self, seen: PodInfo, due: float, demands: Demands) -> None:
+    def _fail(self, info: PodInfo, due: float, demands: Demands) -> None:
         """Report why a pod fits nowhere, and preempt others if that helps."""
         if not (demands.volumes and demands.volumes.problem):  # no node or pod can solve that
-            self._waiting[seen.pod.metadata.uid] = seen, due
-        diagnosis = self.scheduler.diagnose(seen.pod, seen.behaviour.node, demands)
-        self._unscheduled.report(seen.pod, diagnosis.message, diagnosis.nominated)
+            self._waiting[info.pod.metadata.uid] = info, due
+        diagnosis = self.scheduler.diagnose(info.pod, info.behaviour.node, demands)
+        self._unscheduled.report(info.pod, diagnosis.message, diagnosis.nominated)
         if diagnosis.preemption is not None:
-            self._preempt(seen, diagnosis.preemption)
+            self._preempt(info, diagnosis.preemption)
 
     # ---- pods with PVCs
 
-    def _pick_with_claims(self, seen: PodInfo, due: float) -> str | None:
+    def _pick_with_claims(self, info: PodInfo, due: float) -> str | None:
         """Choose a node and reserve volumes there. Return it once all the PVCs are bound."""
-        pod = seen.pod
+        pod = info.pod
         claims = claims_of(self.storage, pod)
-        demands = replace(seen.demands, volumes=self.volumes.demands(claims))
-        node = self._assumed_node(seen, claims, demands) if self.assumed else None
+        demands = replace(info.demands, volumes=self.volumes.demands(claims))
+        node = self._assumed_node(info, claims, demands) if self.assumed else None
         if node is None:
-            node = self.scheduler.pick(pod, seen.behaviour.node, demands)
+            node = self.scheduler.pick(pod, info.behaviour.node, demands)
         if node is None:
-            self._wait_for_storage(seen, due, (VOLUMES,) if claims.competes else ())
-            self._fail(seen, due, demands)
+            self._wait_for_storage(info, due, (VOLUMES,) if claims.competes else ())
+            self._fail(info, due, demands)
             return None
         if not claims.delayed:
             return node
@@ -269,8 +268,8 @@ class Binder:
                 self.server.update(update, agent=AGENT)
         if BINDER not in self.storage.controllers:
             return node
-        self._assume(seen, node)
-        self._wait_for_storage(seen, due, () if self._is_reserved(pod) else (VOLUMES,))
+        self._assume(info, node)
+        self._wait_for_storage(info, due, () if self._is_reserved(pod) else (VOLUMES,))
         names = ", ".join(claim.metadata.name for claim in claims.delayed)
         self._unscheduled.record(pod, f"chose {node}, and waits for the binding of {names}")
         return None
@@ -278,47 +277,47 @@ class Binder:
     def _is_reserved(self, pod: Pod) -> bool:
         return all(map(self.volumes.is_reserved, claims_of(self.storage, pod).delayed))
 
-    def _assumed_node(self, seen: PodInfo, claims: Claims, demands: Demands) -> str | None:
+    def _assumed_node(self, info: PodInfo, claims: Claims, demands: Demands) -> str | None:
         """Return the node that an earlier attempt chose, unless the choice no longer holds."""
-        if (assumed := self.assumed.get(seen.pod.metadata.uid)) is None:
+        if (assumed := self.assumed.get(info.pod.metadata.uid)) is None:
             return None
         node = assumed.pod.spec.node_name
         allowed = demands.volumes.nodes if demands.volumes else None
         usable = node in (self.occupancy.machines.by_name if allowed is None else allowed)
-        if usable and not claims.problem and self._is_reserved(seen.pod):
+        if usable and not claims.problem and self._is_reserved(info.pod):
             return node
-        self._release(seen)
+        self._release(info)
         self.look_again()
         return None
 
-    def _wait_for_storage(self, seen: PodInfo, due: float, more: tuple[str, ...]) -> None:
-        meta = seen.pod.metadata
-        keys = (f"{meta.namespace}/{name}" for name, _ in pod_claims(seen.pod))
-        retry = partial(self._retry_after, seen, due)
+    def _wait_for_storage(self, info: PodInfo, due: float, more: tuple[str, ...]) -> None:
+        meta = info.pod.metadata
+        keys = (f"{meta.namespace}/{name}" for name, _ in pod_claims(info.pod))
+        retry = partial(self._retry_after, info, due)
         self._for_storage.add(meta.uid, (*keys, CLASSES, *more), retry)
 
-    def _assume(self, seen: PodInfo, node: str) -> None:
+    def _assume(self, info: PodInfo, node: str) -> None:
         """Count an unbound pod on a node."""
-        pod, uid = seen.pod, seen.pod.metadata.uid
+        pod, uid = info.pod, info.pod.metadata.uid
         if (before := self.assumed.get(uid)) is not None:
             self.occupancy.remove(before, before.pod)
-        self.occupancy.nominate(seen, "")
-        assumed = self.assumed[uid] = copy(seen)
+        self.occupancy.nominate(info, "")
+        assumed = self.assumed[uid] = copy(info)
         assumed.pod = replace(pod, spec=replace(pod.spec, node_name=node))
         self.occupancy.add(assumed)
 
-    def _release(self, seen: PodInfo) -> bool:
+    def _release(self, info: PodInfo) -> bool:
         """Stop waiting for a pod's PVCs, and return whether that frees a place on a node."""
-        self._for_storage.discard(seen.pod.metadata.uid)
-        if (assumed := self.assumed.pop(seen.pod.metadata.uid, None)) is not None:
+        self._for_storage.discard(info.pod.metadata.uid)
+        if (assumed := self.assumed.pop(info.pod.metadata.uid, None)) is not None:
             self.occupancy.remove(assumed, assumed.pod)
         return assumed is not None
 
     # ---- preemption
 
-    def _preempt(self, seen: PodInfo, preemption: Preemption) -> None:
+    def _preempt(self, info: PodInfo, preemption: Preemption) -> None:
         """Delete the victims, and cancel the nominations of lower-priority pods on their node."""
-        node, meta = preemption.node, seen.pod.metadata
+        node, meta = preemption.node, info.pod.metadata
         condition = Condition(
             type="DisruptionTarget",
             status="True",
@@ -327,23 +326,23 @@ class Binder:
             last_transition_time=self.clock.timestamp(),
         )
         for victim in [each.pod for each in preemption.victims]:
-            its = victim.metadata
-            if its.deletion_timestamp is not None:
+            target = victim.metadata
+            if target.deletion_timestamp is not None:
                 continue
             why = (
-                f"{meta.name} (priority {seen.demands.priority}) needs the room on {node}, "
+                f"{meta.name} (priority {info.demands.priority}) needs the room on {node}, "
                 f"and this pod has priority {victim.spec.priority or 0}"
             )
             if (trace := self.server.registry.trace) is not None and trace.detail:
                 key = object_key(victim)
                 trace.write(Decision(self.clock.time(), AGENT, key, "preempt", key, why))
-            options = DeleteOptions(preconditions=Preconditions(uid=its.uid))
+            options = DeleteOptions(preconditions=Preconditions(uid=target.uid))
             self.server.update(with_condition(victim, condition), subresource="status", agent=AGENT)
-            self.server.delete(Pod, its.namespace, its.name, options, agent=AGENT)
+            self.server.delete(Pod, target.namespace, target.name, options, agent=AGENT)
             text = f"Preempted by pod {meta.uid} on node {node}"
             self._unscheduled.emit(victim, "Normal", "Preempted", text)
         for other in list(self.occupancy.nominated.get(node, {}).values()):
-            if other.demands.priority < seen.demands.priority:
+            if other.demands.priority < info.demands.priority:
                 self.server.update(_nominated(other.pod, ""), subresource="status", agent=AGENT)
 
 
@@ -365,18 +364,18 @@ class UnschedulableReporter:
     def __init__(self, server: APIServer, clock: Clock) -> None:
         self.server, self.clock = server, clock
         self._names = EventNames(clock, COMPONENT)
-        self._said: dict[str, str] = {}  # by uid
+        self._reasons: dict[str, str] = {}  # by uid
 
     def forget(self, pod: Pod) -> None:
         """Stop tracking a deleted pod."""
-        self._said.pop(pod.metadata.uid, None)
+        self._reasons.pop(pod.metadata.uid, None)
 
     def record(self, pod: Pod, why: str) -> bool:
         """Record a reason in the trace if it has changed, and return whether it has."""
         uid, key, trace = pod.metadata.uid, object_key(pod), self.server.registry.trace
-        if self._said.get(uid) == why:
+        if self._reasons.get(uid) == why:
             return False
-        self._said[uid] = why
+        self._reasons[uid] = why
         if trace is not None and trace.detail:
             trace.write(Decision(self.clock.time(), AGENT, key, "pending", key, why))
         return True
@@ -408,6 +407,8 @@ class UnschedulableReporter:
         """Create an Event about a pod."""
         meta, now = pod.metadata, self.clock.timestamp()
         about, name = (COMPONENT, pod.KIND, meta.namespace, meta.name), self._names.next(meta.name)
-        told = Occurrence(about, pod, kind, reason, message, name, now)
+        occurrence = Occurrence(about, pod, kind, reason, message, name, now)
         with suppress(NotFound, Forbidden):  # the namespace is being deleted
-            self.server.create(make_event(COMPONENT, told, EventLog(1, now, name)), agent=AGENT)
+            self.server.create(
+                make_event(COMPONENT, occurrence, EventLog(1, now, name)), agent=AGENT
+            )

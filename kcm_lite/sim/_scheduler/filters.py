@@ -17,7 +17,8 @@ from kcm_lite.api._scheduling.taints import UNSCHEDULABLE, tolerated, untolerate
 from kcm_lite.api._scheduling.topologyspread import Spread, spreads
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
-from kcm_lite.sim.nodes.demands import Demands, _VolumeDemands
+from kcm_lite.sim._scheduler.podinfo import Demands
+from kcm_lite.sim._storage.scheduling import VolumeDemands
 from kcm_lite.sim.nodes.machines import Machine
 
 CORDONED = "node(s) were unschedulable"
@@ -59,9 +60,9 @@ def first_failure(
         return FilterFailure((reason,), True)
     if nominated := occupancy.nominated.get(machine.name):
         ahead = [
-            seen
-            for uid, seen in nominated.items()
-            if seen.demands.priority >= demands.priority and uid != pod.metadata.uid
+            info
+            for uid, info in nominated.items()
+            if info.demands.priority >= demands.priority and uid != pod.metadata.uid
         ]
         topology_counts(occupancy, pod, demands)  # creates the tallies
         with occupancy.supposing(machine.name, ahead, 1):
@@ -83,23 +84,25 @@ def filter_by_node(machine: Machine, demands: Demands) -> str:
     return ""
 
 
-def filter_by_room(
+def filter_by_capacity(
     occupancy: Occupancy, machine: Machine, demands: Demands
 ) -> FilterFailure | None:
     """Run the filters that depend only on the node's own pods: ports and resources."""
-    place, has = occupancy.places[machine.name], machine.allocatable
-    if demands.ports and collide(demands.ports, place.ports):
+    usage, allocatable = occupancy.places[machine.name], machine.allocatable
+    if demands.ports and collide(demands.ports, usage.ports):
         return FilterFailure((PORTS_TAKEN,), False)
-    short = list(insufficient(demands.asked, has, place.taken)) if demands.asked else ()
-    full = "pods" not in has or place.count >= has["pods"]
+    short = list(insufficient(demands.asked, allocatable, usage.taken)) if demands.asked else ()
+    full = "pods" not in allocatable or usage.count >= allocatable["pods"]
     if short or full:
         reasons = (*(["Too many pods"] if full else []), *(f"Insufficient {n}" for n in short))
-        return FilterFailure(reasons, any(demands.asked[name] > has.get(name, 0) for name in short))
+        return FilterFailure(
+            reasons, any(demands.asked[name] > allocatable.get(name, 0) for name in short)
+        )
     return None
 
 
 def _filter_by_volumes(
-    occupancy: Occupancy, node: str, volumes: _VolumeDemands
+    occupancy: Occupancy, node: str, volumes: VolumeDemands
 ) -> FilterFailure | None:
     if any(key in occupancy.claims for key in volumes.exclusive):
         return FilterFailure((CLAIM_IN_USE,), False)
@@ -114,13 +117,13 @@ def _filter_by_pods(
     occupancy: Occupancy, machine: Machine, pod: Pod, demands: Demands
 ) -> FilterFailure | None:
     """Run the filters that depend on other pods: ports, resources, volumes, affinity, spread."""
-    if failure := filter_by_room(occupancy, machine, demands):
+    if failure := filter_by_capacity(occupancy, machine, demands):
         return failure
     volumes = demands.volumes
     if volumes and (failure := _filter_by_volumes(occupancy, machine.name, volumes)):
         return failure
-    neighbours = topology_counts(occupancy, pod, demands)
-    found = filter_by_topology(neighbours, machine.name, machine.labels) if neighbours else None
+    counts = topology_counts(occupancy, pod, demands)
+    found = filter_by_topology(counts, machine.name, machine.labels) if counts else None
     return FilterFailure((found[0],), found[1]) if found else None
 
 

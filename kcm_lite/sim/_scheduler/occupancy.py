@@ -18,16 +18,15 @@ from kcm_lite.api._scheduling.topologyspread import Spread
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.selectors import EQUALS, IN, Labels, Selector
-from kcm_lite.sim._scheduler.podinfo import NodeUsage, PodInfo
-from kcm_lite.sim.nodes.demands import demands_of
+from kcm_lite.sim._scheduler.podinfo import NodeUsage, PodInfo, demands_of
 from kcm_lite.sim.nodes.machines import Machines
 
 K = TypeVar("K")
 
-MOST_TALLIES = 1000
+MAX_TALLIES = 1000
 """The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
 
-LONGEST_LOG = 20_000
+MAX_LOG_LENGTH = 20_000
 """The limit on logged changes. A reader that is further behind looks at every node instead."""
 
 ANY_POD = Selector(())
@@ -140,8 +139,8 @@ class Occupancy:
         """Count a pod on its node."""
         pod, priority = seen.pod, seen.demands.priority
         node = pod.spec.node_name
-        seen.place = place = self.places[node]
-        place.pods[pod.metadata.uid] = seen
+        seen.place = usage = self.places[node]
+        usage.pods[pod.metadata.uid] = seen
         self.priorities[priority] = self.priorities.get(priority, 0) + 1
         if seen.demands.neighbours:
             self._declaring[seen] = None
@@ -151,10 +150,10 @@ class Occupancy:
 
     def remove(self, seen: PodInfo, pod: Pod) -> None:
         """Remove a pod from the counts. ``pod`` must be the version that was counted."""
-        place, priority = seen.place, seen.demands.priority
-        assert place is not None
+        usage, priority = seen.place, seen.demands.priority
+        assert usage is not None
         seen.place = None
-        del place.pods[pod.metadata.uid]
+        del usage.pods[pod.metadata.uid]
         self.priorities[priority] -= 1
         if not self.priorities[priority]:
             del self.priorities[priority]
@@ -165,21 +164,21 @@ class Occupancy:
 
     def change(self, old: Pod, new: Pod) -> bool:
         """Handle an update to a bound pod, and return whether it can affect scheduling."""
-        was, now, node = old.metadata, new.metadata, new.spec.node_name
-        if (was.labels, was.deletion_timestamp) == (now.labels, now.deletion_timestamp):
+        before, now, node = old.metadata, new.metadata, new.spec.node_name
+        if (before.labels, before.deletion_timestamp) == (now.labels, now.deletion_timestamp):
             return False
-        seen = self.places[node].pods[now.uid]
-        self._count(node, seen, old, -1)
-        if was.labels != now.labels:
-            self._unindex(seen, old)
-            self._index(seen, new)
-        self._count(node, seen, new, 1)
+        info = self.places[node].pods[now.uid]
+        self._count(node, info, old, -1)
+        if before.labels != now.labels:
+            self._unindex(info, old)
+            self._index(info, new)
+        self._count(node, info, new, 1)
         self._changed(node)
         return True
 
-    def nominate(self, seen: PodInfo, node: str) -> bool:
+    def nominate(self, info: PodInfo, node: str) -> bool:
         """Reserve room for a pod on a node, or on none. Return whether another node is released."""
-        uid = seen.pod.metadata.uid
+        uid = info.pod.metadata.uid
         before = self._nominations.get(uid, "")
         if before == node:
             return False
@@ -190,7 +189,7 @@ class Occupancy:
             self._changed(before)
         if node:
             self._nominations[uid] = node
-            self.nominated.setdefault(node, {})[uid] = seen
+            self.nominated.setdefault(node, {})[uid] = info
             self._changed(node)
         return bool(before)
 
@@ -200,36 +199,36 @@ class Occupancy:
 
         The tallies that are read inside the block must already exist.
         """
-        for seen in pods:
-            self._shift(node, seen, seen.pod, by)
+        for info in pods:
+            self._shift(node, info, info.pod, by)
         try:
             yield
         finally:
-            for seen in pods:
-                self._shift(node, seen, seen.pod, -by)
+            for info in pods:
+                self._shift(node, info, info.pod, -by)
 
-    def _shift(self, node: str, seen: PodInfo, pod: Pod, by: int) -> None:
+    def _shift(self, node: str, info: PodInfo, pod: Pod, by: int) -> None:
         """Add a pod to the usage of a node and to the tallies, or subtract it."""
-        place, demands = self.places[node], seen.demands
+        usage, demands = self.places[node], info.demands
         cpu, memory = demands.scored
-        place.count += by
-        place.cpu += by * cpu
-        place.memory += by * memory
+        usage.count += by
+        usage.cpu += by * cpu
+        usage.memory += by * memory
         if demands.asked:
             for name, amount in demands.asked.items():
-                place.taken[name] = place.taken.get(name, 0) + by * amount
+                usage.taken[name] = usage.taken.get(name, 0) + by * amount
         for port in demands.ports:
-            (place.ports.append if by > 0 else place.ports.remove)(port)
+            (usage.ports.append if by > 0 else usage.ports.remove)(port)
         if demands.claims:
             for name, _ in pod_claims(pod):
                 key = f"{pod.metadata.namespace}/{name}"
                 if count := self.claims.pop(key, 0) + by:
                     self.claims[key] = count
-        self._count(node, seen, pod, by)
+        self._count(node, info, pod, by)
 
-    def _count(self, node: str, seen: PodInfo, pod: Pod, by: int) -> None:
+    def _count(self, node: str, info: PodInfo, pod: Pod, by: int) -> None:
         """Add a pod to the tallies, or subtract it."""
-        if seen.demands.neighbours:
+        if info.demands.neighbours:
             self._declare(node, pod, by)
         meta = pod.metadata
         active, key = meta.deletion_timestamp is None, (meta.labels, meta.namespace)
@@ -252,8 +251,8 @@ class Occupancy:
     def _changed(self, node: str) -> None:
         self.state += 1
         self._log.append(node)
-        if len(self._log) > LONGEST_LOG:
-            del self._log[: LONGEST_LOG // 2]
+        if len(self._log) > MAX_LOG_LENGTH:
+            del self._log[: MAX_LOG_LENGTH // 2]
 
     def changed_since(self, state: int) -> list[str] | None:
         """Return the node of each change since a `state`, or None if it is too long ago."""
@@ -262,23 +261,23 @@ class Occupancy:
 
     # ---- the index by label, which keeps the cost per pod independent of other workloads
 
-    def _index(self, seen: PodInfo, pod: Pod) -> None:
+    def _index(self, info: PodInfo, pod: Pod) -> None:
         labels = pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels:
-                buckets[labels[key]].pods[seen] = None
+                buckets[labels[key]].pods[info] = None
 
-    def _unindex(self, seen: PodInfo, pod: Pod) -> None:
+    def _unindex(self, info: PodInfo, pod: Pod) -> None:
         labels = pod.metadata.labels
         for key, buckets in self._buckets.items():
             if key in labels:
                 bucket = buckets[labels[key]]
-                del bucket.pods[seen]
+                del bucket.pods[info]
                 if not bucket.pods and not bucket.tallies:
                     del buckets[labels[key]]
 
     def _bound(self) -> Iterator[PodInfo]:
-        return (seen for place in self.places.values() for seen in place.pods.values())
+        return (info for usage in self.places.values() for info in usage.pods.values())
 
     def _bucket_for(self, selector: Selector) -> Bucket | None:
         """Return the least used bucket that contains every pod that a selector matches, if any."""
@@ -288,9 +287,9 @@ class Occupancy:
                 key = needed.key
                 if key not in self._buckets:
                     buckets = self._buckets[key] = defaultdict(Bucket)
-                    for seen in self._bound():
-                        if key in seen.pod.metadata.labels:
-                            buckets[seen.pod.metadata.labels[key]].pods[seen] = None
+                    for info in self._bound():
+                        if key in info.pod.metadata.labels:
+                            buckets[info.pod.metadata.labels[key]].pods[info] = None
                 found.append(self._buckets[key][needed.values[0]])
         return min(found, key=lambda b: (len(b.tallies), len(b.pods)), default=None)
 
@@ -298,7 +297,7 @@ class Occupancy:
 
     def refresh(self) -> None:
         """Discard the cached counts if nodes or namespaces have changed, or there are too many."""
-        if self._version == self.machines.version and len(self._tallies) < MOST_TALLIES:
+        if self._version == self.machines.version and len(self._tallies) < MAX_TALLIES:
             return
         self._version = self.machines.version
         self.epoch += 1
@@ -310,8 +309,8 @@ class Occupancy:
                 bucket.tallies.clear()
                 if not bucket.pods:
                     del buckets[value]
-        for seen in self._declaring:
-            self._declare(seen.pod.spec.node_name, seen.pod, 1)
+        for info in self._declaring:
+            self._declare(info.pod.spec.node_name, info.pod, 1)
 
     def tally(
         self,
@@ -334,9 +333,9 @@ class Occupancy:
             found = self._tallies[key] = Tally(wants, nodes())
             bucket, self._last_match = self._bucket_for(selector), {}
             (bucket.tallies if bucket else self._unindexed).append(found)
-            for seen in bucket.pods if bucket else self._bound():
-                if wants(seen.pod):
-                    found.shift(seen.pod.spec.node_name, 1)
+            for info in bucket.pods if bucket else self._bound():
+                if wants(info.pod):
+                    found.shift(info.pod.spec.node_name, 1)
         return found
 
     def matching(self, terms: tuple[PodTerm, ...], key: str) -> Tally:

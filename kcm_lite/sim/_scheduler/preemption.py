@@ -22,15 +22,14 @@ from kcm_lite.sim._scheduler.filters import (
     topology_counts,
 )
 from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.podinfo import PodInfo
-from kcm_lite.sim.nodes.demands import Demands
+from kcm_lite.sim._scheduler.podinfo import Demands, PodInfo
 from kcm_lite.sim.nodes.machines import Machine
 
 PREEMPTED = "PreemptionByScheduler"
 STILL_TERMINATING = "not eligible due to a terminating pod on the nominated node."
 NOTHING_TO_PREEMPT = FilterFailure((NO_VICTIMS,), True)
 
-ENOUGH_NODES, ENOUGH_SHARE = 100, 10
+MIN_CANDIDATES, MIN_CANDIDATE_PERCENT = 100, 10
 """The search stops once it has found this many nodes, and this percentage of all nodes."""
 
 
@@ -54,10 +53,10 @@ def ineligible(occupancy: Occupancy, pod: Pod, failures: Mapping[str, FilterFail
         return NEVER_PREEMPTS
     node = pod.status.nominated_node_name
     if node in failures and not failures[node].final:
-        for seen in _lower(occupancy, node, pod):
-            target = find_condition(seen.pod.status.conditions, "DisruptionTarget")
+        for info in _lower(occupancy, node, pod):
+            target = find_condition(info.pod.status.conditions, "DisruptionTarget")
             preempted = target and (target.status, target.reason) == ("True", PREEMPTED)
-            if preempted and seen.pod.metadata.deletion_timestamp is not None:
+            if preempted and info.pod.metadata.deletion_timestamp is not None:
                 return STILL_TERMINATING
     return ""
 
@@ -71,7 +70,7 @@ def find_preemption(
 ) -> Preemption | list[FilterFailure]:
     """Return the least disruptive preemption on one of the nodes, or why each node has none."""
     topology_counts(occupancy, pod, demands)  # creates the tallies
-    enough = max(ENOUGH_NODES, len(nodes) * ENOUGH_SHARE // 100)
+    enough = max(MIN_CANDIDATES, len(nodes) * MIN_CANDIDATE_PERCENT // 100)
     found: list[Preemption] = []
     failures: list[FilterFailure] = []
     for machine in nodes:
@@ -82,7 +81,7 @@ def find_preemption(
         found.append(result)
         if len(found) >= enough and not all(each.violations for each in found):
             break
-    return min(found, key=_harm) if found else failures
+    return min(found, key=_cost) if found else failures
 
 
 def _select_victims(
@@ -102,11 +101,11 @@ def _select_victims(
         changes.enter_context(occupancy.supposing(node, lower, -1))
         if failure := first_failure(occupancy, machine, pod, demands):
             return failure
-        for seen in sorted(lower, key=lambda seen: seen not in protected):
+        for info in sorted(lower, key=lambda info: info not in protected):
             with ExitStack() as attempt:
-                attempt.enter_context(occupancy.supposing(node, [seen], 1))
+                attempt.enter_context(occupancy.supposing(node, [info], 1))
                 if first_failure(occupancy, machine, pod, demands):
-                    victims.append(seen)
+                    victims.append(info)
                 else:
                     changes.push(attempt.pop_all())
     return Preemption(node, sorted(victims, key=_importance), len(protected.intersection(victims)))
@@ -115,7 +114,7 @@ def _select_victims(
 def _lower(occupancy: Occupancy, node: str, pod: Pod) -> list[PodInfo]:
     priority = pod.spec.priority or 0
     return [
-        seen for seen in occupancy.places[node].pods.values() if seen.demands.priority < priority
+        info for info in occupancy.places[node].pods.values() if info.demands.priority < priority
     ]
 
 
@@ -125,9 +124,9 @@ def _protected(pods: Sequence[PodInfo], budgets: Sequence[PodDisruptionBudget]) 
     for budget in budgets:
         selector, status = label_selector_as_selector(budget.spec.selector), budget.status
         covered = [
-            seen
-            for seen in (() if selector.empty else pods)
-            if (meta := seen.pod.metadata).namespace == budget.metadata.namespace
+            info
+            for info in (() if selector.empty else pods)
+            if (meta := info.pod.metadata).namespace == budget.metadata.namespace
             and meta.labels
             and selector.matches(meta.labels)
             and meta.name not in status.disrupted_pods
@@ -136,19 +135,19 @@ def _protected(pods: Sequence[PodInfo], budgets: Sequence[PodDisruptionBudget]) 
     return found
 
 
-def _started(seen: PodInfo) -> float:
-    time = seen.pod.status.start_time
+def _started(info: PodInfo) -> float:
+    time = info.pod.status.start_time
     return time.timestamp() if time else math.inf
 
 
-def _importance(seen: PodInfo) -> tuple[int, float, int]:
+def _importance(info: PodInfo) -> tuple[int, float, int]:
     """Sort pods by descending priority, and then the longest-running first."""
-    return -seen.demands.priority, _started(seen), seen.index
+    return -info.demands.priority, _started(info), info.index
 
 
-def _harm(preemption: Preemption) -> tuple[int, int, int, int, float]:
+def _cost(preemption: Preemption) -> tuple[int, int, int, int, float]:
     """Rank by budget violations, the victims' priorities, their number and their youth."""
     first, victims = preemption.victims[0], preemption.victims
     # The offset makes every priority positive, so that one more victim is never an advantage.
-    total = sum(seen.demands.priority + 2**31 for seen in victims)
+    total = sum(info.demands.priority + 2**31 for info in victims)
     return preemption.violations, first.demands.priority, total, len(victims), -_started(first)

@@ -10,10 +10,10 @@ from bisect import bisect_left, insort
 from collections.abc import Hashable, Iterable, Sequence
 
 from kcm_lite.api.core import PodSpec
-from kcm_lite.sim._scheduler.filters import filter_by_room
+from kcm_lite.sim._scheduler.filters import filter_by_capacity
 from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
+from kcm_lite.sim._scheduler.podinfo import demands_of
 from kcm_lite.sim._scheduler.scoring import Candidate, node_traits, resource_score
-from kcm_lite.sim.nodes.demands import demands_of
 from kcm_lite.sim.nodes.machines import Machine
 
 
@@ -49,7 +49,7 @@ class Ranking:
         self._kinds = [numbers.setdefault(key, len(numbers)) for key in fixed]
         self._keys: list[Hashable] = [None] * len(nodes)  # each node's group, if it has room
         self._groups: dict[Hashable, Candidate] = {}
-        self._known: dict[Hashable, int | None] = {}  # results of `_resources`
+        self._cached: dict[Hashable, int | None] = {}  # results of `_resources`
         self._state = occupancy.state
         self._regroup(self._positions)
 
@@ -69,14 +69,14 @@ class Ranking:
 
     def _resources(self, machine: Machine) -> int | None:
         """Return a node's resource score, or None if it has no room. Similar nodes share it."""
-        occupancy, demands, known = self._occupancy, self._demands, self._known
+        occupancy, demands, known = self._occupancy, self._demands, self._cached
         usage = occupancy.places[machine.name]
         size, ports = id(machine.allocatable), usage.ports if demands.ports else ()
         key = size, usage.count, usage.cpu, usage.memory, *usage.taken.items(), *ports
         if key not in known:
             if len(known) > len(self.nodes):
                 known.clear()
-            full = filter_by_room(occupancy, machine, demands)
+            full = filter_by_capacity(occupancy, machine, demands)
             known[key] = None if full else resource_score(machine, usage, demands)
         return known[key]
 

@@ -26,6 +26,7 @@ from kcm_lite.sim._scheduler.filters import (
     unavailable,
 )
 from kcm_lite.sim._scheduler.occupancy import Occupancy
+from kcm_lite.sim._scheduler.podinfo import Demands, demands_of
 from kcm_lite.sim._scheduler.preemption import (
     NOTHING_TO_PREEMPT,
     Preemption,
@@ -43,13 +44,12 @@ from kcm_lite.sim._scheduler.scoring import (
     unbeaten,
 )
 from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim.nodes.demands import Demands, demands_of
 from kcm_lite.sim.nodes.machines import Machine, Machines
 
 MAX_TEMPLATES = 4096
 """The number of pod templates whose feasible nodes are cached. The oldest is dropped."""
 
-MOST_RANKINGS = 128
+MAX_RANKINGS = 128
 """The number of kinds of pods for which nodes stay grouped. The least recently used is dropped."""
 
 
@@ -92,10 +92,10 @@ class Scheduler:
         self.turn = 0
         self._siblings, self._budgets = siblings, budgets
         self._version = -1
-        self._fit: dict[bytes, list[Machine]] = {}
+        self._feasible: dict[bytes, list[Machine]] = {}
         self._rankings: dict[Hashable, Ranking] = {}
         self._last: tuple[object, tuple[Preferences, Ranking]] | None = None
-        self._hopeless: dict[Hashable, Diagnosis] = {}  # by `_equivalence_key`
+        self._diagnoses: dict[Hashable, Diagnosis] = {}  # by `_equivalence_key`
         self._since = (-1, -1)  # the cluster state for which those diagnoses are valid
 
     def pick(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> str | None:
@@ -112,7 +112,7 @@ class Scheduler:
             return name if name in nodes else None
         demands, occupancy = demands or demands_of(pod.spec), self.occupancy
         volumes = demands.volumes
-        if volumes.problem if volumes else self._hopeless and self._known(pod):
+        if volumes.problem if volumes else self._diagnoses and self._cached(pod):
             return None
         occupancy.refresh()
         nominated = nodes.get(pod.status.nominated_node_name)
@@ -157,36 +157,38 @@ class Scheduler:
         """Return a pod's preferences and groups of nodes, which are usually the previous pod's."""
         occupancy, meta = self.occupancy, pod.metadata
         versions = occupancy.epoch, self._siblings and self._siblings.version
-        likeness = demands, meta.namespace, meta.labels, meta.owner_references, versions
-        if self._last is None or self._last[0] != likeness:
-            suited = self._suited(demands)
+        signature = demands, meta.namespace, meta.labels, meta.owner_references, versions
+        if self._last is None or self._last[0] != signature:
+            feasible = self._feasible_nodes(demands)
             preferences = preferences_of(occupancy, self._siblings, pod)
-            neighbours = topology_counts(occupancy, pod, demands)
-            tallies = preferences.tallies() + (neighbours.tallies() if neighbours else ())
+            counts = topology_counts(occupancy, pod, demands)
+            tallies = preferences.tallies() + (counts.tallies() if counts else ())
             only = None if demands.volumes is None else demands.volumes.nodes
             asked = demands.asked.items()
             key = demands.group, only, *asked, demands.scored, demands.ports, tallies
             if (ranking := self._rankings.pop(key, None)) is None:
-                suited = suited if only is None else [m for m in suited if m.name in only]
-                ranking = Ranking(occupancy, suited, pod.spec, tallies)
+                feasible = feasible if only is None else [m for m in feasible if m.name in only]
+                ranking = Ranking(occupancy, feasible, pod.spec, tallies)
             self._rankings[key] = ranking
-            if len(self._rankings) > MOST_RANKINGS:
+            if len(self._rankings) > MAX_RANKINGS:
                 del self._rankings[next(iter(self._rankings))]
-            self._last = likeness, (preferences, ranking)
+            self._last = signature, (preferences, ranking)
         return self._last[1]
 
-    def _suited(self, demands: Demands) -> list[Machine]:
+    def _feasible_nodes(self, demands: Demands) -> list[Machine]:
         """Return the nodes that are feasible regardless of other pods, cached per template."""
         if self._version != self.machines.version:
             self._version = self.machines.version
-            self._fit.clear()
+            self._feasible.clear()
             self._rankings.clear()
-        found = self._fit.get(demands.group)
+        found = self._feasible.get(demands.group)
         if found is None:
-            if len(self._fit) >= MAX_TEMPLATES:
-                del self._fit[next(iter(self._fit))]
+            if len(self._feasible) >= MAX_TEMPLATES:
+                del self._feasible[next(iter(self._feasible))]
             nodes = self.machines.by_name.values()
-            found = self._fit[demands.group] = [m for m in nodes if not filter_by_node(m, demands)]
+            found = self._feasible[demands.group] = [
+                m for m in nodes if not filter_by_node(m, demands)
+            ]
         return found
 
     def _eligible(self, demands: Demands) -> Iterable[Machine]:
@@ -212,9 +214,9 @@ class Scheduler:
             return Diagnosis(NO_NODES)
         if demands is not None and demands.volumes:  # a cached diagnosis could be out of date
             return self._diagnose(pod, demands)
-        found = self._known(pod) or self._diagnose(pod, demands_of(pod.spec))
+        found = self._cached(pod) or self._diagnose(pod, demands_of(pod.spec))
         if not found.nominated and not pod.status.nominated_node_name:
-            self._hopeless[_equivalence_key(pod)] = found
+            self._diagnoses[_equivalence_key(pod)] = found
         return found
 
     def _diagnose(self, pod: Pod, demands: Demands) -> Diagnosis:
@@ -223,11 +225,8 @@ class Scheduler:
         if demands.volumes and demands.volumes.problem and demands.names != ():
             why = demands.volumes.problem
             return Diagnosis(f"0/{len(nodes)} nodes are available: {why}. {NO_STATE}")
-        if demands.names is None and not demands.volumes:
-            results = self.obstacles(pod)
-        else:  # looking at the other nodes would make a DaemonSet quadratic
-            named = self._eligible(demands)
-            results = {m.name: first_failure(occupancy, m, pod, demands) for m in named}
+        eligible = self._eligible(demands)  # checking all nodes would make a DaemonSet quadratic
+        results = {m.name: first_failure(occupancy, m, pod, demands) for m in eligible}
         failures = {name: failure for name, failure in results.items() if failure}
         message = unavailable(len(nodes), failures.values(), NOT_NAMED)
         if demands.names == ():
@@ -254,15 +253,15 @@ class Scheduler:
             for machine in self.machines.by_name.values()
         }
 
-    def _known(self, pod: Pod) -> Diagnosis | None:
+    def _cached(self, pod: Pod) -> Diagnosis | None:
         """Return the cached diagnosis for an equivalent pod, if it is still valid."""
         state = self.machines.version, self.occupancy.state
         if self._since != state:
             self._since = state
-            self._hopeless.clear()
-        if not self._hopeless or pod.status.nominated_node_name:
+            self._diagnoses.clear()
+        if not self._diagnoses or pod.status.nominated_node_name:
             return None
-        return self._hopeless.get(_equivalence_key(pod))
+        return self._diagnoses.get(_equivalence_key(pod))
 
 
 def _equivalence_key(pod: Pod) -> Hashable:

@@ -21,15 +21,15 @@ from kcm_lite.api._scheduling.taints import count_prefer_no_schedule
 from kcm_lite.api._scheduling.topologyspread import Spread, spread_constraints
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
-from kcm_lite.sim._scheduler.podinfo import NodeUsage
+from kcm_lite.sim._scheduler.podinfo import Demands, NodeUsage
 from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim.nodes.demands import Demands
+from kcm_lite.sim._storage.scheduling import ZONE
 from kcm_lite.sim.nodes.machines import Machine
 
-MOST = 100
+MAX_SCORE = 100
 TAINT_WEIGHT, NODE_AFFINITY_WEIGHT, SPREAD_WEIGHT, POD_AFFINITY_WEIGHT = 3, 2, 2, 2
 
-HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+HOSTNAME = "kubernetes.io/hostname"
 DEFAULT_SKEWS = {HOSTNAME: 3, ZONE: 5}
 """The ``maxSkew`` of the constraints that apply to pods without any of their own."""
 
@@ -92,28 +92,33 @@ def node_traits(machine: Machine, spec: PodSpec) -> tuple[int, int]:
 
 def resource_score(machine: Machine, usage: NodeUsage, demands: Demands) -> int:
     """Return the points for free CPU and memory, plus those for using them in equal measure."""
-    has, asked, (cpu, memory) = machine.allocatable, demands.asked, demands.scored
-    sizes = has.get("cpu", 0), has.get("memory", 0)
+    allocatable, asked, (cpu, memory) = machine.allocatable, demands.asked, demands.scored
+    sizes = allocatable.get("cpu", 0), allocatable.get("memory", 0)
     points = _least_allocated(sizes, (usage.cpu + cpu, usage.memory + memory))
     if "cpu" in asked or "memory" in asked:
         before = usage.taken.get("cpu", 0), usage.taken.get("memory", 0)
         after = before[0] + asked.get("cpu", 0), before[1] + asked.get("memory", 0)
-        points += MOST // 2 + (MOST // 2 + _balance(sizes, after) - _balance(sizes, before)) // 2
+        points += (
+            MAX_SCORE // 2
+            + (MAX_SCORE // 2 + _balance(sizes, after) - _balance(sizes, before)) // 2
+        )
     return points
 
 
 @lru_cache(maxsize=4096)  # most nodes have the same size, and many have the same usage
 def _least_allocated(sizes: tuple[int, int], used: tuple[int, int]) -> int:
-    free = [max(size - n, 0) * MOST // size for size, n in zip(sizes, used, strict=True) if size]
+    free = [
+        max(size - n, 0) * MAX_SCORE // size for size, n in zip(sizes, used, strict=True) if size
+    ]
     return sum(free) // len(free) if free else 0
 
 
 @lru_cache(maxsize=4096)
 def _balance(sizes: tuple[int, int], used: tuple[int, int]) -> int:
     if not all(sizes):
-        return MOST
+        return MAX_SCORE
     cpu, memory = (min(n / size, 1) for size, n in zip(sizes, used, strict=True))
-    return int((1 - abs(cpu - memory) / 2) * MOST)
+    return int((1 - abs(cpu - memory) / 2) * MAX_SCORE)
 
 
 def unbeaten(one: Candidate, candidates: Sequence[Candidate], preferences: Preferences) -> bool:
@@ -139,10 +144,10 @@ def scores(candidates: Sequence[Candidate], preferences: Preferences) -> list[in
     totals = [candidate.resources for candidate in candidates]
     traits = [candidate.traits for candidate in candidates]
     if traits.count(traits[0]) < len(traits):
-        most_taints, most_liked = (max(max(column), 1) for column in zip(*traits, strict=True))
-        for i, (taints, liked) in enumerate(traits):
-            totals[i] += TAINT_WEIGHT * (MOST - MOST * taints // most_taints)
-            totals[i] += NODE_AFFINITY_WEIGHT * (MOST * liked // most_liked)
+        max_taints, max_weight = (max(max(column), 1) for column in zip(*traits, strict=True))
+        for i, (taints, weight) in enumerate(traits):
+            totals[i] += TAINT_WEIGHT * (MAX_SCORE - MAX_SCORE * taints // max_taints)
+            totals[i] += NODE_AFFINITY_WEIGHT * (MAX_SCORE * weight // max_weight)
     if preferences.spread:
         _add_spread(totals, candidates, preferences)
     if preferences.affinity:
@@ -158,7 +163,7 @@ def _add_spread(
     if preferences.explicit:
         labelled = preferences.spread[0][1].domains
         rated = [(i, candidate) for i, candidate in rated if candidate.node in labelled]
-    crowding = [0.0] * len(rated)
+    skews = [0.0] * len(rated)
     for spread, tally in preferences.spread:
         domains = [tally.domains.get(candidate.node) for _, candidate in rated]
         if tally.per_node:
@@ -171,23 +176,25 @@ def _add_spread(
         weight = math.log(size + 2)
         for n, domain in enumerate(domains):
             if domain is not None:
-                crowding[n] += tally.counts[domain] * weight + (spread.max_skew - 1)
-    rounded = [int(value + 0.5) for value in crowding]
+                skews[n] += tally.counts[domain] * weight + (spread.max_skew - 1)
+    rounded = [int(value + 0.5) for value in skews]
     if rounded:
         least, most = min(rounded), max(rounded)
         for (i, _), value in zip(rated, rounded, strict=True):
-            totals[i] += SPREAD_WEIGHT * (MOST * (most + least - value) // most if most else MOST)
+            totals[i] += SPREAD_WEIGHT * (
+                MAX_SCORE * (most + least - value) // most if most else MAX_SCORE
+            )
 
 
 def _add_pod_affinity(
     totals: list[int], candidates: Sequence[Candidate], preferences: Preferences
 ) -> None:
     """Favor nodes near the pods that attract this pod, and away from those that repel it."""
-    pull = [
+    weights = [
         sum(weight * (tally.near(candidate.node) or 0) for tally, weight in preferences.affinity)
         for candidate in candidates
     ]
-    least, most = min(pull), max(pull)
+    least, most = min(weights), max(weights)
     if least < most:
-        for i, value in enumerate(pull):
-            totals[i] += POD_AFFINITY_WEIGHT * int(MOST * ((value - least) / (most - least)))
+        for i, value in enumerate(weights):
+            totals[i] += POD_AFFINITY_WEIGHT * int(MAX_SCORE * ((value - least) / (most - least)))

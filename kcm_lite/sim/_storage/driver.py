@@ -87,8 +87,8 @@ class Driver:
         self._server, self._clock, self._machines = server, clock, machines
         self._storage, self._delay = storage, delay
         self._names = EventNames(clock, PROVISIONER)
-        self._turn = 0  # spreads volumes with immediate binding across zones
-        self._places: tuple[object, list[Labels]] = None, []  # for the last class and nodes
+        self._next_zone = 0  # spreads volumes with immediate binding across zones
+        self._topologies: tuple[object, list[Labels]] = None, []  # for the last class and nodes
         self._failed: dict[str, str] = {}  # the error, by PVC
         self._missing: dict[str, str] = {}  # the volume that each attachment is waiting for
         storage.on_claim.append(self._on_claim)
@@ -158,17 +158,17 @@ class Driver:
             return {}
         nodes = self._machines.by_name
         if node is not None:
-            places = _places([nodes[node]], storage_class, keys)
+            topologies = _topologies([nodes[node]], storage_class, keys)
         else:
             state = self._machines.version, storage_class.metadata.resource_version
-            if self._places[0] != state:
-                self._places = state, _places(nodes.values(), storage_class, keys)
-            places = self._places[1]
-        if not places:  # no node is in an allowed zone yet
+            if self._topologies[0] != state:
+                self._topologies = state, _topologies(nodes.values(), storage_class, keys)
+            topologies = self._topologies[1]
+        if not topologies:  # no node is in an allowed zone yet
             return {each["key"]: each["values"][0] for term in terms[:1] for each in term}
         self.zonal |= not keys
-        self._turn += node is None
-        return places[(self._turn - 1) % len(places)]
+        self._next_zone += node is None
+        return topologies[(self._next_zone - 1) % len(topologies)]
 
     def _expand(self, claim: PersistentVolumeClaim) -> None:
         volume = self._storage.volumes.get(claim.spec.volume_name)
@@ -193,9 +193,9 @@ class Driver:
             (PROVISIONER, claim.KIND, meta.namespace, meta.name),
             self._names.next(meta.name),
         )
-        told = Occurrence(about, claim, "Warning", "ProvisioningFailed", text, name, now)
+        occurrence = Occurrence(about, claim, "Warning", "ProvisioningFailed", text, name, now)
         with suppress(StatusError):  # the namespace is being deleted
-            event = make_event(PROVISIONER, told, EventLog(1, now, name))
+            event = make_event(PROVISIONER, occurrence, EventLog(1, now, name))
             self._server.create(event, agent=PROVISIONER)
 
     def error_of(self, key: str) -> str:
@@ -235,7 +235,9 @@ class Driver:
             self._server.update(attached, subresource="status", agent=ATTACHER)
 
 
-def _places(nodes: Iterable[Machine], storage_class: OpenObject, keys: list[str]) -> list[Labels]:
+def _topologies(
+    nodes: Iterable[Machine], storage_class: OpenObject, keys: list[str]
+) -> list[Labels]:
     """Return the distinct topologies of the nodes that a class allows. The default key is zone."""
     found = dict.fromkeys(
         tuple((key, node.labels[key]) for key in keys or [ZONE] if key in node.labels)

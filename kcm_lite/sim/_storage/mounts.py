@@ -134,8 +134,8 @@ class Mounts:
     def wait(self, pod: Pod, obstacle: Obstacle) -> None:
         """Retry a pod when an obstacle may be gone."""
         uid = pod.metadata.uid
-        things = obstacle.claim, (pod.spec.node_name, obstacle.attachment)
-        self._waiting.add(uid, things, partial(self._retry, uid))
+        keys = obstacle.claim, (pod.spec.node_name, obstacle.attachment)
+        self._waiting.add(uid, keys, partial(self._retry, uid))
 
     def forget(self, uid: str) -> None:
         """Stop waiting for a pod's volumes."""

@@ -28,7 +28,6 @@ from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, OpenObject, object_key
 from kcm_lite.api.selectors import Labels
 from kcm_lite.sim._storage.state import BINDER, Storage, is_bound
-from kcm_lite.sim.nodes.demands import _VolumeDemands
 from kcm_lite.sim.nodes.machines import Machines
 
 UNBOUND_IMMEDIATE = "pod has unbound immediate PersistentVolumeClaims"
@@ -62,6 +61,26 @@ class Claims(NamedTuple):
     delayed: Sequence[PersistentVolumeClaim] = ()
     exclusive: tuple[str, ...] = ()
     competes: bool = False
+
+
+class VolumeDemands(NamedTuple):
+    """What the current state of a pod's PVCs requires.
+
+    Attributes:
+        problem: Why the pod cannot run on any node, if that is the case.
+        exclusive: The keys of the PVCs that no other pod may be using.
+        affinity: The nodes that satisfy the node affinity of the bound volumes.
+        bindable: The nodes on which the unbound PVCs can get volumes.
+        zones: The nodes that match the zone labels of the bound volumes.
+        nodes: The nodes that are in all three sets.
+    """
+
+    problem: str
+    exclusive: tuple[str, ...]
+    affinity: Nodes
+    bindable: Nodes
+    zones: Nodes
+    nodes: Nodes
 
 
 def claims_of(storage: Storage, pod: Pod) -> Claims:
@@ -151,7 +170,7 @@ class VolumeRules:
         self._sets: dict[bytes, frozenset[str]] = {}
         self._version = -1
 
-    def demands(self, claims: Claims) -> _VolumeDemands | None:
+    def demands(self, claims: Claims) -> VolumeDemands | None:
         """Return where a pod can run, or None if its PVCs do not restrict it."""
         if not any(claims):
             return None
@@ -160,7 +179,7 @@ class VolumeRules:
         waits = claims.delayed and BINDER in self._storage.controllers
         bindable = self._bindable(claims.delayed) if waits else None
         nodes = _common((affinity, bindable, zones))
-        return _VolumeDemands(claims.problem, claims.exclusive, affinity, bindable, zones, nodes)
+        return VolumeDemands(claims.problem, claims.exclusive, affinity, bindable, zones, nodes)
 
     def nodes_for(self, volume: OpenObject) -> Nodes:
         """Return the nodes that satisfy a volume's node affinity and zone labels."""

@@ -34,7 +34,7 @@ from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import Object, OpenObject, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim._manifests.reading import Inert, Loaded
 
 BINDER = "persistentvolume-binder-controller"
 ATTACH_DETACH = "persistentvolume-attach-detach-controller"
@@ -93,7 +93,7 @@ class Storage:
 
     # ---- assumptions
 
-    def expect(self, objects: Iterable[Object | Inert]) -> None:
+    def expect(self, objects: Iterable[Loaded]) -> None:
         """Stop assuming that the given objects exist, because they will be created later."""
         for obj in objects:
             if isinstance(obj, PersistentVolumeClaim):

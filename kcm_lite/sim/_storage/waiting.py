@@ -6,30 +6,30 @@ from collections.abc import Callable, Hashable, Sequence
 
 
 class Waiting:
-    """Pods that wait for any of several things. Each pod is retried once."""
+    """Pods that wait for any of several objects, which keys identify. Each pod is retried once."""
 
     def __init__(self) -> None:
         self._pods: dict[str, tuple[Sequence[Hashable], Callable[[], None]]] = {}  # by UID
         self._uids: dict[Hashable, dict[str, None]] = {}
 
-    def add(self, uid: str, things: Sequence[Hashable], retry: Callable[[], None]) -> None:
+    def add(self, uid: str, keys: Sequence[Hashable], retry: Callable[[], None]) -> None:
         """Replace what a pod waits for."""
         self.discard(uid)
-        self._pods[uid] = [*dict.fromkeys(things)], retry
-        for thing in things:
-            self._uids.setdefault(thing, {})[uid] = None
+        self._pods[uid] = [*dict.fromkeys(keys)], retry
+        for key in keys:
+            self._uids.setdefault(key, {})[uid] = None
 
     def discard(self, uid: str) -> None:
         """Forget a pod."""
-        things, _ = self._pods.pop(uid, ((), None))
-        for thing in things:
-            del self._uids[thing][uid]
-            if not self._uids[thing]:
-                del self._uids[thing]
+        keys, _ = self._pods.pop(uid, ((), None))
+        for key in keys:
+            del self._uids[key][uid]
+            if not self._uids[key]:
+                del self._uids[key]
 
-    def notify(self, thing: Hashable) -> None:
-        """Retry the pods that wait for something."""
-        for uid in list(self._uids.get(thing, ())):
+    def notify(self, key: Hashable) -> None:
+        """Retry the pods that wait for a key."""
+        for uid in list(self._uids.get(key, ())):
             _, retry = self._pods[uid]
             self.discard(uid)
             retry()

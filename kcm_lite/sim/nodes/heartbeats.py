@@ -109,20 +109,20 @@ class Heartbeats:
                     with suppress(StatusError):  # an admission policy can reject it
                         self._set(name, f"{self.interval:g}", 0.0)
 
-    def _set(self, name: str, every: str | None, ago: float) -> None:
+    def _set(self, name: str, every: str | None, offset: float) -> None:
         lease = self.server.store.tables[Lease].objects.get(f"{NODE_LEASES}/{name}")
         if not isinstance(lease, Lease):
             return
-        notes = {k: v for k, v in lease.metadata.annotations.items() if k != RENEWED_EVERY}
+        annotations = {k: v for k, v in lease.metadata.annotations.items() if k != RENEWED_EVERY}
         if every is not None:
-            notes[RENEWED_EVERY] = every
-        renewed = self.clock.now() + timedelta(seconds=ago)
-        fresh = replace(
+            annotations[RENEWED_EVERY] = every
+        renewed = self.clock.now() + timedelta(seconds=offset)
+        updated = replace(
             lease,
-            metadata=replace(lease.metadata, annotations=notes),
+            metadata=replace(lease.metadata, annotations=annotations),
             spec=replace(lease.spec, renew_time=renewed),
         )
-        self.server.update(fresh, agent=KUBELET)
+        self.server.update(updated, agent=KUBELET)
 
     def _write(self, lease: Lease) -> None:
         """Create a lease, or take over the one that a node of the same name has left."""

@@ -225,14 +225,14 @@ class SimulatedMetrics(MetricsClient):
             kind, which = load.object or ("", "")
             if (load.metric, kind.lower(), which) == (name, ref.kind.lower(), ref.name):
                 return load.at(self.clock.time())
-        raise _nothing("custom")
+        raise _no_metrics("custom")
 
     async def external(self, name: str, namespace: str, labels: Selector) -> list[int]:
         """Return the values of an external metric, in milli-units."""
-        outside = (x for x in self._of(namespace) if x.target is None and x.object is None)
-        values = [load.at(self.clock.time()) for load in outside if load.metric == name]
+        external = (x for x in self._of(namespace) if x.target is None and x.object is None)
+        values = [load.at(self.clock.time()) for load in external if load.metric == name]
         if not values:
-            raise _nothing("external")
+            raise _no_metrics("external")
         return values
 
     def _of(self, namespace: str) -> Iterator[Load]:
@@ -250,13 +250,13 @@ class SimulatedMetrics(MetricsClient):
             for pod, used in self.shares(load, namespace):
                 if not selector.matches(pod.metadata.labels) or not _is_measured(pod, at):
                     continue
-                works = load.container or pod.spec.containers[0].name
-                value = used if container in ("", works) else 0
+                serving = load.container or pod.spec.containers[0].name
+                value = used if container in ("", serving) else 0
                 before = out.get(pod.metadata.name)
                 value += before.value if before is not None else 0
                 out[pod.metadata.name] = PodMetric(value, at, SCRAPE)
         if not out:
-            raise _nothing(api)
+            raise _no_metrics(api)
         return out
 
     def shares(self, load: Load, namespace: str) -> Iterator[tuple[Pod, int]]:
@@ -268,14 +268,14 @@ class SimulatedMetrics(MetricsClient):
         except NotFound:
             return
         selector = parse_selector(scale.status.selector)
-        every = self.server.list(Pod, namespace).items
-        pods = [p for p in every if selector.matches(p.metadata.labels)]
+        listed = self.server.list(Pod, namespace).items
+        pods = [p for p in listed if selector.matches(p.metadata.labels)]
         running = [p for p in pods if p.status.phase == "Running"]
         running.sort(key=lambda p: (p.metadata.creation_timestamp, p.metadata.name))
         serving = [pod for pod in running if _is_serving(pod)]
         share = load.at(self.clock.time()) // max(len(serving), 1)
-        known = running[: max(len(running) - load.unmeasured, 0)]
-        for pod in known:
+        measured = running[: max(len(running) - load.unmeasured, 0)]
+        for pod in measured:
             used = share if _is_serving(pod) else 0
             if load.per_pod and (start := _start_of(pod, load.container)):
                 used += _interpolate(load.per_pod, (self.clock.now() - start).total_seconds())
@@ -307,5 +307,5 @@ def _limit(pod: Pod, metric: str, default: int) -> int:
     return sum(parse_quantity(limit or 0).milli_value() for limit in limits)
 
 
-def _nothing(api: str) -> MetricsError:
+def _no_metrics(api: str) -> MetricsError:
     return MetricsError(f"no metrics returned from {api} metrics API")

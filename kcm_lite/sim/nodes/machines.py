@@ -145,12 +145,12 @@ def node_conditions(*, ready: bool, now: datetime) -> tuple[Condition, ...]:
 def with_ready(node: Node, ready: bool, now: datetime) -> Node:
     """Return the node with new conditions. Unchanged conditions keep their transition time."""
     before = {c.type: c for c in node.status.conditions}
-    fresh = node_conditions(ready=ready, now=now)
+    updated = node_conditions(ready=ready, now=now)
     kept = tuple(
         replace(c, last_transition_time=before[c.type].last_transition_time)
         if c.type in before and before[c.type].status == c.status
         else c
-        for c in fresh
+        for c in updated
     )
     return replace(node, status=replace(node.status, conditions=kept))
 
@@ -208,9 +208,9 @@ class Machines:
             allocatable=_amounts(node.status.allocatable),
         )
 
-    def _update(self, machine: Machine, **facts: Any) -> None:
+    def _update(self, machine: Machine, **fields: Any) -> None:
         """Update a node's state, and notify only on a change, since most reports change nothing."""
-        changed = {k: v for k, v in facts.items() if getattr(machine, k) != v}
+        changed = {k: v for k, v in fields.items() if getattr(machine, k) != v}
         for name, value in changed.items():
             setattr(machine, name, value)
         if changed:
@@ -234,13 +234,13 @@ def register_new_nodes(server: APIServer, clock: Clock) -> None:
     """Register each new node as soon as it is created."""
 
     def complete(node: Node) -> None:
-        fresh = registered(node, clock.timestamp())
+        updated = registered(node, clock.timestamp())
         with suppress(NotFound, Conflict):
-            if fresh.metadata != node.metadata:
-                stored = server.update(fresh, agent="kubelet")
-                fresh = replace(fresh, metadata=stored.metadata)
-            if fresh.status != node.status:
-                server.update(fresh, subresource="status", agent="kubelet")
+            if updated.metadata != node.metadata:
+                stored = server.update(updated, agent="kubelet")
+                updated = replace(updated, metadata=stored.metadata)
+            if updated.status != node.status:
+                server.update(updated, subresource="status", agent="kubelet")
 
     def on_node(event: WatchEvent) -> None:
         node = event.object
@@ -272,8 +272,8 @@ def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> Non
     Raises:
         NotFound: There is no such node.
     """
-    fresh = with_ready(server.get(Node, "", name), ready, now)
-    server.update(fresh, subresource="status", agent="kubelet")
+    updated = with_ready(server.get(Node, "", name), ready, now)
+    server.update(updated, subresource="status", agent="kubelet")
 
 
 def is_registered(node: Node) -> bool:

@@ -17,6 +17,7 @@ from typing import Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Struct, controller_of, replace
+from kcm_lite.sim._manifests.reading import SCENARIO_VERSION
 from kcm_lite.sim.input.chance import Chance, Range, share, span
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -35,7 +36,6 @@ from kcm_lite.sim.input.check import (
     strings,
 )
 
-_VERSION = 2  # of the scenario format
 EXIT_AFTER = "exit.after"  # the one range that is inside another key
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"
 
@@ -124,23 +124,23 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
     """Return a pod's settings. ``index`` is its position in creation order, starting at 1."""
     out = profile.default
     if profile.ranges:
-        out = _drawn(out, profile.ranges, "kubelet", chance)
+        out = _sample(out, profile.ranges, "kubelet", chance)
     for i, override in enumerate(profile.overrides):
         if not matches(override.match, pod, index):
             continue
-        place, part = f"overrides[{i}]", override.match.share
-        if part is None or chance.wins(place, part):
+        path, fraction = f"overrides[{i}]", override.match.share
+        if fraction is None or chance.wins(path, fraction):
             out = replace(out, **override.changes)
-            out = _drawn(out, override.ranges, place, chance)
+            out = _sample(out, override.ranges, path, chance)
     return out
 
 
-def _drawn(
-    behaviour: Behaviour, ranges: Mapping[str, Range], place: str, chance: Chance
+def _sample(
+    behaviour: Behaviour, ranges: Mapping[str, Range], path: str, chance: Chance
 ) -> Behaviour:
     """Return the settings with a random value from each range."""
     for name, values in ranges.items():
-        seconds = chance.seconds(f"{place}.{name}", values)
+        seconds = chance.seconds(f"{path}.{name}", values)
         if name != EXIT_AFTER:
             behaviour = replace(behaviour, **{name: seconds})
         elif behaviour.exit is not None:
@@ -301,7 +301,7 @@ def parse_profile(value: Mapping[str, Any] | None) -> Profile:
     version = 1
     if isinstance(value, Mapping) and "version" in value:
         value = dict(value)
-        version = integer(1, _VERSION)(value.pop("version"), "profile.version", problems)
+        version = integer(1, SCENARIO_VERSION)(value.pop("version"), "profile.version", problems)
     profile = check_profile(value, "profile", problems)
     if problems:
         raise BadInput(problems)

@@ -48,7 +48,7 @@ from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import Inert, Loaded, check_manifest
+from kcm_lite.sim._manifests.reading import SCENARIO_VERSION, Inert, Loaded, check_manifest
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -67,13 +67,13 @@ from kcm_lite.sim.input.durations import duration, moment
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
 from kcm_lite.sim.nodes.machines import node_name
-from kcm_lite.sim.nodes.profile import _VERSION, Profile, check_profile, snake
+from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario._actions.steps import Step, check_action, objects_of
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
 
-VERSION = _VERSION
+VERSION = SCENARIO_VERSION
 """The latest supported version of the scenario format. Older versions are also supported."""
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")

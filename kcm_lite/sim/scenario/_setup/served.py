@@ -27,4 +27,4 @@ class ServedCluster(Cluster):
         # Later, because the initial objects may include a default class.
         self.clock.call_soon(self._driver.add_default_class)
         if "node-lifecycle-controller" not in self._controllers:
-            self.clock.spawn(self.kubelets.hearts._renew_forever(), name="node-leases")
+            self.clock.spawn(self.kubelets.heartbeats._renew_forever(), name="node-leases")
