@@ -9,10 +9,11 @@ from kcm_lite import Cluster
 from kcm_lite.api import Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.apiserver.subresources import with_condition
+from kcm_lite.sim._kubelet import containers, kubelet, podstatus, runtime, startplan
 from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Exit
 from kcm_lite.trace import ApiWrite
-from tests.support.manifests import pod_with
+from tests.support.manifests import manifest, pod_with
 
 HTTP = {"httpGet": {"port": 80}}
 PROBES = [
@@ -47,14 +48,14 @@ def some(rng, choices, chance):
 
 def random_pod(rng):
     common = some(rng, CONTAINER, 0.2)
-    containers = [
+    specs = [
         {"name": f"c{i}", "image": "app:1", **common, **some(rng, CONTAINER, 0.05)}
         for i in range(rng.choice([1, 1, 2, 3]))
     ]
     init = [{"name": "init", "image": "init:1", **some(rng, {"restartPolicy": ["Always"]}, 0.5)}]
     optional = some(rng, {"initContainers": [init], "activeDeadlineSeconds": [17]}, 0.1)
     policy = rng.choice(["Always", "OnFailure", "OnFailure", "Never"])
-    return pod_with(containers=containers, restartPolicy=policy, **optional)
+    return pod_with(containers=specs, restartPolicy=policy, **optional)
 
 
 def random_profile(rng):
@@ -136,6 +137,33 @@ def test_both_paths_report_the_same_statuses(batch, monkeypatch):
     assert min(whole[True], whole[False]) > 20
 
 
+def workload_history(seed):
+    rng = random.Random(seed)
+    profile = random_profile(rng) | {"startAfter": "0s..3s"}
+    cluster = Cluster(profile=profile, controllers=["job"])
+    for name in "abc":
+        spec = random_pod(rng)["spec"] | {"restartPolicy": rng.choice(["Never", "OnFailure"])}
+        spec = {"parallelism": 4, "template": {"spec": spec}}
+        cluster.apply(manifest("batch/v1", "Job", name, spec=spec))
+    cluster.run_for(40)
+    writes = [(w.t, w.name, w.new) for w in cluster.trace.of(ApiWrite, resource="pods")]
+    cluster.close()
+    return writes
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_pods_of_one_template_report_the_same_without_caches(seed, monkeypatch):
+    cached = workload_history(seed)
+    monkeypatch.setattr(StartPlan, "is_for", lambda *_: False)
+    ignored = property(lambda _: None, lambda *_: None)
+    monkeypatch.setattr(kubelet.Kubelets, "_reporting", ignored, raising=False)
+    for module in (containers, kubelet, podstatus, runtime, startplan):
+        for name, value in vars(module).items():
+            if hasattr(value, "__wrapped__"):
+                monkeypatch.setattr(module, name, value.__wrapped__)
+    assert workload_history(seed) == cached
+
+
 def test_a_reused_plan_equals_a_new_one():
     cluster, rng = Cluster(controllers=()), random.Random(0)
     cluster.apply(random_pod(rng) | {"metadata": {"name": f"p{i}"}} for i in range(40))
@@ -155,9 +183,9 @@ def test_a_reused_plan_equals_a_new_one():
     assert reused > 100
 
 
-def running(seconds, *containers, **profile):
+def running(seconds, *specs, **profile):
     cluster = Cluster(profile=profile)
-    named = [{"name": f"c{i}", "image": "app:1", **c} for i, c in enumerate(containers)]
+    named = [{"name": f"c{i}", "image": "app:1", **c} for i, c in enumerate(specs)]
     cluster.apply(pod_with(containers=named))
     cluster.run_for(seconds)
     return cluster

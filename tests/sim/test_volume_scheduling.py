@@ -5,7 +5,7 @@ import random
 import pytest
 
 from kcm_lite.api._objects.storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
-from kcm_lite.api._volumematching import is_accessible
+from kcm_lite.api._volumematching import is_accessible, is_candidate
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.statefulset import _tracker
@@ -289,6 +289,31 @@ def test_every_pod_can_reach_its_own_volume(seed):
     for pod, name in zip(running, names, strict=True):
         labels = cluster.machines.by_name[pod.spec.node_name].labels
         assert is_accessible(cluster.object(f"pv/{name}"), labels)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_index_of_volumes_finds_all_that_suit_a_pvc(seed):
+    rng, cluster = random.Random(seed), zoned(MANUAL)
+    storage, found = cluster._storage, 0
+    selector = {"matchLabels": {"tier": "a"}}
+    cluster.apply(claim("large", "2Gi", storageClassName="manual"))
+    cluster.apply(claim("shared", modes=["ReadWriteMany"], storageClassName="manual"))
+    cluster.apply(claim("labeled", storageClassName="manual", selector=selector))
+    for step in range(40):
+        if storage.volumes and rng.random() < 0.3:
+            cluster.delete(f"pv/{rng.choice(list(storage.volumes))}")
+        else:
+            modes = [rng.choice(["ReadWriteOnce", "ReadWriteMany"])]
+            meta = {"labels": {"tier": rng.choice("ab")}}
+            cluster.apply(manual(f"pv-{step}", f"{rng.randint(1, 2)}Gi", modes=modes, meta=meta))
+        cluster.run_for(1)
+        for pvc in storage.claims.values():
+            suitable = [v for v in storage.volumes.values() if is_candidate(v, pvc)]
+            indexed = [v.metadata.name for v in storage.candidates(pvc, 100)]
+            assert sorted(indexed) == sorted(v.metadata.name for v in suitable)
+            assert any(storage.candidates(pvc)) == bool(suitable)
+            found += len(suitable)
+    assert found > 40
 
 
 @pytest.mark.parametrize("mode", [{}, DELAYED])
