@@ -177,35 +177,37 @@ def command(
     Raises:
         Refused: The input is invalid, or the manager exited with an error.
     """
-    own, said = OwnFlags(), ParsedCommand()
+    own, parsed = OwnFlags(), ParsedCommand()
     usage = _usage(columns)
     try:
-        said = answer(words, now=now, columns=columns, usage=usage, more=flags_of(own))
-        if said.config is None:
-            return list(said.lines), True
-        if remote is not None and said.config.config.client.host and not own.cluster:
+        parsed = answer(words, now=now, columns=columns, usage=usage, more=flags_of(own))
+        if parsed.config is None:
+            return list(parsed.lines), True
+        if remote is not None and parsed.config.config.client.host and not own.cluster:
             if own.all:
                 raise Refused("--all: no report is printed for a real cluster; remove --all")
             seconds = _until(own)
-            with _logging(said.config):
-                status = remote(said.config, say=say, token=own.token, seconds=seconds)
+            with _logging(parsed.config):
+                status = remote(parsed.config, say=say, token=own.token, seconds=seconds)
             return _ended(*status), True
         _check_use(own)
         scenario = _scenario(own)
         if own.real_time:
-            with _logging(said.config):
+            with _logging(parsed.config):
                 status = live(
-                    said.config, scenario, say=say, token=own.token, endless=not own.until
+                    parsed.config, scenario, say=say, token=own.token, endless=not own.until
                 )
             return _ended(*status), True
         # In simulated time, the report shows the failures, so the log is optional.
-        with _logging(said.config) if said.config.config._given_flags.get("v") else nullcontext():
-            done, why = manage(said.config, scenario)
+        with (
+            _logging(parsed.config) if parsed.config.config._given_flags.get("v") else nullcontext()
+        ):
+            done, why = manage(parsed.config, scenario)
     except FlagError as error:
         raise Refused(f"{error} ({error.hint})" if error.hint else error) from None
     except InvalidOptions as error:
         raise Refused(
-            *(_with_flag_value(problem, said.config) for problem in error.problems)
+            *(_with_flag_value(problem, parsed.config) for problem in error.problems)
         ) from None
     except (CommandError, StatusError) as error:
         raise Refused(f"{location_of(error) or f'--cluster={own.cluster}'}: {error}") from None

@@ -84,8 +84,8 @@ def detect_style(out: TextIO | None, environ: Mapping[str, str]) -> OutputStyle:
     if out is None or not out.isatty():
         return PLAIN
     columns = min(shutil.get_terminal_size().columns, MAX_COLUMNS)
-    colours = not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
-    return OutputStyle(columns, encodable(out.encoding or "ascii"), colours)
+    colors = not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
+    return OutputStyle(columns, encodable(out.encoding or "ascii"), colors)
 
 
 # ---- the report
@@ -193,19 +193,19 @@ def outcome_lines(
     On a terminal, the output includes plots, or just a summary if there are many workloads. Piped
     output lists every workload, followed by the summary.
     """
-    crowd = summary_lines(found, look) if len(found) > SUMMARIZE_ABOVE else []
+    summary = summary_lines(found, look) if len(found) > SUMMARIZE_ABOVE else []
     if not look.terminal:
-        return [line for answer in found for line in answer.lines()] + crowd
-    if crowd and not every_line:
-        return crowd
-    out, plots = crowd, 0
-    for answer in found:
-        first, *facts = answer.lines()
-        colour = STATE_COLORS.get(common_state(answer), YELLOW)
-        out += [look.paint(part, colour) for part in look.wrapped(first)]
+        return [line for outcome in found for line in outcome.lines()] + summary
+    if summary and not every_line:
+        return summary
+    out, plots = summary, 0
+    for outcome in found:
+        first, *facts = outcome.lines()
+        color = STATE_COLORS.get(common_state(outcome), YELLOW)
+        out += [look.paint(part, color) for part in look.wrapped(first)]
         out += _wrap_all(facts, look)
-        if answer.course is not None and plots < MAX_PLOTS:
-            plot = chart(answer.course, end, columns=look.columns, blocks=look.blocks)
+        if outcome.course is not None and plots < MAX_PLOTS:
+            plot = chart(outcome.course, end, columns=look.columns, blocks=look.blocks)
             plots += bool(plot)
             out += plot
     return out
@@ -218,10 +218,9 @@ def summary_lines(found: Sequence[WorkloadOutcome], look: OutputStyle) -> list[s
     order = first + [w for w in counts if w not in first]
     out = [f"{len(found)} workloads: {', '.join(f'{counts[w]} {w}' for w in order)}"]
     bad = [a for a in found if common_state(a) in FAILED_STATES]
-    for answer in bad[:MAX_LISTED]:
-        text = (
-            f"  {answer.label} is {common_state(answer)}: {answer.reason or 'no reason reported'}"
-        )
+    for outcome in bad[:MAX_LISTED]:
+        reason = outcome.reason or "no reason reported"
+        text = f"  {outcome.label} is {common_state(outcome)}: {reason}"
         out += [look.paint(part, RED) for part in look.wrapped(text)]
     if len(bad) > MAX_LISTED:
         out.append(f"  ... {len(bad) - MAX_LISTED} more; use --all to show them")

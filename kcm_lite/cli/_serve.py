@@ -78,9 +78,9 @@ def controllers_of(text: str) -> list[str]:
     entries = [names.canonical(entry.strip()) for entry in text.split(",")]
     unknown = [name for e in entries if (name := e.removeprefix("-")) not in {"*", *names.known}]
     if unknown:
-        every = [*names.known, *names.aliases]
+        known = [*names.known, *names.aliases]
         problem = 'unknown controller "{}"{}'
-        texts = [problem.format(name, nearest(name, every)) for name in unknown]
+        texts = [problem.format(name, nearest(name, known)) for name in unknown]
         raise BadInput([Problem("--controllers", text) for text in texts])
     off = disabled_by_default(new_controller_descriptors())
     return [name for name in ALL_BUILDS if is_controller_enabled(name, off, entries)]

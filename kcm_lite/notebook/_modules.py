@@ -107,13 +107,13 @@ class LoadedPackage:
         """
         # Each change carries the statements that led to it, so that a cycle ends.
         queue = deque((change, frozenset[Statement]()) for change in changes)
-        seen: dict[Change, None] = {}
+        visited: dict[Change, None] = {}
         stale: dict[tuple[ModuleType, Statement], None] = {}
         while queue:
             change, causes = queue.popleft()
-            if change in seen and not change.rebound:
+            if change in visited and not change.rebound:
                 continue
-            seen[change] = None
+            visited[change] = None
             value = vars(change.module).get(change.name)
             if clear := getattr(value, "cache_clear", None):
                 clear()
@@ -129,7 +129,7 @@ class LoadedPackage:
                 else:
                     updates = self._update(module, statement, change)
                     queue.extend((update, causes | {statement}) for update in updates)
-        return list(seen), list(stale)
+        return list(visited), list(stale)
 
     def possible_users(
         self, change: Change, modules: list[ModuleType]

@@ -29,13 +29,13 @@ class StepPlot:
         every_x = [x for points in self.series.values() for x, _ in points] or [0]
         start = min(every_x)
         end = max(every_x) + (0.05 * (max(every_x) - start) or 1)  # makes the last step visible
-        colours = cycle(SETS if len(self.series) > 1 else SETS[1:])
+        colors = cycle(SETS if len(self.series) > 1 else SETS[1:])
         data = []
-        for (label, points), colour in zip(self.series.items(), colours, strict=False):
+        for (label, points), color in zip(self.series.items(), colors, strict=False):
             extended = [*points, (end, points[-1][1])] if points else []
             # The baseline is wider, so that it remains visible below an identical line.
-            width = 5 if colour == SETS[0] else 2.5
-            data.append(_line(label, extended, shape="hv", color=colour, width=width))
+            width = 5 if color == SETS[0] else 2.5
+            data.append(_line(label, extended, shape="hv", color=color, width=width))
         if self.reference:
             label, y = self.reference
             data.append(_line(label, [(start, y), (end, y)], color=SETS[0], width=1.5, dash="dot"))

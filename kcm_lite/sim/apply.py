@@ -212,7 +212,7 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
     meta = patch_meta(parent, field)
     key = meta.merge_key or ""
     known, desired, current = (_numbered(items, key) for items in (last, new, live))
-    gone = [name for name in known if name not in desired]
+    removed = [name for name in known if name not in desired]
     patch: dict[str, Any] = {}
     if key:
         items = []
@@ -225,12 +225,12 @@ def _items(last: list[Any], new: list[Any], live: list[Any], path: str) -> dict[
                 _retain(changes, item, current[name])
             if changes:
                 items.append(changes | {key: name[0]})
-        items += [{key: name, "$patch": "delete"} for name, _ in gone]
+        items += [{key: name, "$patch": "delete"} for name, _ in removed]
         order = [{key: name} for name, _ in desired]
     else:
         items, order = [name for name, _ in desired if (name, 0) not in current], list(new)
-        if gone:
-            patch[f"$deleteFromPrimitiveList/{field}"] = [name for name, _ in gone]
+        if removed:
+            patch[f"$deleteFromPrimitiveList/{field}"] = [name for name, _ in removed]
     if items:
         patch[field] = items
     if order and (patch or [*desired] != [*current]):

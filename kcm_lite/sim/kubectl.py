@@ -250,8 +250,8 @@ class Rollout:
         target, obj = self._get(ref, namespace)
         found: dict[int, tuple[PodTemplateSpec, str | None]]
         if isinstance(obj, StatefulSet | DaemonSet):
-            every = revisions_of(self._server, obj)
-            found = {r.revision: (template_of(r.data), _cause(r)) for r in every}
+            revisions = revisions_of(self._server, obj)
+            found = {r.revision: (template_of(r.data), _cause(r)) for r in revisions}
         else:
             d = _as_deployment(target, obj, "history viewer", revision)
             sets = {n: rs for rs in self._sets(d) if (n := number_of(rs)) is not None}
@@ -395,8 +395,8 @@ def _pairs(head: str, values: Mapping[str, str], sign: str) -> list[str]:
 
 def revisions_of(server: APIServer, obj: StatefulSet | DaemonSet) -> list[ControllerRevision]:
     """Return the revisions of an object, the oldest first."""
-    every = server.list(ControllerRevision, obj.metadata.namespace).items
-    return in_order(r for r in every if owner_uid(r) == obj.metadata.uid)
+    revisions = server.list(ControllerRevision, obj.metadata.namespace).items
+    return in_order(r for r in revisions if owner_uid(r) == obj.metadata.uid)
 
 
 def rollback_patch(
@@ -431,8 +431,8 @@ def _update_status(obj: StatefulSet | DaemonSet) -> str:
     """
     if obj.spec.update_strategy.type != ROLLING_UPDATE:
         raise CommandError(f"rollout status is only available for {ROLLING_UPDATE} strategy type")
-    seen = obj.status.observed_generation
-    if obj.metadata.generation > seen or not seen:
+    observed = obj.status.observed_generation
+    if obj.metadata.generation > observed or not observed:
         kind = "statefulset" if isinstance(obj, StatefulSet) else "daemon set"
         return f"Waiting for {kind} spec update to be observed..."
     return _stateful_set_status(obj) if isinstance(obj, StatefulSet) else _daemon_set_status(obj)

@@ -84,7 +84,11 @@ def table() -> dict[str, tuple[str, ...]]:
 def recorded() -> dict[str, set[str]]:
     """Return the kinds of decisions that the package's source records, by file."""
     found: dict[str, set[str]] = {}
-    for path in [*KCM.glob("controllers/**/*.py"), KCM / "sim/_scheduler/binder.py"]:
+    for path in [
+        *KCM.glob("controllers/**/*.py"),
+        KCM / "reconcile/_sync/endpoints.py",
+        KCM / "sim/_scheduler/binder.py",
+    ]:
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
                 place = {

@@ -55,8 +55,8 @@ class FinalState:
     def pods(self) -> dict[str, list[Pod]]:
         """All pods by the uid of their controller, the oldest first."""
         rank = {uid: i for i, uid in enumerate(self.cluster.kubelets.pods)}
-        every = self.cluster.objects(Pod, namespace="")
-        return by_owner(sorted(every, key=lambda p: rank.get(p.metadata.uid, 0)))
+        pods = self.cluster.objects(Pod, namespace="")
+        return by_owner(sorted(pods, key=lambda p: rank.get(p.metadata.uid, 0)))
 
     @cached_property
     def sets(self) -> dict[str, list[ReplicaSet]]:
@@ -93,13 +93,13 @@ def unavailable_pods(scene: FinalState, d: Deployment) -> list[Pod]:
     return _unavailable(scene, new.metadata.uid, new.spec.min_ready_seconds)
 
 
-def _unavailable(scene: FinalState, uid: str, min_ready: int) -> list[Pod]:
-    now = scene.cluster.clock.now()
+def _unavailable(final: FinalState, uid: str, min_ready: int) -> list[Pod]:
+    now = final.cluster.clock.now()
     return [
         pod
-        for pod in scene.pods.get(uid, [])
+        for pod in final.pods.get(uid, [])
         if pod.metadata.deletion_timestamp is None
-        if not is_pod_available(pod, min_ready, now) or _lost_node(scene, pod)
+        if not is_pod_available(pod, min_ready, now) or _lost_node(final, pod)
     ]
 
 
@@ -119,41 +119,43 @@ def blockers_of(scene: FinalState, obj: Object) -> list[str]:
     return _replica_blockers(scene, obj, 1 if replicas is None else replicas)
 
 
-def _deployment_blockers(scene: FinalState, d: Deployment) -> list[str]:
+def _deployment_blockers(final: FinalState, d: Deployment) -> list[str]:
     """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
-    sets = by_creation(scene.sets.get(d.metadata.uid, []))
+    sets = by_creation(final.sets.get(d.metadata.uid, []))
     new = find_new_replica_set(d, sets)
-    old = [p for rs in sets if rs is not new for p in scene.pods.get(rs.metadata.uid, [])]
+    old = [p for rs in sets if rs is not new for p in final.pods.get(rs.metadata.uid, [])]
     out = []
     if not is_rolling_update(d) and (left := [p for p in old if not is_pod_terminal(p)]):
-        out = describe_pods(scene, left, "old ")
+        out = describe_pods(final, left, "old ")
     if new is None:
         return out or ["no pods have been created from the new template yet"]
-    return out + _replica_blockers(scene, new, wanted(d)) or [
+    return out + _replica_blockers(final, new, wanted(d)) or [
         "the Deployment's status is not up to date yet"
     ]
 
 
-def _replica_blockers(scene: FinalState, rs: Object, replicas: int) -> list[str]:
-    pods = scene.pods.get(rs.metadata.uid, [])
+def _replica_blockers(final: FinalState, rs: Object, replicas: int) -> list[str]:
+    pods = final.pods.get(rs.metadata.uid, [])
     short = replicas - sum(map(is_pod_active, pods))
     min_ready = getattr(rs.spec, "min_ready_seconds", 0)  # type: ignore[attr-defined]
-    out = _create_error(scene, rs, short=short > 0)
-    out += describe_pods(scene, _unavailable(scene, rs.metadata.uid, min_ready))
+    out = _create_error(final, rs, short=short > 0)
+    out += describe_pods(final, _unavailable(final, rs.metadata.uid, min_ready))
     if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # these block new pods
-        out += describe_pods(scene, [p for p in pods if p.metadata.deletion_timestamp is not None])
+        out += describe_pods(final, [p for p in pods if p.metadata.deletion_timestamp is not None])
     if short > 0 and not out:
         out.append(f"{counted(short)} not created yet")
     return out
 
 
-def _create_error(scene: FinalState, obj: Object, *, short: bool) -> list[str]:
+def _create_error(final: FinalState, obj: Object, *, short: bool) -> list[str]:
     """Return the API server's error if a rejected create left the workload short of pods."""
-    message = scene.refused.get(obj.metadata.uid) if short else None
+    message = final.refused.get(obj.metadata.uid) if short else None
     if message is None:
         return []
-    _, told, why = message.partition(" failed error: ")  # a StatefulSet names the pod before it
-    return [why if told else message.removeprefix("Error creating: ")]
+    _, separator, why = message.partition(
+        " failed error: "
+    )  # a StatefulSet names the pod before it
+    return [why if separator else message.removeprefix("Error creating: ")]
 
 
 # ---- pods
@@ -171,35 +173,35 @@ def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -
 
 
 def stuck_pods(
-    scene: FinalState, include: Callable[[tuple[str, str]], bool] = lambda _: True
+    final: FinalState, include: Callable[[tuple[str, str]], bool] = lambda _: True
 ) -> list[str]:
     """Describe the pods without a controller that have not started or are in a crash loop.
 
     Args:
-        scene: The final state.
+        final: The final state.
         include: Selects pods by namespace and name.
     """
-    bare = [p for p in scene.cluster.objects(Pod, namespace="") if controller_of(p) is None]
-    looping = {uid for uid, found in scene.restarts.items() if found.looping} if bare else set()
+    bare = [p for p in final.cluster.objects(Pod, namespace="") if controller_of(p) is None]
+    looping = {uid for uid, found in final.restarts.items() if found.looping} if bare else set()
     stuck = [
         pod
         for pod in bare
         if pod.status.phase == "Pending" or pod.metadata.uid in looping
         if include((pod.metadata.namespace, pod.metadata.name))
     ]
-    return describe_pods(scene, stuck, "standalone ")
+    return describe_pods(final, stuck, "standalone ")
 
 
-def _lost_node(scene: FinalState, pod: Pod) -> str:
+def _lost_node(final: FinalState, pod: Pod) -> str:
     """Describe a pod's node if it is unreachable or has been deleted."""
     name = pod.spec.node_name
-    problem = name and node_problem(scene.cluster, name)
+    problem = name and node_problem(final.cluster, name)
     return problem and f"on {name}, which {problem}"
 
 
-def _pod_state(scene: FinalState, pod: Pod) -> str:
+def _pod_state(final: FinalState, pod: Pod) -> str:
     """Describe what a pod is waiting for."""
-    where = _lost_node(scene, pod)
+    where = _lost_node(final, pod)
     if pod.metadata.deletion_timestamp is not None:
         finalizers = pod.metadata.finalizers if is_pod_terminal(pod) else ()
         held = f"held by the finalizer {finalizers[0]}" if finalizers else ""
@@ -207,19 +209,19 @@ def _pod_state(scene: FinalState, pod: Pod) -> str:
     if where:
         return where
     if not pod.spec.node_name:
-        why = _scheduler_message(scene.cluster, pod)
+        why = _scheduler_message(final.cluster, pod)
         return f"not scheduled: {why}" if why else "not scheduled"
     if pod.status.phase == "Pending":
-        return _pending_state(scene.cluster, pod)
+        return _pending_state(final.cluster, pod)
     if pod.status.phase != "Running":
         return pod.status.phase.lower()
-    seen = scene.cluster.kubelets.pods.get(pod.metadata.uid)
-    if seen is not None and (why := fatal_probe(pod.spec, seen.behaviour.ready_after)):
+    state = final.cluster.kubelets.pods.get(pod.metadata.uid)
+    if state is not None and (why := fatal_probe(pod.spec, state.behaviour.ready_after)):
         return f"restarting repeatedly: {why}"
     if problem := container_problem(pod):
         return f"in {problem}"
-    again = any(s.restart_count for s in pod.status.container_statuses)
-    more = ", after restarts" if again else ""
+    restarted = any(s.restart_count for s in pod.status.container_statuses)
+    more = ", after restarts" if restarted else ""
     if is_owned_by(pod, Job):
         return f"running{more}"
     if is_ready(pod):
@@ -323,18 +325,18 @@ def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
     """Explain why pods remain on a node, listing rejected evictions first."""
     if drain.ended is not None and not drain.failed:
         return []
-    every = [s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node)]
-    refused: dict[str, list[str]] = {}
+    remaining = [s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node)]
+    rejected: dict[str, list[str]] = {}
     others = []
-    for pod in every:
+    for pod in remaining:
         why = drain.refused.get(pod.metadata.name)
         if why is None or pod.metadata.deletion_timestamp is not None:
             others.append(pod)
         else:
-            refused.setdefault(why, []).append(pod.metadata.name)
+            rejected.setdefault(why, []).append(pod.metadata.name)
     out = [
         f"{counted(len(names))} not evicted ({first_names(names)}): {why}"
-        for why, names in refused.items()
+        for why, names in rejected.items()
     ]
     return out + describe_pods(FinalState(cluster), others)
 
@@ -370,11 +372,11 @@ class UnschedulablePods(NamedTuple):
 def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
     """Return the unschedulable pods, grouped by reason."""
     nodes = cluster.objects(Node)
-    there = {node.metadata.name for node in nodes}
+    existing = {node.metadata.name for node in nodes}
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for pod in cluster.objects(Pod, namespace=""):
         name = pod.spec.node_name
-        if name and name not in there and pod.status.phase == "Pending":
+        if name and name not in existing and pod.status.phase == "Pending":
             why = f"spec.nodeName refers to node {name}, which does not exist"
             groups.setdefault((why, ()), []).append(pod.metadata.name)
         elif not name and (why := _unschedulable_reason(cluster, pod)):
@@ -406,9 +408,9 @@ def _scheduling_hints(pod: Pod, why: str, nodes: tuple[Node, ...]) -> Iterator[s
 
 
 def _node_name_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
-    there = {node.metadata.name for node in nodes}
+    existing = {node.metadata.name for node in nodes}
     for name in named_nodes(spec) or ():
-        if name not in there:
+        if name not in existing:
             yield f"node {name} does not exist"
 
 

@@ -58,11 +58,11 @@ def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
 def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line: bool) -> Change:
     release, results = applied.release, applied.results
     omitted = [key[1:] for key in release.omitted]
-    homes = Counter((kind, name) for kind, _, name in {*map(ref_of, results), *omitted})
+    namespaces = Counter((kind, name) for kind, _, name in {*map(ref_of, results), *omitted})
 
     def label(ref: Ref) -> str:
         kind, namespace, name = ref
-        return f"{kind}/{name}" + (f" in {namespace}" if homes[kind, name] > 1 else "")
+        return f"{kind}/{name}" + (f" in {namespace}" if namespaces[kind, name] > 1 else "")
 
     def listed(names: Sequence[str]) -> str:
         shown = names if every_line else names[:MAX_LISTED]
@@ -112,7 +112,7 @@ def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line:
         "source": release.source,
         "t": applied.t,
         "applied": entries,
-        "notDeleted": [{"subject": f"{k}/{name}", "namespace": home} for k, home, name in omitted],
+        "notDeleted": [{"subject": f"{k}/{name}", "namespace": ns} for k, ns, name in omitted],
         "warnings": warnings,
     }
     source = "standard input" if release.source == "-" else release.source
@@ -212,8 +212,8 @@ def _configuration_users(cluster: Cluster) -> dict[Ref, list[Ref]]:
         for obj in objects:
             if kind in (ReplicaSet, Pod) and controller_of(obj) is not None:
                 continue
-            home, spec = obj.metadata.namespace, (pod_template(obj) or obj).spec
-            used = {(ref.kind, home, ref.name) for ref in references(spec)}
+            namespace, spec = obj.metadata.namespace, (pod_template(obj) or obj).spec
+            used = {(ref.kind, namespace, ref.name) for ref in references(spec)}
             for ref in used:
-                out.setdefault(ref, []).append((obj.KIND, home, obj.metadata.name))
+                out.setdefault(ref, []).append((obj.KIND, namespace, obj.metadata.name))
     return out

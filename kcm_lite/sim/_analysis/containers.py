@@ -41,8 +41,8 @@ def container_problem(pod: Pod) -> str:
     details = [(s.waiting.get("reason"), s.waiting.get("message")) for s in states if s.waiting]
     details += [(s.terminated.reason, s.terminated.message) for s in states if s.terminated]
     # Init:0/1 names no reason, and its containers wait with PodInitializing.
-    wanted = "PodInitializing" if "/" in shown else shown.removeprefix("Init:")
-    message = next((text for reason, text in details if reason == wanted and text), "")
+    expected = "PodInitializing" if "/" in shown else shown.removeprefix("Init:")
+    message = next((text for reason, text in details if reason == expected and text), "")
     message = message.partition(f" pod={pod.metadata.name}_")[0]  # the report names the pods
     return f"{shown}: {message}" if message else shown
 

@@ -81,9 +81,9 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                 del pending[uid]
                 of_job[owner].never_started += 1
         elif isinstance(obj, Event) and obj.reason in SKIP_REASONS:
-            about = out.get(obj.involved_object.uid)
-            if about is not None and SKIP_REASONS[obj.reason] not in about.reasons:
-                about.reasons.append(SKIP_REASONS[obj.reason])
+            affected = out.get(obj.involved_object.uid)
+            if affected is not None and SKIP_REASONS[obj.reason] not in affected.reasons:
+                affected.reasons.append(SKIP_REASONS[obj.reason])
     for uid, (text, since) in schedules.items():
         out[uid].due += _count_runs(text, start, since, end - CREATE_TIME)
     for runs, created in pending.values():

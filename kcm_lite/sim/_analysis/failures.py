@@ -100,12 +100,12 @@ def _already_failing(cluster: Cluster) -> set[Ref]:
 
 def _unavailable(outcome: WorkloadOutcome, end: float) -> str:
     """Report the first time that a workload lost all of its available pods, if it did."""
-    course, had = outcome.course, False
+    course, was_available = outcome.course, False
     if course is None:
         return ""
     stop = end if course.gone is None else course.gone[0]
     for point in course.points:
-        if had and point.wanted and not point.available and point.t < stop:
+        if was_available and point.wanted and not point.available and point.t < stop:
             return f"{outcome.label} had no available pod at {stamp(point.t)}"
-        had = bool(point.wanted and point.available)
+        was_available = bool(point.wanted and point.available)
     return ""

@@ -69,7 +69,7 @@ def service_outages(cluster: Cluster) -> list[Outage]:
     reconciled: set[ServiceKey] = set()  # the Services that have had an EndpointSlice
     down: dict[ServiceKey, float] = {}
     periods: dict[ServiceKey, list[tuple[float, float | None]]] = {}
-    homes: dict[str, set[str]] = {}
+    namespaces: dict[str, set[str]] = {}
 
     def recover(key: ServiceKey, t: float) -> None:
         if (start := down.pop(key, t)) < t:
@@ -78,7 +78,7 @@ def service_outages(cluster: Cluster) -> list[Outage]:
     for w, obj in accepted_writes(cluster.trace):
         if isinstance(obj, Service):
             key = w.namespace, obj.metadata.name
-            homes.setdefault(key[1], set()).add(key[0])
+            namespaces.setdefault(key[1], set()).add(key[0])
             if w.new is None or obj.spec.type == "ExternalName":  # it needs no endpoints
                 serving.pop(key, None)
                 starting.pop(key, None)
@@ -105,7 +105,7 @@ def service_outages(cluster: Cluster) -> list[Outage]:
         Outage(
             namespace,
             name,
-            f"Service/{name}" + (f" in {namespace}" if len(homes[name]) > 1 else ""),
+            f"Service/{name}" + (f" in {namespace}" if len(namespaces[name]) > 1 else ""),
             spans,
             sum((cluster.now if stop is None else stop) - start for start, stop in spans),
             len(spans) > 1 or (namespace, name) not in never,

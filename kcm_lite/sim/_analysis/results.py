@@ -66,9 +66,9 @@ MAX_LINES = 40
 
 def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]:
     """Return the outages, drains and other findings that the workloads' outcomes do not cover."""
-    said = "\n".join(answer.reason for answer in found)
+    reported = "\n".join(outcome.reason for outcome in found)
     groups = [
-        group for group in unschedulable_pods(cluster) if group.hints or group.why not in said
+        group for group in unschedulable_pods(cluster) if group.hints or group.why not in reported
     ]
     unplaced = {name for group in groups for name in group.pods}
     lines = [outage.line() for outage in service_outages(cluster)]
@@ -96,12 +96,12 @@ def notes(run: Run) -> list[Sequence[str]]:
         out.append(sorted(skipped))
     if assumptions := assumption_lines(cluster):
         out.append(assumptions)
-    if said := (*scenario.notes, *cluster.kubelets.hints, *api_note(scenario.release)):
-        out.append(said)
+    if remarks := (*scenario.notes, *cluster.kubelets.hints, *api_note(scenario.release)):
+        out.append(remarks)
     if count := cluster.faults.waiting:
         out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
-    if refused := [r for r in run.refused if r.where != "--apply"]:  # those have their own lines
-        count, what = len(refused), ", ".join(f"{r.action} at {r.t:g}" for r in refused)
+    if rejected := [r for r in run.refused if r.where != "--apply"]:  # those have their own lines
+        count, what = len(rejected), ", ".join(f"{r.action} at {r.t:g}" for r in rejected)
         out.append([f"{count} {'action was' if count == 1 else 'actions were'} rejected: {what}"])
     if late := [step for step in scenario.actions if step.at > scenario.until]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
@@ -188,8 +188,8 @@ def _needs_attention(machine: Machine) -> bool:
 
 def _namespaces(cluster: Cluster) -> list[str]:
     """Return the cluster's own namespace first, then the others."""
-    every = [n.metadata.name for n in cluster.objects(Namespace)]
-    return [cluster.namespace, *(n for n in every if n != cluster.namespace)]
+    names = [n.metadata.name for n in cluster.objects(Namespace)]
+    return [cluster.namespace, *(n for n in names if n != cluster.namespace)]
 
 
 def verdicts(run: Run) -> list[WorkloadOutcome]:

@@ -24,24 +24,24 @@ def service_warnings(cluster: Cluster) -> list[str]:
     A Service is skipped if its pods might be defined elsewhere, because its namespace has no known
     pods or contains a custom resource that could create them.
     """
-    there: dict[str, list[Pod]] = {}
+    pods_in: dict[str, list[Pod]] = {}
     for pod in _representative_pods(cluster):
-        there.setdefault(pod.metadata.namespace, []).append(pod)
+        pods_in.setdefault(pod.metadata.namespace, []).append(pod)
     custom = {i.namespace for i in cluster.inert if (i.api_version, i.kind) not in kinds()}
     out: list[str] = []
     for service in cluster.objects(Service, namespace=""):
-        home, selector = service.metadata.namespace, service.spec.selector
-        if home not in there or not selector or service.spec.type == "ExternalName":
+        namespace, selector = service.metadata.namespace, service.spec.selector
+        if namespace not in pods_in or not selector or service.spec.type == "ExternalName":
             continue
-        found = [p for p in there[home] if selector.items() <= p.metadata.labels.items()]
+        found = [p for p in pods_in[namespace] if selector.items() <= p.metadata.labels.items()]
         if found:
             out += _port_warnings(service, found)
-        elif home not in custom:
-            wanted = ", ".join(f"{key}={value}" for key, value in sorted(selector.items()))
-            labels = (p.metadata.labels.items() for p in there[home])
-            hint = nearest(wanted, {f"{key}={value}" for pairs in labels for key, value in pairs})
+        elif namespace not in custom:
+            selected = ", ".join(f"{key}={value}" for key, value in sorted(selector.items()))
+            labels = (p.metadata.labels.items() for p in pods_in[namespace])
+            hint = nearest(selected, {f"{key}={value}" for pairs in labels for key, value in pairs})
             out.append(
-                f"Service/{service.metadata.name} has no endpoints: no pod has {wanted}{hint}"
+                f"Service/{service.metadata.name} has no endpoints: no pod has {selected}{hint}"
             )
     ingresses = cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace="")
     return out + [line for ingress in ingresses for line in _ingress_warnings(ingress, cluster)]
@@ -50,15 +50,15 @@ def service_warnings(cluster: Cluster) -> list[str]:
 def _ingress_warnings(obj: Object, cluster: Cluster) -> Iterator[str]:
     """Yield a warning for each backend with a misspelled Service name or an unknown port."""
     services = cluster.objects(Service, namespace=obj.metadata.namespace)
-    there = {service.metadata.name: service for service in services}
+    by_name = {service.metadata.name: service for service in services}
     ingress = f"Ingress/{obj.metadata.name}"
     spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
     for name, port in dict.fromkeys(_backends(spec)):
-        if name not in there:
-            if hint := nearest(name, there):  # otherwise it may well be in other manifests
+        if name not in by_name:
+            if hint := nearest(name, by_name):  # otherwise it may well be in other manifests
                 yield f"{ingress} routes to Service {name}, which does not exist{hint}"
             continue
-        ports = there[name].spec.ports
+        ports = by_name[name].spec.ports
         if not any(port in (own.port, own.name) for own in ports):
             has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
             yield (
@@ -93,9 +93,9 @@ def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
     """Yield one pod per owner and label set, plus one built from each workload's template."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):
-        sort = owner_uid(pod) or pod.metadata.uid, *sorted(pod.metadata.labels.items())
-        if sort not in known:
-            known.add(sort)
+        key = owner_uid(pod) or pod.metadata.uid, *sorted(pod.metadata.labels.items())
+        if key not in known:
+            known.add(key)
             yield pod
     for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController):
         for obj in cluster.objects(kind, namespace=""):

@@ -94,10 +94,10 @@ def volume_hints(cluster: Cluster, pod: Pod, why: str) -> Iterator[str]:
 
 def _exclusive_hint(cluster: Cluster, pod: Pod, name: str) -> str:
     users = (
-        seen.pod
-        for seen in cluster.kubelets.pods.values()
-        if seen.place is not None and seen.pod.metadata.namespace == pod.metadata.namespace
-        if any(used == name for used, _ in pod_claims(seen.pod))
+        state.pod
+        for state in cluster.kubelets.pods.values()
+        if state.place is not None and state.pod.metadata.namespace == pod.metadata.namespace
+        if any(used == name for used, _ in pod_claims(state.pod))
     )
     if (user := next(users, None)) is None:
         return f"PVC {name} is ReadWriteOncePod"
@@ -127,7 +127,7 @@ def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[s
     elif volume := next(storage.candidates(claim), None):
         yield from _location_hints(cluster, claim.metadata.name, volume)
     else:
-        wanted = f"{request_of(claim)}, {' and '.join(claim.spec.access_modes)}"
+        requested = f"{request_of(claim)}, {' and '.join(claim.spec.access_modes)}"
         kind = f"of the StorageClass {name}" if name else "without a StorageClass"
         other = next(storage.unclaimed(name), None)
         detail = ""
@@ -135,7 +135,7 @@ def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[s
             why = mismatch(other, claim) or "its labels do not match the selector"
             detail = f" ({other.metadata.name}: {why})"
         yield (
-            f"no available volume {kind} offers {wanted}{detail}; "
+            f"no available volume {kind} offers {requested}{detail}; "
             "add a PersistentVolume, or use a StorageClass with a provisioner"
         )
 
@@ -216,16 +216,16 @@ def attachment_lines(cluster: Cluster) -> list[str]:
 
 def _stranded(cluster: Cluster) -> Iterator[str]:
     nodes, mounts = cluster.machines.by_name, cluster.kubelets._mounts
-    for seen in cluster.kubelets.pods.values() if any(m.frozen for m in nodes.values()) else ():
-        node = seen.pod.spec.node_name
-        if not seen.demands.claims or node not in nodes:
+    for state in cluster.kubelets.pods.values() if any(m.frozen for m in nodes.values()) else ():
+        node = state.pod.spec.node_name
+        if not state.demands.claims or node not in nodes:
             continue
-        if seen.deleting and nodes[node].frozen and mounts.attached.get(node):
+        if state.deleting and nodes[node].frozen and mounts.attached.get(node):
             yield (
                 f"the terminating pods on {node} keep their volumes attached while it is "
                 f"unreachable; {_out_of_service(node)}"
             )
-        elif seen.started is None and (holder := _holder(cluster, seen.pod)):
+        elif state.started is None and (holder := _holder(cluster, state.pod)):
             _, other, users = holder
             if other in nodes and nodes[other].frozen and not users:
                 yield (

@@ -79,7 +79,7 @@ def workload_outcomes(
         end: The end time of the run, in seconds.
         settled: Whether the cluster was idle at that time.
     """
-    out, scene, upgrade = [], FinalState(cluster), upgrade_time(cluster)
+    out, final, upgrade = [], FinalState(cluster), upgrade_time(cluster)
     histories = courses(cluster.trace, end, all_kinds=True, upgrade=upgrade)
     by_uid = {course.last.metadata.uid: course for course in histories}
     for resource in RESOURCES:
@@ -87,16 +87,16 @@ def workload_outcomes(
             if isinstance(obj, Pod | Deployment | Job) or is_owned_by(obj, Deployment):
                 continue
             if verdict := verdict_of(obj):
-                outcome = _replicated_outcome(scene, obj, verdict, settled)
+                outcome = _replicated_outcome(final, obj, verdict, settled)
                 if (course := by_uid.get(obj.metadata.uid)) is not None:
                     outcome = _with_course(outcome, course, end, upgrade)
-                out.append(_with_restarts(outcome, scene, obj))
+                out.append(_with_restarts(outcome, final, obj))
     for course in histories:
         if isinstance(course.last, Deployment):
-            outcome = _deployment_outcome(scene, course, end, settled, upgrade)
-            out.append(_with_restarts(outcome, scene, course.last))
+            outcome = _deployment_outcome(final, course, end, settled, upgrade)
+            out.append(_with_restarts(outcome, final, course.last))
     for job in job_courses(cluster.trace, end):
-        out.append(_with_restarts(_job_outcome(scene, job, end), scene, job.last))
+        out.append(_with_restarts(_job_outcome(final, job, end), final, job.last))
     return _labelled([*out, *cron_job_outcomes(cluster, end), *autoscaler_outcomes(cluster)])
 
 
@@ -108,17 +108,18 @@ def upgrade_time(cluster: Cluster) -> float | None:
 
 def _labelled(outcomes: Sequence[WorkloadOutcome]) -> list[WorkloadOutcome]:
     """Add the namespace to the workloads whose name is used in several namespaces."""
-    homes = Counter(subject for subject, _ in {(o.subject, o.data["namespace"]) for o in outcomes})
+    distinct = {(o.subject, o.data["namespace"]) for o in outcomes}
+    namespaces = Counter(subject for subject, _ in distinct)
     out = []
     for o in outcomes:
-        label = o.subject + (f" in {o.data['namespace']}" if homes[o.subject] > 1 else "")
+        label = o.subject + (f" in {o.data['namespace']}" if namespaces[o.subject] > 1 else "")
         out.append(replace(o, label=label, line=label + o.line.removeprefix(o.subject)))
     return out
 
 
-def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> WorkloadOutcome:
+def _with_restarts(outcome: WorkloadOutcome, final: FinalState, obj: Object) -> WorkloadOutcome:
     """Add a workload's container restarts, which a finished rollout would otherwise hide."""
-    found = scene.restarts.get(obj.metadata.uid)
+    found = final.restarts.get(obj.metadata.uid)
     if found is None:
         return outcome
     facts = [found.describe()] if found.count else []
@@ -132,11 +133,11 @@ def _with_restarts(outcome: WorkloadOutcome, scene: FinalState, obj: Object) -> 
 
 
 def _replicated_outcome(
-    scene: FinalState, obj: Object, verdict: str, settled: bool
+    final: FinalState, obj: Object, verdict: str, settled: bool
 ) -> WorkloadOutcome:
     """Return the outcome of a replicated workload that no Deployment owns."""
     subject = f"{obj.KIND}/{obj.metadata.name}"
-    why = [] if verdict == "complete" else blockers_of(scene, obj)
+    why = [] if verdict == "complete" else blockers_of(final, obj)
     data: dict[str, Any] = {"namespace": obj.metadata.namespace}
     data |= {"heldUpBy": why} if why else {}
     if stuck := bool(settled and why and verdict == "progressing"):
@@ -183,13 +184,13 @@ def _course_facts(
         facts = [] if course.finished is not None else ["this rollout started before --apply"]
     else:
         facts = _describe_stats(course.last, points, numbers)
-    if (lack := _availability_drop(course, end)) is not None:
-        numbers["shortage"] = lack
-        again = "the end" if lack["to"] is None else stamp(lack["to"])
+    if (shortage := _availability_drop(course, end)) is not None:
+        numbers["shortage"] = shortage
+        recovered = "the end" if shortage["to"] is None else stamp(shortage["to"])
         facts.append(
-            f"availability later fell to {lack['available']} of {lack['wanted']} "
-            f"(degraded for {_format_seconds(lack['seconds'])} "
-            f"between {stamp(lack['from'])} and {again})"
+            f"availability later fell to {shortage['available']} of {shortage['wanted']} "
+            f"(degraded for {_format_seconds(shortage['seconds'])} "
+            f"between {stamp(shortage['from'])} and {recovered})"
         )
     return facts, numbers
 
@@ -214,7 +215,7 @@ def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
 
 
 def _deployment_outcome(
-    scene: FinalState, course: Course, end: float, settled: bool, upgrade: float | None
+    final: FinalState, course: Course, end: float, settled: bool, upgrade: float | None
 ) -> WorkloadOutcome:
     d = course.last
     subject = f"Deployment/{d.metadata.name}"
@@ -222,8 +223,8 @@ def _deployment_outcome(
     stop = end if course.finished is None else course.finished
     seconds = stop - course.changed
     open_end = course.finished is None and course.gone is None
-    pods = unavailable_pods(scene, d) if open_end else []
-    why = blockers_of(scene, d) if open_end and state != "paused" else []
+    pods = unavailable_pods(final, d) if open_end else []
+    why = blockers_of(final, d) if open_end and state != "paused" else []
     if condition is not None:
         first = _condition_text(condition)
     else:
@@ -246,8 +247,8 @@ def _deployment_outcome(
     facts += counts
     if "shortage" in numbers and numbers["shortage"]["to"] is None and course.gone is None:
         # Pods without a node are explained by the scheduler's diagnostics.
-        placed = [pod for pod in unavailable_pods(scene, d) if pod.spec.node_name]
-        facts += [f"still unavailable: {text}" for text in describe_pods(scene, placed)]
+        placed = [pod for pod in unavailable_pods(final, d) if pod.spec.node_name]
+        facts += [f"still unavailable: {text}" for text in describe_pods(final, placed)]
     data = _common_json(d, state, condition, course.changed, course.finished, seconds)
     data |= {"notAvailable": [pod.metadata.name for pod in pods], "heldUpBy": why, **numbers}
     return WorkloadOutcome(
@@ -301,11 +302,11 @@ def _condition_text(condition: Condition) -> str:
 def _rollout_stats(course: Course, points: list[Point], stop: float) -> dict[str, Any]:
     """Return the peak pod count and, except for the initial rollout, the lowest availability."""
     peak = max(points, key=lambda p: p.pods)
-    every = max(p.pods + p.terminating for p in points)
+    with_terminating = max(p.pods + p.terminating for p in points)
     out: dict[str, Any] = {
         "peak": peak.pods,
         "peakAllowed": peak.ceiling,
-        "peakWithTerminating": every,
+        "peakWithTerminating": with_terminating,
     }
     if course.is_first:
         return out
@@ -333,21 +334,21 @@ def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
         p for p in course.points if course.finished is not None and course.finished < p.t < end
     ]
     # Pods that are starting for a new node or an autoscaler were never available, so none was lost.
-    short, had = [], course.window(end)[-1].wanted
+    short, reached = [], course.window(end)[-1].wanted
     for i, point in enumerate(after):
-        had = min(max(had, point.available), point.wanted)
-        if point.available < had:
+        reached = min(max(reached, point.available), point.wanted)
+        if point.available < reached:
             short.append(i)
     if not short:
         return None
     least = min((after[i] for i in short), key=lambda p: p.available - p.wanted)
     times = [*(p.t for p in after), end]
-    again = times[short[-1] + 1] if short[-1] + 1 < len(after) else None
+    recovered = times[short[-1] + 1] if short[-1] + 1 < len(after) else None
     return {
         "available": least.available,
         "wanted": least.wanted,
         "from": after[short[0]].t,
-        "to": again,
+        "to": recovered,
         "seconds": round(sum(times[i + 1] - times[i] for i in short), 3),
     }
 
@@ -368,10 +369,10 @@ def _describe_stats(
         least = f"at least {n['lowestAvailable']} available"
         strategy = d.spec.strategy if isinstance(d, Deployment) else d.spec.update_strategy
         rolling = strategy.type == "RollingUpdate"
-        promised = f"{n['promised']} required" if rolling else "no minimum required"
+        required = f"{n['promised']} required" if rolling else "no minimum required"
         if n["secondsBelow"]:
-            promised += f"; below the minimum for {_format_seconds(n['secondsBelow'])}"
-        out.append(f"{least} (at {stamp(n['lowestAt'])}), {promised}")
+            required += f"; below the minimum for {_format_seconds(n['secondsBelow'])}"
+        out.append(f"{least} (at {stamp(n['lowestAt'])}), {required}")
         if n["availableBefore"] < n["wantedBefore"]:
             of = f"{n['availableBefore']} of {n['wantedBefore']}"
             out.append(f"the rollout started with only {of} pods available")
@@ -385,7 +386,7 @@ def _format_seconds(seconds: float) -> str:
 # ---- Job
 
 
-def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOutcome:
+def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOutcome:
     job, status = course.last, course.last.status
     subject = f"Job/{job.metadata.name}"
     verdict = course.verdict
@@ -402,7 +403,7 @@ def _job_outcome(scene: FinalState, course: JobCourse, end: float) -> WorkloadOu
         state, line = "Suspended", f"{subject} is suspended"
     else:
         why = [f"in backoff after {course.waits}"] if course.waits else []
-        why += blockers_of(scene, job)
+        why += blockers_of(final, job)
         state, line = "unfinished", f"{subject} has not finished after {_format_seconds(seconds)}"
         line += f": {why[0]}" if why else ""
     counts = f"{status.succeeded} succeeded, {status.failed} failed"
@@ -447,15 +448,15 @@ def cron_job_outcomes(cluster: Cluster, end: float) -> list[WorkloadOutcome]:
     """Return the outcome of each CronJob in the cluster."""
     cron_jobs = cluster.objects(CronJob, namespace="")
     start = cluster.clock.now() - timedelta(seconds=cluster.now)
-    runs, scene, out = cron_runs(cluster, start, end) if cron_jobs else {}, FinalState(cluster), []
+    runs, final, out = cron_runs(cluster, start, end) if cron_jobs else {}, FinalState(cluster), []
     for cron_job in cron_jobs:
-        outcome = _cron_job_outcome(scene, cron_job, runs[cron_job.metadata.uid], start, end)
-        out.append(_with_restarts(outcome, scene, cron_job))
+        outcome = _cron_job_outcome(final, cron_job, runs[cron_job.metadata.uid], start, end)
+        out.append(_with_restarts(outcome, final, cron_job))
     return out
 
 
 def _missed_runs(
-    scene: FinalState, cron_job: CronJob, runs: CronRuns
+    final: FinalState, cron_job: CronJob, runs: CronRuns
 ) -> tuple[list[str], list[str]]:
     """Describe a CronJob's skipped runs, and return the reasons that its pods do not start."""
     facts = []
@@ -465,11 +466,11 @@ def _missed_runs(
     if count := runs.never_started:
         facts.append(f"{counted(count)} never started")
     active = runs.overdue & {ref.uid for ref in cron_job.status.active}
-    held: list[str] = []
+    blockers: list[str] = []
     for uid, job in runs.jobs.items():
-        if uid in active and all(pod.status.phase == "Pending" for pod in scene.pods.get(uid, [])):
-            held = blockers_of(scene, job) or held  # the newest Job stands for the others
-    return [*facts, *(f"held up by: {text}" for text in held)], held
+        if uid in active and all(pod.status.phase == "Pending" for pod in final.pods.get(uid, [])):
+            blockers = blockers_of(final, job) or blockers  # the newest Job stands for the others
+    return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
@@ -482,12 +483,12 @@ def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
 
 
 def _cron_job_outcome(
-    scene: FinalState, cron_job: CronJob, runs: CronRuns, start: datetime, end: float
+    final: FinalState, cron_job: CronJob, runs: CronRuns, start: datetime, end: float
 ) -> WorkloadOutcome:
     subject = f"CronJob/{cron_job.metadata.name}"
-    ends = [finished_condition(job) for job in runs.jobs.values()]
-    counts = Counter(end or "active" for end in ends)
-    state, last = "scheduled", next((e for e in reversed(ends) if e), "")
+    results = [finished_condition(job) for job in runs.jobs.values()]
+    counts = Counter(end or "active" for end in results)
+    state, last = "scheduled", next((e for e in reversed(results) if e), "")
     if cron_job.spec.suspend:
         state = "Suspended"
     elif last == "Failed":
@@ -499,15 +500,15 @@ def _cron_job_outcome(
         then = f"next run at {stamp(seconds)} ({following[0].astimezone(UTC):%Y-%m-%d %H:%M} UTC)"
     names = {"Complete": "complete", "Failed": "failed", "active": "active"}
     parts = ", ".join(f"{counts[key]} {name}" for key, name in names.items() if counts[key])
-    created = counted(len(ends), "Job") if ends else "no Jobs"
+    created = counted(len(results), "Job") if results else "no Jobs"
     line = f"{subject} created {created}{f' ({parts})' if parts else ''}; {then}"
     reason = "its most recently finished Job failed" if state == "Failed" else ""
-    facts, held = _missed_runs(scene, cron_job, runs)
-    data: dict[str, Any]
-    data = {"subject": subject, "namespace": cron_job.metadata.namespace, "state": state}
-    data |= {"jobs": len(ends), **{name: counts[key] for key, name in names.items()}}
+    facts, blockers = _missed_runs(final, cron_job, runs)
+    data: dict[str, Any] = {"subject": subject, "namespace": cron_job.metadata.namespace}
+    data |= {"state": state, "jobs": len(results)} | {names[key]: counts[key] for key in names}
     data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
-    return WorkloadOutcome(subject, state, line, tuple(facts), data | {"heldUpBy": held}, reason)
+    data["heldUpBy"] = blockers
+    return WorkloadOutcome(subject, state, line, tuple(facts), data, reason)
 
 
 # ---- HorizontalPodAutoscaler

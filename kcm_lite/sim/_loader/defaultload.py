@@ -25,26 +25,26 @@ def assumed_load(
     to scale.
     """
     known = {(load.metric, load.target or load.object, load.namespace) for load in given}
-    every = [o for o in objects if isinstance(o, Object)]
+    typed = [o for o in objects if isinstance(o, Object)]
     targets = {
         (o.metadata.namespace, o.KIND, o.metadata.name): o
-        for o in every
+        for o in typed
         if resource_of(o).has_scale
     }
-    ranges = [default_limit_range(o) for o in every if isinstance(o, LimitRange)]
+    ranges = [default_limit_range(o) for o in typed if isinstance(o, LimitRange)]
     loads, lines = [], []
-    for hpa in every:
+    for hpa in typed:
         if not isinstance(hpa, HorizontalPodAutoscaler):
             continue
         hpa = default_autoscaler(hpa)  # the server will fill in the metric, too
-        ref, home = hpa.spec.scale_target_ref, hpa.metadata.namespace
-        workload: Any = targets.get((home, ref.kind, ref.name))
-        here = [found for found in ranges if found.metadata.namespace == home]
+        ref, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
+        workload: Any = targets.get((namespace, ref.kind, ref.name))
+        limit_ranges = [found for found in ranges if found.metadata.namespace == namespace]
         found = []
         for metric in hpa.spec.metrics if workload is not None else ():
-            load = replace(_at_target(metric, hpa, workload, here), namespace=home)
-            about = load.metric, load.target or load.object
-            if not known & {(*about, ""), (*about, home)}:
+            load = replace(_at_target(metric, hpa, workload, limit_ranges), namespace=namespace)
+            source = load.metric, load.target or load.object
+            if not known & {(*source, ""), (*source, namespace)}:
                 found.append(load)
         if names := ", ".join(load.metric for load in found if load.at(0)):
             lines.append(
@@ -62,8 +62,7 @@ def _at_target(
     """Return the load that puts a metric on target; zero if the pods lack resource requests."""
     pods = 1 if workload.spec.replicas is None else workload.spec.replicas
     pods = max(pods, hpa.spec.min_replicas or 0)
-    ref = hpa.spec.scale_target_ref
-    where = (ref.kind, ref.name)
+    where = hpa.spec.scale_target_ref.kind, hpa.spec.scale_target_ref.name
     if (resource := metric.resource or metric.container_resource) is not None:
         container, target = getattr(resource, "container", ""), resource.target
         if target.average_value is not None:
@@ -81,9 +80,9 @@ def _at_target(
         total = ((0.0, pods * milli(metric.pods.target.average_value)),)
         return Load(metric=metric.pods.metric.name, total=total, target=where)
     if metric.object is not None:
-        about = metric.object.described_object
+        ref = metric.object.described_object
         total = ((0.0, _total_at_target(metric.object.target, pods)),)
-        return Load(metric=metric.object.metric.name, total=total, object=(about.kind, about.name))
+        return Load(metric=metric.object.metric.name, total=total, object=(ref.kind, ref.name))
     assert metric.external is not None
     total = ((0.0, _total_at_target(metric.external.target, pods)),)
     return Load(metric=metric.external.metric.name, total=total)

@@ -81,7 +81,7 @@ def read_input(options: Options) -> Scenario:
     if options.apply.count("-") + ("-" in options.paths) > 1:
         text = "standard input (-) can be read only once; save one of the inputs to a file"
         raise BadInput([Problem("--apply", text)])
-    documents, passed = read_files(tuple(map(_resolve_example, options.paths)))
+    documents, skipped = read_files(tuple(map(_resolve_example, options.paths)))
     scenarios = [d for d in documents if is_scenario(d.raw)]
     if options.scenario is not None:
         for document in read_path(_resolve_example(options.scenario)):
@@ -100,7 +100,7 @@ def read_input(options: Options) -> Scenario:
     elif plain:
         scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=plain[0].source)
         plain, hooks = without_test_hooks(plain)
-        passed += hooks
+        skipped += hooks
     else:
         raise BadInput([Problem(", ".join(options.paths), "no manifests or scenario found")])
     chosen = {
@@ -125,13 +125,13 @@ def read_input(options: Options) -> Scenario:
     nodes = machines | {node_name(n) for n in range(1, scenario.nodes + 1)}
     objects, lines = adapted([*named, *manifests], nodes)
     if not scenarios:
-        ends = options.until is not None
+        fixed_end = options.until is not None
         paths = tuple(map(_resolve_example, options.apply))
         upgrade = read_upgrade(paths, manifests, scenario) if paths else None
         with custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
             targets = [obj for obj in objects if isinstance(obj, Object)]
             scenario = apply_what_if(
-                scenario, targets, options.questions, ends=ends, upgrade=upgrade
+                scenario, targets, options.questions, ends=fixed_end, upgrade=upgrade
             )
         broken, failure_notes = broken_pods(typed)
         what_if = options.questions
@@ -144,14 +144,14 @@ def read_input(options: Options) -> Scenario:
     loads, assumed = assumed_load((*objects, *scenario.objects), scenario.load)
     releases = [step.args["release"] for step in scenario.actions if "release" in step.args]
     for release in releases:  # it may add an autoscaler
-        every = (*objects, *scenario.objects, *release.objects)
-        added, more_notes = assumed_load(every, (*scenario.load, *loads))
+        combined = (*objects, *scenario.objects, *release.objects)
+        added, more_notes = assumed_load(combined, (*scenario.load, *loads))
         loads, assumed = loads + added, (*assumed, *more_notes, *release.notes)
     return replace(
         scenario,
         objects=(*objects, *scenario.objects),
         load=(*scenario.load, *loads),
-        notes=(*passed, *lines, *scenario.notes, *assumed),
+        notes=(*skipped, *lines, *scenario.notes, *assumed),
         _last_applied=last_applied(manifests, plain) if releases else (),
         _warnings=() if options.apply else duplicate_warnings(manifests, plain),
         places=_locations(objects, manifests, plain),

@@ -32,20 +32,20 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     Args:
         objects: The loaded manifests, including their status.
     """
-    every = list(objects)
-    late = {
+    manifests = list(objects)
+    timed_out = {
         (d.metadata.namespace, d.metadata.name)
-        for d in every
+        for d in manifests
         if isinstance(d, Deployment)
         and (progress := find_condition(d.status, PROGRESSING)) is not None
         and progress.status == "False"
     }
     overrides: list[Override] = []
-    lines = _missing_pod_notes(every, late)
-    for pod in every:
+    lines = _missing_pod_notes(manifests, timed_out)
+    for pod in manifests:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
             continue
-        changes, why = _failure_of(pod, late)
+        changes, why = _failure_of(pod, timed_out)
         override = Override(match=_same_template(pod), changes=changes)
         if changes and override not in overrides:
             overrides.append(override)
@@ -56,17 +56,17 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     return overrides, lines
 
 
-def _missing_pod_notes(every: Iterable[Object], late: set[tuple[str, str]]) -> list[str]:
+def _missing_pod_notes(objects: Iterable[Object], timed_out: set[tuple[str, str]]) -> list[str]:
     """Return a note for each timed-out Deployment that was exported without its pods."""
     owners = [
         (obj.metadata.namespace, ref.name.rpartition("-")[0])
-        for obj in every
+        for obj in objects
         if isinstance(obj, Pod) and (ref := controller_of(obj)) is not None
     ]
     return [
         f"Deployment/{name} had exceeded its progress deadline; to see why, export its pods too: "
         "kubectl get deployments,replicasets,pods -o yaml"
-        for namespace, name in sorted(late - {*owners})
+        for namespace, name in sorted(timed_out - {*owners})
     ]
 
 
@@ -104,7 +104,7 @@ def _exit_like(state: ContainerStateTerminated) -> Exit:
     return Exit(after=seconds, code=state.exit_code)
 
 
-def _failure_of(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
+def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
     """Return the behavior that reproduces a pod's failure, and a description of it."""
     status, meta = pod.status, pod.metadata
     for state in statuses_of(pod):
@@ -121,7 +121,7 @@ def _failure_of(pod: Pod, late: set[tuple[str, str]]) -> tuple[Mapping[str, Any]
             return {"never_start": True}, f"was in {reason}"
     ref = controller_of(pod)
     owner = ref.name.rpartition("-")[0] if ref is not None else ""
-    if status.phase == "Running" and not is_pod_ready(pod) and (meta.namespace, owner) in late:
+    if status.phase == "Running" and not is_pod_ready(pod) and (meta.namespace, owner) in timed_out:
         return {"never_ready": True}, "was not ready when the progress deadline expired"
     return {}, ""
 

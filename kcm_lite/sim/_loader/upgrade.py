@@ -27,14 +27,16 @@ def read_upgrade(paths: Sequence[str], running: Sequence[Loaded], scenario: Scen
         ManifestError: A file cannot be read.
         BadInput: A manifest is invalid, or there is none.
     """
-    homes = {o.metadata.namespace for o in running if isinstance(o, Object)} - {""}
-    home = homes.pop() if len(homes) == 1 else scenario.namespace
-    release = read_release(paths, "--apply", namespace=home, release=scenario.release)
+    namespaces = {o.metadata.namespace for o in running if isinstance(o, Object)} - {""}
+    namespace = namespaces.pop() if len(namespaces) == 1 else scenario.namespace
+    release = read_release(paths, "--apply", namespace=namespace, release=scenario.release)
     notes = release.notes
-    if home != scenario.namespace and any(
+    if namespace != scenario.namespace and any(
         _identity(obj)[2] and not d.raw["metadata"].get("namespace") for obj, d in release.items
     ):
-        notes += (f"objects without a namespace are applied to {home}, like the running objects",)
+        notes += (
+            f"objects without a namespace are applied to {namespace}, like the running objects",
+        )
     new = {*map(_identity, release.objects)}
     old = dict.fromkeys(_identity(obj) for obj in running if not owners_of(obj))
     omitted = [key for key in old if key not in new and key[3] and key[1] not in NOT_RELEASED]

@@ -223,8 +223,8 @@ def apply_what_if(
         if problems:
             raise BadInput(problems)
     steps.sort(key=lambda step: step.at)
-    every = (*scenario.profile.overrides, *overrides)
-    profile = replace(scenario.profile, overrides=every, version=VERSION)
+    combined = (*scenario.profile.overrides, *overrides)
+    profile = replace(scenario.profile, overrides=combined, version=VERSION)
     scenario = with_fields(
         scenario,
         profile=profile,
@@ -245,9 +245,9 @@ def apply_what_if(
     return with_fields(scenario, _limit=limit)
 
 
-def _time_limit(objects: Sequence[Object], questions: WhatIf) -> float:
+def _time_limit(objects: Sequence[Object], what_if: WhatIf) -> float:
     """Return the run's time limit, extended for long durations in options or manifests."""
-    spans = (questions.start, questions.ready, questions.duration, questions.crash)
+    spans = (what_if.start, what_if.ready, what_if.duration, what_if.crash)
     waits = [0]
     for obj in objects:
         if isinstance(obj, Deployment):
@@ -256,7 +256,7 @@ def _time_limit(objects: Sequence[Object], questions: WhatIf) -> float:
             deadline, keep = obj.spec.active_deadline_seconds, obj.spec.ttl_seconds_after_finished
             waits.append((deadline or 0) + (keep or 0))
     longest = sum(map(_upper_bound, spans)) + max(map(_command_seconds, objects), default=0.0)
-    more = ROUNDS * longest + min(max(waits), DAY) + (questions.at or 0.0)
+    more = ROUNDS * longest + min(max(waits), DAY) + (what_if.at or 0.0)
     return min(TIME_LIMIT + more, LONGEST_SPAN) if more > TIME_LIMIT / 2 else TIME_LIMIT
 
 
@@ -284,34 +284,36 @@ def find_target(objects: Sequence[Object], questions: WhatIf, namespace: str) ->
     Raises:
         BadInput: No workload matches, or the target is ambiguous.
     """
-    every = [o for o in objects if isinstance(o, Workload) and not o.metadata.owner_references]
-    found = {name_of(o, namespace): o for o in every}  # deduplicates repeated manifests
-    every = [*found.values()]
+    workloads = [o for o in objects if isinstance(o, Workload) and not o.metadata.owner_references]
+    found = {name_of(o, namespace): o for o in workloads}  # deduplicates repeated manifests
+    workloads = [*found.values()]
     first, have = flag(options_set(questions)[0]), ", ".join(found)
     if not found:
         kinds = ", ".join(k.KIND for k in WORKLOADS)
         raise BadInput([Problem(first, f"the manifests contain no workload ({kinds})")])
     if questions.target is None:
-        fit = [o for o in every if not _unsupported_options(o, options_set(questions))]
+        fit = [o for o in workloads if not _unsupported_options(o, options_set(questions))]
         fit = [o for o in fit if isinstance(o, PREFERRED_TARGETS)] or fit
-        if len(every) > 1 and len(fit) != 1:
-            have = ", ".join(name_of(o, namespace) for o in fit or every)
+        if len(workloads) > 1 and len(fit) != 1:
+            have = ", ".join(name_of(o, namespace) for o in fit or workloads)
             text = f"found several workloads; set --target to one of {have}"
             raise BadInput([Problem(first, text)])
-        return (fit or every)[0]
+        return (fit or workloads)[0]
     kind, _, name = questions.target.partition("/")
     try:
-        wanted = f"{resource_named(kind).kind.lower()}/{name}"
+        requested = f"{resource_named(kind).kind.lower()}/{name}"
     except Unknown:
-        wanted = questions.target
-    alike = [text for text, o in found.items() if name_of(o) == wanted]
-    if wanted not in found and len(alike) == 1:  # in another namespace, but the name is unambiguous
-        wanted = alike[0]
-    if wanted not in found:
-        hint = nearest(wanted, found)
+        requested = questions.target
+    alike = [text for text, o in found.items() if name_of(o) == requested]
+    if (
+        requested not in found and len(alike) == 1
+    ):  # in another namespace, but the name is unambiguous
+        requested = alike[0]
+    if requested not in found:
+        hint = nearest(requested, found)
         text = f"workload {show(questions.target)} was not found{hint}; available: {have}"
         raise BadInput([Problem("--target", text)])
-    return found[wanted]
+    return found[requested]
 
 
 def _unsupported_options(target: Workload, names: Sequence[str]) -> list[Problem]:
@@ -330,49 +332,49 @@ def _unsupported_options(target: Workload, names: Sequence[str]) -> list[Problem
 # ---- actions
 
 
-def _step(questions: WhatIf, do: str, args: dict[str, Any], where: str) -> Step:
+def _step(what_if: WhatIf, do: str, args: dict[str, Any], where: str) -> Step:
     """Return an action at the time of ``--at``, or else after the first rollout."""
-    if questions.at is None:
+    if what_if.at is None:
         return Step(ACTION_TIME, do, args, where, _waits=True)
-    return Step(questions.at, do, args, where)
+    return Step(what_if.at, do, args, where)
 
 
 def _upgrade_step(
     upgrade: Release,
     objects: Sequence[Object],
-    questions: WhatIf,
+    what_if: WhatIf,
     scenario: Scenario,
     problems: list[Problem],
 ) -> Step:
     """Return the action for ``--apply``, with the pod behavior of each of its workloads."""
-    names = [name for name in options_set(questions) if name not in TIMED]
+    names = [name for name in options_set(what_if) if name not in TIMED]
     targets = [obj for obj in upgrade.objects if isinstance(obj, Workload)]
-    if names and (questions.target is not None or questions.set_image):
-        targets = [find_target(objects, questions, scenario.namespace)]
+    if names and (what_if.target is not None or what_if.set_image):
+        targets = [find_target(objects, what_if, scenario.namespace)]
     overrides: dict[Key, list[Override]] = {}
     for target in targets:
         unset: dict[str, Any] = {
             n: None for n in names if not isinstance(target, SUPPORTED_KINDS[n])
         }
         if len(unset) < len(names):
-            overrides[key_of(target)] = _overrides(target, with_fields(questions, **unset))
+            overrides[key_of(target)] = _overrides(target, with_fields(what_if, **unset))
     for name in names:
         if not any(isinstance(target, SUPPORTED_KINDS[name]) for target in targets):
             kinds = ", ".join(kind.KIND for kind in SUPPORTED_KINDS[name])
             text = f"this option describes the pods of --apply, which needs one of: {kinds}"
             problems.append(Problem(flag(name), text))
-    return _step(questions, "apply", {"release": upgrade, "overrides": overrides}, "--apply")
+    return _step(what_if, "apply", {"release": upgrade, "overrides": overrides}, "--apply")
 
 
-def _steps(target: Workload, questions: WhatIf, problems: list[Problem]) -> list[Step]:
+def _steps(target: Workload, what_if: WhatIf, problems: list[Problem]) -> list[Step]:
     meta = target.metadata
-    about = {"kind": target.KIND, "name": meta.name, "namespace": meta.namespace}
+    reference = {"kind": target.KIND, "name": meta.name, "namespace": meta.namespace}
     steps = [
-        _step(questions, "setImage", {**about, "container": name, "image": image}, "--set-image")
-        for name, image in new_images(target, questions.set_image, problems).items()
+        _step(what_if, "setImage", {**reference, "container": name, "image": image}, "--set-image")
+        for name, image in new_images(target, what_if.set_image, problems).items()
     ]
-    if questions.scale is not None:
-        steps.append(_step(questions, "scale", {**about, "replicas": questions.scale}, "--scale"))
+    if what_if.scale is not None:
+        steps.append(_step(what_if, "scale", {**reference, "replicas": what_if.scale}, "--scale"))
     problems += _require_name(target, steps[0].where) if steps else []
     return steps
 
@@ -384,34 +386,34 @@ def _require_name(target: Workload, where: str) -> list[Problem]:
 
 
 def _do_steps(
-    objects: Sequence[Object], questions: WhatIf, namespace: str, problems: list[Problem]
+    objects: Sequence[Object], what_if: WhatIf, namespace: str, problems: list[Problem]
 ) -> list[Step]:
     """Parse the ``--do`` actions. Each applies to the target unless it specifies an object."""
     steps = []
-    for text in questions.do:
+    for text in what_if.do:
         raw = _parse_action(text)
-        waits = questions.at is None and not {"at", "until"} & raw.keys()
-        raw.setdefault("at", ACTION_TIME if questions.at is None else questions.at)
+        waits = what_if.at is None and not {"at", "until"} & raw.keys()
+        raw.setdefault("at", ACTION_TIME if what_if.at is None else what_if.at)
         action = ACTIONS.get(raw["do"])
         if action is not None and {"kind", "name"} <= {*action.required} - {*raw}:
-            target = find_target(objects, questions, namespace)
+            target = find_target(objects, what_if, namespace)
             problems += _require_name(target, f"--do {raw['do']}")
             raw |= {"kind": target.KIND, "name": target.metadata.name}
             if "namespace" in action.fields:
                 raw["namespace"] = target.metadata.namespace
         elif raw["do"] == PodChaos.fault or (action and {"pick", "kind"} & {*action.required}):
-            raw.setdefault("namespace", _action_namespace(objects, questions, namespace))
+            raw.setdefault("namespace", _action_namespace(objects, what_if, namespace))
         step = check_action(raw, f"--do {raw['do']}", problems, namespace=namespace, _folder=Path())
         steps += [with_fields(step, _waits=waits)] if step is not None else []
     return steps
 
 
-def _action_namespace(objects: Sequence[Object], questions: WhatIf, namespace: str) -> str:
+def _action_namespace(objects: Sequence[Object], what_if: WhatIf, namespace: str) -> str:
     """Return an action's default namespace: the target's, or the one that all workloads share."""
-    if questions.target is not None:
-        return find_target(objects, questions, namespace).metadata.namespace
-    homes = {o.metadata.namespace for o in objects if isinstance(o, Workload | Pod)}
-    return homes.pop() if len(homes) == 1 else namespace
+    if what_if.target is not None:
+        return find_target(objects, what_if, namespace).metadata.namespace
+    namespaces = {o.metadata.namespace for o in objects if isinstance(o, Workload | Pod)}
+    return namespaces.pop() if len(namespaces) == 1 else namespace
 
 
 def _parse_action(text: str) -> dict[str, Any]:
@@ -429,7 +431,7 @@ def _parse_action(text: str) -> dict[str, Any]:
 def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> dict[str, str]:
     """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
     pod, path = template_of(target).spec, "--set-image"
-    every: dict[str, Container] = {c.name: c for c in (*pod.init_containers, *pod.containers)}
+    containers: dict[str, Container] = {c.name: c for c in (*pod.init_containers, *pod.containers)}
     out: dict[str, str] = {}
     for text in texts:
         name, sign, image = text.rpartition("=")
@@ -440,13 +442,13 @@ def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> di
             problems.append(
                 Problem(path, f"the pod has several containers ({names}); use NAME={image}")
             )
-        elif sign and name not in every:
+        elif sign and name not in containers:
             missing = f'unable to find container named "{name}" in {name_of(target)}'
-            hint = f"{nearest(name, every)}; available containers: {', '.join(every)}"
+            hint = f"{nearest(name, containers)}; available containers: {', '.join(containers)}"
             problems.append(Problem(path, missing + hint))
         elif (name := name or pod.containers[0].name) in out:
             problems.append(Problem(path, f"container {name} is specified twice"))
-        elif every[name].image == image:
+        elif containers[name].image == image:
             problems.append(Problem(path, f"container {name} already uses the image {image}"))
         else:
             out[name] = image
@@ -470,31 +472,31 @@ def _pods_of(target: Workload) -> Match:
     return Match(owner=f"{target.KIND}{name}", namespace=where)
 
 
-def _overrides(target: Workload, questions: WhatIf) -> list[Override]:
+def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
     pods, out = _pods_of(target), []
-    for field, span in (("start_after", questions.start), ("ready_after", questions.ready)):
+    for field, span in (("start_after", what_if.start), ("ready_after", what_if.ready)):
         if isinstance(span, Range):
             out.append(Override(match=pods, changes={}, ranges={field: span}))
         elif span is not None:
             out.append(Override(match=pods, changes={field: span}))
     if isinstance(target, BATCH):
-        code = 1 if questions.exit_code is None else questions.exit_code
-        good = 0 if questions.exit_code is None or questions.fail is not None else code
-        duration = JOB_DURATION if questions.duration is None else questions.duration
-        if good or questions.duration is not None or questions.exit_code == 0:
+        code = 1 if what_if.exit_code is None else what_if.exit_code
+        good = 0 if what_if.exit_code is None or what_if.fail is not None else code
+        duration = JOB_DURATION if what_if.duration is None else what_if.duration
+        if good or what_if.duration is not None or what_if.exit_code == 0:
             out.append(_exit_override(pods, good, duration))
-        if questions.fail is not None:
-            out.append(_exit_override(replace(pods, share=questions.fail), code, duration))
-    images, spec = new_images(target, questions.set_image, []), template_of(target).spec
+        if what_if.fail is not None:
+            out.append(_exit_override(replace(pods, share=what_if.fail), code, duration))
+    images, spec = new_images(target, what_if.set_image, []), template_of(target).spec
     new_pods = replace(pods, images=images) if images else pods
-    if questions.fail_ready is not None:
-        match = replace(new_pods, share=questions.fail_ready)
+    if what_if.fail_ready is not None:
+        match = replace(new_pods, share=what_if.fail_ready)
         out.append(Override(match=match, changes={"never_ready": True}))
     broken = (*images,) or tuple(c.name for c in spec.containers if c.name not in helpers(spec))
-    if questions.crash is not None:
-        exits = dict.fromkeys(broken, Exit(after=questions.crash, code=1))
+    if what_if.crash is not None:
+        exits = dict.fromkeys(broken, Exit(after=what_if.crash, code=1))
         out.append(Override(match=new_pods, changes={"exits": exits}))
-    if questions.fail_pull:
+    if what_if.fail_pull:
         out.append(Override(match=new_pods, changes={"never_pull": broken}))
     return out
 

@@ -41,13 +41,13 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
     Returns:
         The objects, and notes that describe what was removed.
     """
-    every = list(objects)
-    known = {key_of(o): o for o in every if not isinstance(o, Inert)}
+    manifests = list(objects)
+    known = {key_of(o): o for o in manifests if not isinstance(o, Inert)}
     lines: list[str] = []
     fresh: list[Loaded] = []
     ended = 0
-    has_nodes = any(isinstance(o, Node) and o.metadata.uid for o in every)
-    for obj in every:
+    has_nodes = any(isinstance(o, Node) and o.metadata.uid for o in manifests)
+    for obj in manifests:
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
             continue

@@ -43,11 +43,11 @@ def read_files(paths: Iterable[str]) -> tuple[list[Document], list[str]]:
             if found and all(texts):  # a mixed file fails manifest validation later
                 raise BadInput([Problem("", texts[0])], found[0])
         else:
-            found, passed = _read_directory(Path(path))
+            found, skipped = _read_directory(Path(path))
             if not found:
                 nothing = f"{path}: no file named *{', *'.join(SUFFIXES)} in this directory"
-                raise BadInput([Problem("", line) for line in passed or [nothing]])
-            notes += [f"skipped {line}" for line in passed]
+                raise BadInput([Problem("", line) for line in skipped or [nothing]])
+            notes += [f"skipped {line}" for line in skipped]
         documents += found
     return documents, notes
 
@@ -57,7 +57,7 @@ def _read_directory(folder: Path) -> tuple[list[Document], list[str]]:
     if what := folder_to_render(folder):
         return [], [f"{folder}: {what}"]
     documents: list[Document] = []
-    passed: list[str] = []
+    skipped: list[str] = []
     inside = sorted(folder.iterdir())
     for file in inside:
         if file.suffix not in SUFFIXES or not file.is_file():
@@ -67,16 +67,16 @@ def _read_directory(folder: Path) -> tuple[list[Document], list[str]]:
         try:
             found = load_documents(read_text(str(file)), str(file))
         except NoMap as error:
-            passed.append(str(error))
+            skipped.append(str(error))
             continue
         texts = [_non_manifest_reason(document) for document in found]
         documents += [d for d, text in zip(found, texts, strict=True) if not text]
-        passed += [f"{file}: {text}" for text in dict.fromkeys(texts) if text]
+        skipped += [f"{file}: {text}" for text in dict.fromkeys(texts) if text]
     for inner in inside:
         if inner.is_dir() and not inner.name.startswith("."):
             found, more = _read_directory(inner)
-            documents, passed = documents + found, passed + more
-    return documents, passed
+            documents, skipped = documents + found, skipped + more
+    return documents, skipped
 
 
 def _non_manifest_reason(document: Document) -> str:

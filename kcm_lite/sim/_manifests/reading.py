@@ -102,12 +102,12 @@ def after_their_crds(objects: Sequence[Loaded]) -> list[int]:
             spec = obj.raw.get("spec") or {}
             first_crd.setdefault((spec.get("group"), (spec.get("names") or {}).get("kind")), i)
     earliest = {i: first_crd.get(_group_kind(obj), -1) + 0.5 for i, obj in untyped.items()}
-    places = [max(i, earliest.get(i, 0)) for i in range(len(objects))]
+    positions = [max(i, earliest.get(i, 0)) for i in range(len(objects))]
     first_pod = next((i for i, obj in enumerate(objects) if isinstance(obj, Pod)), len(objects))
     for i, obj in untyped.items():
         if i > first_pod and (obj.api_version, obj.kind) == PRIORITY_CLASS:
-            places[i] = first_pod - 0.5
-    return sorted(range(len(objects)), key=places.__getitem__)
+            positions[i] = first_pod - 0.5
+    return sorted(range(len(objects)), key=positions.__getitem__)
 
 
 def in_namespace(obj: T, namespace: str) -> T:

@@ -106,32 +106,32 @@ def apply_write(world: ClusterState, w: ApiWrite) -> None:
         _update_bounds(world, w.t, uid)
 
 
-def _apply_pod(world: ClusterState, w: ApiWrite, pod: Pod) -> None:
+def _apply_pod(state: ClusterState, w: ApiWrite, pod: Pod) -> None:
     uid = pod.metadata.uid
     if is_pod_terminal(pod):
-        world.ended.setdefault(uid, w.t)
+        state.ended.setdefault(uid, w.t)
     if is_ready(pod):
-        world.served.add(uid)
+        state.served.add(uid)
     before, after = controller_of(w.old) if w.old is not None else None, controller_of(pod)
     since = None
     if before is not None:
-        since = world.pods.get(before.uid, {}).pop(uid, None)
-        _update_bounds(world, w.t, before.uid)
+        since = state.pods.get(before.uid, {}).pop(uid, None)
+        _update_bounds(state, w.t, before.uid)
     if after is not None and w.new is not None and is_pod_active(pod):
         ready = (since if since is not None else w.t) if is_ready(pod) else None
-        world.pods.setdefault(after.uid, {})[uid] = ready
+        state.pods.setdefault(after.uid, {})[uid] = ready
     elif before is not None:
-        world.left[before.uid] = w.t
+        state.left[before.uid] = w.t
     if after is not None:
-        _update_bounds(world, w.t, after.uid)
+        _update_bounds(state, w.t, after.uid)
 
 
-def _update_bounds(world: ClusterState, t: float, uid: str) -> None:
-    obj: Any = world.objects.get(uid)
+def _update_bounds(state: ClusterState, t: float, uid: str) -> None:
+    obj: Any = state.objects.get(uid)
     if isinstance(obj, Job):
         number = 0 if obj.spec.suspend else obj.spec.parallelism or 0
     elif isinstance(obj, ReplicaSet | ReplicationController):
         number = obj.spec.replicas or 0
     else:
         return
-    world.limits.setdefault(uid, PodCountBounds()).note(t, number, world.active(uid))
+    state.limits.setdefault(uid, PodCountBounds()).note(t, number, state.active(uid))

@@ -99,34 +99,34 @@ class Violation(NamedTuple):
 
 def violations(trace: Trace) -> list[Violation]:
     """Return all invariant violations in chronological order."""
-    world, out = ClusterState(), []
+    state, out = ClusterState(), []
     for w in trace.of(ApiWrite):
         if w.code >= 300 or w.old is w.new:
             continue
         for name, (_, rule) in RULES.items():
-            for obj, text in rule(world, w):
+            for obj, text in rule(state, w):
                 subject = f"{obj.KIND}/{obj.metadata.name}"
                 out.append(Violation(w.t, name, subject, text))
-        apply_write(world, w)
+        apply_write(state, w)
     return out
 
 
 # ---- ownership
 
 
-def _check_deletion_ownership(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_deletion_ownership(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb == "delete" and w.agent in KIND_OF and w.old is not None:
         ref, kind = controller_of(w.old), KIND_OF[w.agent]
         if w.old.metadata.deletion_timestamp is None and (ref is None or ref.kind != kind):
-            whose = "nobody" if ref is None else f"{ref.kind}/{ref.name}"
-            yield w.old, f"belongs to {whose}, was deleted by {w.agent}"
+            owner = "nobody" if ref is None else f"{ref.kind}/{ref.name}"
+            yield w.old, f"belongs to {owner}, was deleted by {w.agent}"
 
 
-def _check_garbage_collection(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_garbage_collection(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb != "delete" or w.agent != COLLECTOR or w.old is None:
         return
     for ref in w.old.metadata.owner_references:
-        owner = world.objects.get(ref.uid)
+        owner = state.objects.get(ref.uid)
         if owner is None or owner.metadata.namespace not in ("", w.namespace):
             continue  # owner references cannot cross namespaces
         waits = "foregroundDeletion" in owner.metadata.finalizers
@@ -134,14 +134,14 @@ def _check_garbage_collection(world: ClusterState, w: ApiWrite) -> Iterator[tupl
             yield w.old, f"was garbage collected although {ref.kind}/{ref.name} still exists"
 
 
-def _check_adoption(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_adoption(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.old is None or w.new is None or w.agent not in CONTROLLERS:
         return
     ref = controller_of(w.new)
     if ref is not None and controller_of(w.old) is None:
         if w.old.metadata.deletion_timestamp is not None:
             yield w.new, f"was adopted by {ref.kind}/{ref.name} while it was being deleted"
-        owner = world.objects.get(ref.uid)
+        owner = state.objects.get(ref.uid)
         if owner is None or owner.metadata.deletion_timestamp is not None:
             yield w.new, f"was adopted by {ref.kind}/{ref.name}, which is deleted or terminating"
 
@@ -149,34 +149,34 @@ def _check_adoption(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, 
 # ---- pod counts
 
 
-def _check_max_pods(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_max_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.resource != "pods" or w.old is not None or w.agent not in KIND_OF:
         return
-    owner = world.owner(w.new)
-    if owner is not None and owner.metadata.uid in world.limits:
+    owner = state.owner(w.new)
+    if owner is not None and owner.metadata.uid in state.limits:
         uid = owner.metadata.uid
-        now, most = world.active(uid) + 1, world.limits[uid].at(w.t)[0]
-        if now > most:
-            yield owner, f"has {now} active pods, maximum {most}"
+        now, maximum = state.active(uid) + 1, state.limits[uid].at(w.t)[0]
+        if now > maximum:
+            yield owner, f"has {now} active pods, maximum {maximum}"
 
 
-def _check_min_pods(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_min_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     sets = (REPLICA_SET.agent, REPLICATION_CONTROLLER.agent)
     if w.resource != "pods" or w.verb != "delete" or w.agent not in sets:
         return
-    owner = world.owner(w.old)
+    owner = state.owner(w.old)
     if owner is not None and isinstance(w.old, Pod) and is_pod_active(w.old):
         uid = owner.metadata.uid
-        left, least = world.active(uid) - 1, world.limits[uid].at(w.t)[1]
-        if left < least:
-            yield owner, f"has {left} active pods left, minimum {least}"
+        left, minimum = state.active(uid) - 1, state.limits[uid].at(w.t)[1]
+        if left < minimum:
+            yield owner, f"has {left} active pods left, minimum {minimum}"
 
 
-def _sets_of(world: ClusterState, d: Deployment) -> list[ReplicaSet]:
+def _sets_of(state: ClusterState, d: Deployment) -> list[ReplicaSet]:
     uid = d.metadata.uid
     return [
         obj
-        for obj in world.objects.values()
+        for obj in state.objects.values()
         if isinstance(obj, ReplicaSet)
         and (ref := controller_of(obj)) is not None
         and ref.uid == uid
@@ -184,36 +184,36 @@ def _sets_of(world: ClusterState, d: Deployment) -> list[ReplicaSet]:
 
 
 def _scaling_write(
-    world: ClusterState, w: ApiWrite
+    state: ClusterState, w: ApiWrite
 ) -> tuple[Deployment, ReplicaSet, int, int] | None:
     """Return the Deployment, ReplicaSet, and old and new replicas for a scaling write."""
-    d = world.owner(w.new)
+    d = state.owner(w.new)
     if w.agent != DEPLOYMENT or not isinstance(w.new, ReplicaSet) or not isinstance(d, Deployment):
         return None
     return d, w.new, wanted(w.old) if isinstance(w.old, ReplicaSet) else 0, wanted(w.new)
 
 
-def _check_max_surge(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _scaling_write(world, w)
+def _check_max_surge(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _scaling_write(state, w)
     if found is None or found[3] <= found[2]:
         return
     d, _, before, after = found
-    most, total = wanted(d) + max_surge(d), sum(map(wanted, _sets_of(world, d))) + after - before
-    if total > most:
-        yield d, f"has {total} replicas across its ReplicaSets, maximum {most}"
+    maximum, total = wanted(d) + max_surge(d), sum(map(wanted, _sets_of(state, d))) + after - before
+    if total > maximum:
+        yield d, f"has {total} replicas across its ReplicaSets, maximum {maximum}"
 
 
-def _check_min_available(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _scaling_write(world, w)
+def _check_min_available(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _scaling_write(state, w)
     if found is None or found[3] >= found[2] or not is_rolling_update(found[0]):
         return
     d, rs, _, after = found
     if w.old is None or w.old.metadata.annotations.get(DESIRED) != str(wanted(d)):
         return  # the Deployment was scaled, so its ReplicaSets scale proportionally
     kept = now = 0
-    for other in _sets_of(world, d):
+    for other in _sets_of(state, d):
         wait = other.spec.min_ready_seconds
-        ages = [w.t - t for t in world.pods.get(other.metadata.uid, {}).values() if t is not None]
+        ages = [w.t - t for t in state.pods.get(other.metadata.uid, {}).values() if t is not None]
         now += sum(age >= wait + LAG for age in ages)  # available even in a stale cache
         available = sum(age >= wait - SECOND for age in ages)  # timestamps are whole seconds
         kept += min(available, after if other.metadata.uid == rs.metadata.uid else wanted(other))
@@ -224,7 +224,7 @@ def _check_min_available(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
 # ---- monotonic fields
 
 
-def _check_monotonic(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_monotonic(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent not in CONTROLLERS or w.old is None or w.new is None:
         return
     old: Any = w.old
@@ -238,7 +238,7 @@ def _check_monotonic(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object,
             yield new, f"has observed generation {before}, then {after}"
 
 
-def _check_finished_job(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_finished_job(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Job) and isinstance(w.new, Job):
         for type in ("Complete", "Failed"):
             if is_condition_true(w.old, type) and not is_condition_true(w.new, type):
@@ -254,7 +254,7 @@ def _check_finished_job(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obje
         yield w.old, "was deleted although it is unfinished or has no TTL"
 
 
-def _check_job_counts(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_job_counts(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Job) or not isinstance(new, Job):
         return
@@ -277,9 +277,9 @@ def _check_job_counts(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object
         if new.status.succeeded - old.status.succeeded != len(good):
             more = new.status.succeeded - old.status.succeeded
             yield new, f"counts {more} successes, expected {len(good)}"
-    world.counted.update(moved)
+    state.counted.update(moved)
     for uid, n in Counter((*now.succeeded, *now.failed)).items():
-        if n > 1 or uid in world.counted:
+        if n > 1 or uid in state.counted:
             yield new, f"counts a pod twice: {uid}"
 
 
@@ -288,7 +288,7 @@ def _indexes(job: Job) -> Iterator[int]:
         yield from range(first, last + 1)
 
 
-def _check_job_finalizer(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_job_finalizer(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Pod) or not is_pod_terminal(old):
         return
@@ -296,13 +296,15 @@ def _check_job_finalizer(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
         return
     if new is not None and TRACKING_FINALIZER in new.metadata.finalizers:
         return
-    if w.t - world.ended.get(old.metadata.uid, w.t) <= LAG:
+    if w.t - state.ended.get(old.metadata.uid, w.t) <= LAG:
         return  # it was active when the sync began
-    job = world.owner(old)
+    job = state.owner(old)
     if not isinstance(job, Job) or job.metadata.deletion_timestamp is not None or _is_finished(job):
         return
-    noted = job.status.uncounted_terminated_pods or NOTHING
-    if old.metadata.uid in (*noted.succeeded, *noted.failed) or not has_valid_index(old, job):
+    uncounted = job.status.uncounted_terminated_pods or NOTHING
+    if old.metadata.uid in (*uncounted.succeeded, *uncounted.failed) or not has_valid_index(
+        old, job
+    ):
         return
     if old.status.phase == "Succeeded" and is_indexed(job):
         done = parse_indexes(job.status.completed_indexes, job.spec.completions or 0)
@@ -320,8 +322,8 @@ def _is_finished(job: Job) -> bool:
 # ---- CronJobs and HorizontalPodAutoscalers
 
 
-def _check_cron_job_runs(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    owner = world.owner(w.new)
+def _check_cron_job_runs(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    owner = state.owner(w.new)
     if w.agent != CRON_JOB or w.old is not None or not isinstance(owner, CronJob):
         return
     assert w.new is not None
@@ -329,7 +331,7 @@ def _check_cron_job_runs(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
     uid = owner.metadata.uid
     others = [
         job
-        for job in world.objects.values()
+        for job in state.objects.values()
         if isinstance(job, Job) and (ref := controller_of(job)) is not None and ref.uid == uid
     ]
     if run and any(job.metadata.annotations.get(SCHEDULED_AT) == run for job in others):
@@ -341,33 +343,33 @@ def _check_cron_job_runs(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
         yield owner, f"starts a Job while {running[0]} is active, despite concurrencyPolicy Forbid"
 
 
-def _check_hpa_bounds(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_hpa_bounds(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != AUTOSCALER or w.subresource != "scale" or w.new is None:
         return
     replicas = getattr(w.new.spec, "replicas", 0)  # type: ignore[attr-defined]
     bounds = [
         (hpa.spec.min_replicas or 0, hpa.spec.max_replicas)
-        for hpa in world.objects.values()
+        for hpa in state.objects.values()
         if isinstance(hpa, HorizontalPodAutoscaler) and hpa.metadata.namespace == w.namespace
         if (hpa.spec.scale_target_ref.kind, hpa.spec.scale_target_ref.name) == (w.new.KIND, w.name)
     ]
-    if bounds and not any(least <= replicas <= most for least, most in bounds):
-        least, most = bounds[0]
-        yield w.new, f"is scaled to {replicas} pods, but its HPA allows {least} to {most}"
+    if bounds and not any(minimum <= replicas <= maximum for minimum, maximum in bounds):
+        minimum, maximum = bounds[0]
+        yield w.new, f"is scaled to {replicas} pods, but its HPA allows {minimum} to {maximum}"
 
 
 # ---- namespaces and ServiceAccounts
 
 
-def _check_namespace_empty(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_namespace_empty(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Namespace) and w.new is None:
         name = w.old.metadata.name
-        left = [o for o in world.objects.values() if o.metadata.namespace == name]
+        left = [o for o in state.objects.values() if o.metadata.namespace == name]
         if left:
             yield w.old, f"was removed while it still contained {len(left)} objects"
 
 
-def _check_default_account(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_default_account(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     account = w.old or w.new
     if w.agent == ACCOUNTS and account and (w.old or account.metadata.name != "default"):
         yield account, "was written by a controller that only adds missing default accounts"
@@ -379,20 +381,20 @@ def _check_default_account(world: ClusterState, w: ApiWrite) -> Iterator[tuple[O
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
-def _created(world: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
+def _created(state: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
     """Return a newly created pod and its owner, unless the owner's spec has just changed."""
     if w.agent != agent or w.old is not None or not isinstance(w.new, Pod):
         return None
-    owner = world.owner(w.new)
+    owner = state.owner(w.new)
     if not isinstance(owner, kind):
         return None
-    if w.t - world.changed.get(owner.metadata.uid, -math.inf) <= LAG:
+    if w.t - state.changed.get(owner.metadata.uid, -math.inf) <= LAG:
         return None  # the sync may have used the previous spec
     return w.new, owner
 
 
-def _check_ordinal_range(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _created(world, w, STATEFUL_SET, StatefulSet)
+def _check_ordinal_range(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(state, w, STATEFUL_SET, StatefulSet)
     if found is None:
         return
     pod, sts = found
@@ -401,79 +403,79 @@ def _check_ordinal_range(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
         yield sts, f"creates {pod.metadata.name}, although its highest ordinal is {last}"
 
 
-def _check_ordinal_order(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _created(world, w, STATEFUL_SET, StatefulSet)
+def _check_ordinal_order(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(state, w, STATEFUL_SET, StatefulSet)
     if found is None:
         return
     pod, sts = found
     if sts.spec.pod_management_policy == "Parallel":
         return
     names = {
-        world.objects[uid].metadata.name
-        for uid in world.pods.get(sts.metadata.uid, ())
-        if uid in world.objects
+        state.objects[uid].metadata.name
+        for uid in state.pods.get(sts.metadata.uid, ())
+        if uid in state.objects
     }
     for number in range(first_ordinal(sts), ordinal(pod)):
         name = f"{sts.metadata.name}-{number}"
-        if name not in names and w.t - world.left.get(sts.metadata.uid, -math.inf) > LAG:
+        if name not in names and w.t - state.left.get(sts.metadata.uid, -math.inf) > LAG:
             yield sts, f"creates {pod.metadata.name} while there is no {name}"
             return
 
 
-def _check_pods_per_node(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
-    found = _created(world, w, DAEMON_SET, DaemonSet)
+def _check_pods_per_node(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+    found = _created(state, w, DAEMON_SET, DaemonSet)
     if found is None:
         return
     pod, ds = found
-    node, most = target_node(pod), 1 + (surge_count(ds, 1) > 0)
-    others = [world.objects.get(uid) for uid in world.pods.get(ds.metadata.uid, ())]
-    there = sum(isinstance(other, Pod) and target_node(other) == node for other in others)
-    if there + 1 > most:
-        yield ds, f"has {there + 1} active pods on {node}, maximum {most}"
+    node, maximum = target_node(pod), 1 + (surge_count(ds, 1) > 0)
+    others = [state.objects.get(uid) for uid in state.pods.get(ds.metadata.uid, ())]
+    existing = sum(isinstance(other, Pod) and target_node(other) == node for other in others)
+    if existing + 1 > maximum:
+        yield ds, f"has {existing + 1} active pods on {node}, maximum {maximum}"
 
 
 # ---- node health and eviction
 
 
-def _node(world: ClusterState, name: str) -> Node | None:
-    found = (o for o in world.objects.values() if isinstance(o, Node))
+def _node(state: ClusterState, name: str) -> Node | None:
+    found = (o for o in state.objects.values() if isinstance(o, Node))
     return next((node for node in found if node.metadata.name == name), None)
 
 
-def _check_node_readiness(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_node_readiness(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != NODE_LIFECYCLE or not isinstance(w.new, Node):
         return
     if is_ready(w.new) and not is_ready(w.old):
         yield w.new, "was declared ready without a heartbeat from its kubelet"
 
 
-def _check_taint_eviction(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_taint_eviction(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != TAINT_EVICTION or w.verb != "delete" or not isinstance(w.old, Pod):
         return
-    node = _node(world, w.old.spec.node_name)
+    node = _node(state, w.old.spec.node_name)
     taints = no_execute_taints(node)
     if taints and min_toleration_seconds(taints, w.old.spec.tolerations) is None:
         yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates forever"
 
 
-def _check_force_deletion(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_force_deletion(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old = w.old
     if w.agent != POD_GC or not isinstance(old, Pod) or is_pod_terminal(old):
         return
-    node = _node(world, old.spec.node_name)
+    node = _node(state, old.spec.node_name)
     if old.metadata.deletion_timestamp is not None and not old.spec.node_name:
         return
     if node is not None and not any(t.key == OUT_OF_SERVICE for t in node.spec.taints):
         yield old, f"was force-deleted although its node {old.spec.node_name} exists"
 
 
-def _check_disruption_budget(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_disruption_budget(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old = w.old
     if w.subresource != "eviction" or not isinstance(old, Pod) or not is_ready(old):
         return
     if old.metadata.deletion_timestamp is not None or old.status.phase != "Running":
         return
-    for pdb in world.objects.values():
+    for pdb in state.objects.values():
         if not isinstance(pdb, PodDisruptionBudget):
             continue
         if pdb.metadata.namespace != w.namespace or not _selects(pdb, old):
@@ -492,7 +494,7 @@ def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
 # ---- endpoints and quotas
 
 
-def _check_endpoints(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_endpoints(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     new = w.new
     if isinstance(new, EndpointSlice):
         pods = [e.target_ref for e in new.endpoints if e.conditions.ready]
@@ -501,21 +503,21 @@ def _check_endpoints(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object,
     else:
         return
     for pod in pods:
-        if pod is not None and pod.uid not in world.served:
-            service = _service(world, new)  # manually managed endpoints may point anywhere
+        if pod is not None and pod.uid not in state.served:
+            service = _service(state, new)  # manually managed endpoints may point anywhere
             if not isinstance(service, Service) or service.spec.publish_not_ready_addresses:
                 return
             yield service, f"sends traffic to {pod.name}, which has never been ready"
 
 
-def _service(world: ClusterState, found: EndpointSlice | Endpoints) -> Object | None:
+def _service(state: ClusterState, found: EndpointSlice | Endpoints) -> Object | None:
     if isinstance(found, EndpointSlice):
-        return world.owner(found)
-    services = (o for o in world.objects.values() if isinstance(o, Service))
+        return state.owner(found)
+    services = (o for o in state.objects.values() if isinstance(o, Service))
     return next((s for s in services if object_key(s) == object_key(found)), None)
 
 
-def _check_quota(world: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
+def _check_quota(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != "kube-apiserver" or not isinstance(old, ResourceQuota):
         return  # the controller reports actual usage, even above the limit

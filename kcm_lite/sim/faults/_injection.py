@@ -98,7 +98,7 @@ class Injection:
     @property
     def busy(self) -> bool:
         """Whether any fault has yet to start, or has a pending timer or task."""
-        plans = [plan for harm in self.begun for plan in harm.plans]
+        plans = [plan for active in self.begun for plan in active.plans]
         return self.waiting > 0 or any(not plan.cancelled() for plan in plans)
 
     def add(self, fault: faults.Fault) -> None:
@@ -113,44 +113,44 @@ class Injection:
             text = f"got {over:g}, but the current time is already {cluster.now:g}"
             raise BadInput([Problem("until", text)])
         self.count += 1
-        harm = ActiveFault(cluster, fault, self.count)
+        active = ActiveFault(cluster, fault, self.count)
         rng = Random(f"{self.seed}/fault/{self.count}")
         self.waiting += 1
-        self.added.append(harm)
+        self.added.append(active)
         if fault.after_write is not None:
-            cluster.transport.triggers.append((fault.after_write, lambda: self._begin(harm, rng)))
+            cluster.transport.triggers.append((fault.after_write, lambda: self._begin(active, rng)))
         elif fault.at > cluster.now:
-            cluster.clock.call_at(fault.at, self._begin, harm, rng)
+            cluster.clock.call_at(fault.at, self._begin, active, rng)
         else:
-            self._begin(harm, rng)
+            self._begin(active, rng)
 
     def clear(self) -> None:
         """End all faults, cancel those that have not started, and restore what they stopped."""
         begun, self.added, self.begun, self.waiting = self.begun, [], [], 0
-        for harm in begun:
-            _end(harm)
-            for plan in harm.plans:
+        for active in begun:
+            _end(active)
+            for plan in active.plans:
                 plan.cancel()
-            if harm.fired:
-                _recover(self.cluster, harm.fault)
+            if active.fired:
+                _recover(self.cluster, active.fault)
 
-    def _begin(self, harm: ActiveFault, rng: Random) -> None:
-        if harm not in self.added:
+    def _begin(self, active: ActiveFault, rng: Random) -> None:
+        if active not in self.added:
             return
         self.waiting -= 1
-        self.begun.append(harm)
-        fault, now = harm.fault, self.cluster.now
+        self.begun.append(active)
+        fault, now = active.fault, self.cluster.now
         end = fault.end(now) if isinstance(fault, faults.Window) else None
-        harm.undo = BEGIN[type(fault)](harm, fault, rng, end)
-        if harm.undo is not None and end is not None:
-            harm.later(end - now, _end, harm)
+        active.undo = BEGIN[type(fault)](active, fault, rng, end)
+        if active.undo is not None and end is not None:
+            active.later(end - now, _end, active)
 
 
-def _end(harm: ActiveFault) -> None:
-    undo, harm.undo = harm.undo, None
+def _end(active: ActiveFault) -> None:
+    undo, active.undo = active.undo, None
     if undo is not None:
         undo()
-        harm.note(f"{harm.fault.fault} ended", over=True)
+        active.note(f"{active.fault.fault} ended", over=True)
 
 
 def _recover(cluster: FaultTarget, fault: faults.Fault) -> None:
@@ -271,11 +271,12 @@ def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> 
             return draw(call, rng) if harm.fires(applies_to(fault, request)) else None
 
         undo.append(add_rule(wire.call_times, call_time))
-    if (way := fault.watch) is not None:
-        mine = watches_of(fault.resource)
+    if (watch := fault.watch) is not None:
+        matches = watches_of(fault.resource)
 
         def watch_time(kind: type[Object]) -> float:
-            return max(0.0, draw(way, rng) - wire.latency.watch) if harm.fires(mine(kind)) else 0.0
+            delay = draw(watch, rng) if harm.fires(matches(kind)) else 0.0
+            return max(0.0, delay - wire.latency.watch)
 
         undo.append(add_rule(wire.watch_times, watch_time))
     harm.note(f"latency changes {format_resource(fault.resource)}{format_end(end)}")
@@ -292,10 +293,10 @@ def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> 
 
 def watch_lag(harm: ActiveFault, fault: faults.WatchLag, rng: Random, end: End) -> Undo:
     """Delay watch events."""
-    mine = watches_of(fault.resource)
+    matches = watches_of(fault.resource)
 
     def late(kind: type[Object]) -> float:
-        return draw(fault.seconds, rng) if harm.fires(mine(kind)) else 0.0
+        return draw(fault.seconds, rng) if harm.fires(matches(kind)) else 0.0
 
     harm.note(f"watches {format_resource(fault.resource)} lag behind{format_end(end)}")
     return add_rule(harm.cluster.transport.watch_times, late)
@@ -303,11 +304,11 @@ def watch_lag(harm: ActiveFault, fault: faults.WatchLag, rng: Random, end: End) 
 
 def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: End) -> Undo:
     """Hold back watch events until the fault ends."""
-    mine, clock = watches_of(fault.resource), harm.cluster.clock
+    matches, clock = watches_of(fault.resource), harm.cluster.clock
     assert end is not None
 
     def held(kind: type[Object]) -> float:
-        return end - clock.time() if harm.fires(mine(kind)) else 0.0
+        return end - clock.time() if harm.fires(matches(kind)) else 0.0
 
     harm.note(f"watches {format_resource(fault.resource)} are stalled{format_end(end)}")
     return add_rule(harm.cluster.transport.watch_times, held)
@@ -315,26 +316,26 @@ def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: E
 
 def drop_watch(harm: ActiveFault, fault: faults.DropWatch, rng: Random, end: End) -> Undo | None:
     """Close open watch connections."""
-    wire, mine = harm.cluster.transport, watches_of(fault.resource)
-    broken = wire.break_watches(mine, expired=fault.expired)
+    wire, matches = harm.cluster.transport, watches_of(fault.resource)
+    broken = wire.break_watches(matches, expired=fault.expired)
     harm.fired = broken > 0
     many = "1 watch" if broken == 1 else f"{broken} watches"
-    gone = "; the resourceVersion has expired" if fault.expired else ""
-    refused = f"; new watches are refused{format_end(end)}" if end is not None else ""
-    harm.note(f"dropped {many} {format_resource(fault.resource)}{gone}{refused}", broken=broken)
-    return None if end is None else add_rule(wire.refusing, lambda kind: harm.fires(mine(kind)))
+    expired = "; the resourceVersion has expired" if fault.expired else ""
+    rejected = f"; new watches are refused{format_end(end)}" if end is not None else ""
+    harm.note(f"dropped {many} {format_resource(fault.resource)}{expired}{rejected}", broken=broken)
+    return None if end is None else add_rule(wire.refusing, lambda kind: harm.fires(matches(kind)))
 
 
 def duplicate_events(
     harm: ActiveFault, fault: faults.DuplicateEvents, rng: Random, end: End
 ) -> Undo:
     """Deliver watch events twice."""
-    mine = watches_of(fault.resource)
+    matches = watches_of(fault.resource)
     harm.note(
         f"watch events {format_resource(fault.resource)} are delivered twice{format_end(end)}"
     )
     rules = harm.cluster.transport.doubling
-    return add_rule(rules, lambda kind: harm.fires(mine(kind) and chance(fault.rate, rng)))
+    return add_rule(rules, lambda kind: harm.fires(matches(kind) and chance(fault.rate, rng)))
 
 
 # ---- the manager
@@ -362,12 +363,12 @@ def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, en
     if not harm.fires(manager.alive):
         harm.note("crash skipped: no manager is running")
         return
-    back = fault.restart_after
-    again = "" if back is None else f", a new one starts in {back:g} s"
-    harm.note(f"the manager crashes{again}", writes=harm.cluster.transport.writes)
+    delay = fault.restart_after
+    restarts = "" if delay is None else f", a new one starts in {delay:g} s"
+    harm.note(f"the manager crashes{restarts}", writes=harm.cluster.transport.writes)
     manager.kill()
-    if back is not None:
-        harm.later(back, restart, harm)
+    if delay is not None:
+        harm.later(delay, restart, harm)
 
 
 def restart(harm: ActiveFault) -> None:
@@ -383,22 +384,22 @@ def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End
     if not harm.fires(manager.alive):
         harm.note("lease loss skipped: no manager is running")
         return
-    old, late = manager.processes, fault.overlap > 0
+    old, overlaps = manager.processes, fault.overlap > 0
 
     def stop() -> None:
-        harm.note("the manager that lost its lease exits", over=late)
+        harm.note("the manager that lost its lease exits", over=overlaps)
         manager.kill(old)
 
     def take_over() -> None:
-        harm.note("another manager becomes the leader", over=not late)
+        harm.note("another manager becomes the leader", over=not overlaps)
         manager.start()
 
     later = fault.taken_over_after
     harm.note(f"the manager loses its lease; another one takes over in {later:g} s")
-    if not late:
+    if not overlaps:
         stop()
     harm.later(later, take_over)
-    if late:
+    if overlaps:
         harm.later(later + fault.overlap, stop)
 
 
@@ -431,10 +432,10 @@ def pod_chaos(harm: ActiveFault, fault: faults.PodChaos, rng: Random, end: End) 
         while True:
             await harm.cluster.clock.sleep(draw(fault.every, rng), background=True)
             if victims := list(running_pods(harm.cluster, fault.selector or {}, fault.namespace)):
-                seen, harm.fired = rng.choice(victims), True
-                name = seen.pod.metadata.name
+                state, harm.fired = rng.choice(victims), True
+                name = state.pod.metadata.name
                 harm.note(f"Pod/{name}: {fault.effect}", pod=name)
-                disrupt_pod(harm.cluster, seen, fault.effect)
+                disrupt_pod(harm.cluster, state, fault.effect)
 
     harm.note(f"random pod faults: {fault.effect}{format_end(end)}")
     task = harm.cluster.clock.spawn(strike(), name="pod chaos")
@@ -509,14 +510,14 @@ def fail_node(
 
 def _set_toleration_seconds(cluster: FaultTarget, name: str, seconds: int) -> None:
     """Override how long a node's pods tolerate the not-ready and unreachable taints."""
-    for seen in list(cluster.kubelets.pods.values()):
-        spec = seen.pod.spec
-        if spec.node_name == name and is_pod_active(seen.pod):
+    for state in list(cluster.kubelets.pods.values()):
+        spec = state.pod.spec
+        if spec.node_name == name and is_pod_active(state.pod):
             tolerations = tuple(
                 replace(t, toleration_seconds=seconds)
                 if t.key in NODE_FAILURE_TAINTS and t.toleration_seconds is not None
                 else t
                 for t in spec.tolerations
             )
-            pod: Pod = replace(seen.pod, spec=replace(spec, tolerations=tolerations))
+            pod: Pod = replace(state.pod, spec=replace(spec, tolerations=tolerations))
             cluster.server.update(pod, agent="cluster")

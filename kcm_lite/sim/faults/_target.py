@@ -52,19 +52,19 @@ def matching_pods(
         namespace: The namespace to search. Defaults to the cluster's namespace.
     """
     where = namespace or cluster.namespace
-    for seen in cluster.kubelets.pods.values():
-        meta = seen.pod.metadata
+    for state in cluster.kubelets.pods.values():
+        meta = state.pod.metadata
         if meta.namespace == where and selector.items() <= meta.labels.items():
-            yield seen
+            yield state
 
 
 def running_pods(
     cluster: FaultTarget, selector: Mapping[str, str], namespace: str = ""
 ) -> Iterator[PodState]:
     """Yield the matching pods that are running and not terminating."""
-    for seen in matching_pods(cluster, selector, namespace):
-        if seen.started is not None and not seen.done and not seen.deleting:
-            yield seen
+    for state in matching_pods(cluster, selector, namespace):
+        if state.started is not None and not state.done and not state.deleting:
+            yield state
 
 
 def evict(

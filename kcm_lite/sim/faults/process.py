@@ -194,7 +194,7 @@ class ProcessTransport:
         number = id(request)
         self.pending[number] = request
         try:
-            answer = await self.base.call(request)
+            response = await self.base.call(request)
         except (StatusError, OSError):
             if process.hindered:
                 await process.reach_network()
@@ -203,7 +203,7 @@ class ProcessTransport:
             del self.pending[number]
         if process.hindered:
             await process.reach_network()
-        return answer
+        return response
 
     def watch(self, type: type[Object], **how: Any) -> Watch:
         """Start a watch that delivers events only while the network is available."""
@@ -289,8 +289,8 @@ class ManagerProcess:
 
     def start(self) -> None:
         """Start a process with empty caches, work queues and expectations."""
-        way = self.ways[-1]() if self.ways else self.wire
-        process = Process(self.wire.clock, way, NAME, ahead=self.ahead)
+        transport = self.ways[-1]() if self.ways else self.wire
+        process = Process(self.wire.clock, transport, NAME, ahead=self.ahead)
         trace = self._traces[process] = ProcessTrace(self.trace)
         self.lives += 1
         self.build(process, trace, self.lives - 1)

@@ -127,7 +127,7 @@ class FaultyWire(InMemoryTransport):
         """Process a request unless a rule prevents it, and schedule the response."""
         if self.lost and self.lost.pop(id(request), None) is not None:
             return
-        answer: Any = None
+        response: Any = None
         error: Exception | None = None
         fate: Fate | None = None
         for rule in self.failing:
@@ -135,7 +135,7 @@ class FaultyWire(InMemoryTransport):
                 break
         if fate is None or fate.done:
             try:
-                answer = (instead or self.server.handle)(request)
+                response = (instead or self.server.handle)(request)
             except StatusError as refused:
                 error = refused
         committed = error is None and request.verb not in READS
@@ -144,7 +144,7 @@ class FaultyWire(InMemoryTransport):
                 self._record(request, fate.error)
                 committed = False
             error, back = fate.error, back if fate.after is None else fate.after
-        self.clock.call_later(back, settle, reply, answer, error)
+        self.clock.call_later(back, settle, reply, response, error)
         if committed and request.type not in UNCOUNTED:
             self._count()
 

@@ -66,10 +66,10 @@ class Chance:
         self._random: dict[str, random.Random] = {}
         self._urns: dict[str, tuple[int, int]] = {}  # remaining (successes, samples) per stream
 
-    def _of(self, place: str) -> random.Random:
-        if place not in self._random:
-            self._random[place] = random.Random(f"{self._seed}/{place}")
-        return self._random[place]
+    def _of(self, stream: str) -> random.Random:
+        if stream not in self._random:
+            self._random[stream] = random.Random(f"{self._seed}/{stream}")
+        return self._random[stream]
 
     def seconds(self, place: str, values: Range) -> float:
         """Sample a duration, rounded to milliseconds."""

@@ -45,7 +45,7 @@ def manager_config(
         ValueError: The durations are inconsistent.
     """
     check_durations(lease_duration, renew_deadline, retry_period)
-    said = answer(
+    parsed = answer(
         [
             "--secure-port=0",
             f"--leader-elect-lease-duration={lease_duration}s",
@@ -55,9 +55,9 @@ def manager_config(
         ],
         now=START,
     )
-    if said.config is None:
+    if parsed.config is None:
         raise ValueError("these flags do not run a manager")
-    return said.config
+    return parsed.config
 
 
 @dataclass

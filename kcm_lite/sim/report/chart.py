@@ -46,9 +46,9 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
     if span is None:
         return []
     start, stop = span
-    most = max(max(p.wanted, p.available) for p in _between(course.points, start, stop))
-    each = next(n for n in _round_numbers() if most <= n * HEIGHT)
-    label = len(str(math.ceil(most / each) * each))
+    highest = max(max(p.wanted, p.available) for p in _between(course.points, start, stop))
+    each = next(n for n in _round_numbers() if highest <= n * HEIGHT)
+    label = len(str(math.ceil(highest / each) * each))
     width = max(min(columns, 80) - len(INDENT) - label - 1, NARROWEST)
     step = (stop - start) / width
     slices = [
@@ -94,10 +94,10 @@ def _plot_rows(slices: Sequence[Point], each: int, label: int, blocks: bool) -> 
     signs, dash, cross = (BLOCKS, "╌", "×") if blocks else (PLAIN, "-", "x")
     top = math.ceil(max(max(p.wanted, p.available) for p in slices) / each) * each
     floors = [floor for floor, _ in groupby(p.floor for p in slices)]
-    promised = f"{dash} {', then '.join(map(str, floors))} required" if any(floors) else NOTHING
+    required = f"{dash} {', then '.join(map(str, floors))} required" if any(floors) else NOTHING
     short = [p.available < p.floor for p in slices]
     less = f", {cross} below the minimum" if any(short) else ""
-    out = [f"{INDENT}available pods, {promised}{less}"]
+    out = [f"{INDENT}available pods, {required}{less}"]
     for high in range(top, 0, -each):
         low = high - each
         cells = []

@@ -256,11 +256,11 @@ def _pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
         replica_set.count(w.t, **{"terminating" if life.terminating else "pods": -1})
         del reader.lives[uid]
         return
-    ends = not is_pod_active(pod)
-    if ends and not life.terminating:
+    inactive = not is_pod_active(pod)
+    if inactive and not life.terminating:
         life.terminating = True
         replica_set.count(w.t, pods=-1, terminating=1)
-    if ends or not is_ready(pod):
+    if inactive or not is_ready(pod):
         _unready(reader, life, w.t)
     elif life.ready_since is None:
         life.ready_since = w.t

@@ -196,9 +196,9 @@ def _pod(trace: Trace, key: str, namespace: str, name: str) -> Reasons:
         elif w.subresource == "binding" and isinstance(w.new, Pod):
             yield w.t, f"assigned to {w.new.spec.node_name} by the scheduler"
         else:
-            for thing in happenings(w):
-                text = thing.what.replace("{pods} ", "")
-                yield w.t, text if "{pods}" in thing.what else f"{thing.subject} {text}"
+            for happening in happenings(w):
+                text = happening.what.replace("{pods} ", "")
+                yield w.t, text if "{pods}" in happening.what else f"{happening.subject} {text}"
     for decision in trace.of(Decision):
         if decision.subject in (key, f"Pod/{key}"):
             yield decision.t, _indirect_decision(decision)
@@ -219,9 +219,9 @@ def _slow_start_batch(trace: Trace, pod: Object, t: float) -> str:
 
 def _indirect_decision(decision: Decision) -> str:
     """Describe a decision about this object that was made while syncing another one."""
-    about = decision.key.partition("/")[2] or decision.key
+    name = decision.key.partition("/")[2] or decision.key
     if decision.what == "victim":
-        return f"selected for deletion by {about}: {decision.reason}"
+        return f"selected for deletion by {name}: {decision.reason}"
     return f"{decision.what} ({decision.controller}): {decision.reason}"
 
 
@@ -249,15 +249,15 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
             yield decision.t, _indirect_decision(decision)
     for w, obj in accepted_writes(trace, resource=resource.name):
         if object_key(obj) == key:
-            yield from ((w.t, thing.what) for thing in happenings(w))
+            yield from ((w.t, happening.what) for happening in happenings(w))
             if (w.old is None or w.new is None) and is_furniture(obj) and w.agent != "user":
                 # Timelines omit these writes.
                 yield w.t, f"{'created' if w.old is None else 'deleted'} by {w.agent}"
     for w in trace.of(ApiWrite, resource="events"):
         event = w.new
         if isinstance(event, Event) and event.reason in TOLD_ANYWAY:
-            about = event.involved_object
-            if me == f"{about.kind}/{about.namespace}/{about.name}":
+            involved = event.involved_object
+            if me == f"{involved.kind}/{involved.namespace}/{involved.name}":
                 yield w.t, f"{event.reason}: {event.message}"
 
 
@@ -271,16 +271,16 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
     """Yield the trigger of each sync of a key, along with failures and requeues."""
     causes: dict[str, None] = {}
     planned: dict[str, float] = {}  # when each is due
-    arrived: list[Delivery] = []
+    deliveries: list[Delivery] = []
     own, failed = [(agent, key) for agent in agents], False
     for record in trace.records:
         if isinstance(record, Delivery):
-            if arrived and arrived[-1].t != record.t:
-                arrived.clear()
-            arrived.append(record)
+            if deliveries and deliveries[-1].t != record.t:
+                deliveries.clear()
+            deliveries.append(record)
         elif isinstance(record, QueueOp) and record.queue == queue and record.key == key:
             if record.op == "add" or (record.op == "add_after" and not record.delay):
-                causes[_cause(arrived, record.t, key)] = None
+                causes[_cause(deliveries, record.t, key)] = None
             elif record.op == "add_after":
                 planned[f"a requeue scheduled {record.delay:g} s earlier"] = record.t + record.delay
             elif record.op == "add_rate_limited":
@@ -312,15 +312,15 @@ def _failure(error: str) -> str:
     return f"sync failed: {error}"
 
 
-def _cause(arrived: list[Delivery], t: float, key: str) -> str:
+def _cause(deliveries: list[Delivery], t: float, key: str) -> str:
     """Describe the watch events that enqueued a key at time ``t``.
 
     Many events can arrive together, especially at startup, so prefer those whose key starts with
     the object's name.
     """
-    now = [d for d in arrived if d.t == t and d.type != "BOOKMARK"]
-    mine = [d for d in now if d.key == key or d.key.startswith(f"{key}-")]
-    kinds = Counter(f"{d.type} {d.resource}" for d in mine or now)
+    now = [d for d in deliveries if d.t == t and d.type != "BOOKMARK"]
+    related = [d for d in now if d.key == key or d.key.startswith(f"{key}-")]
+    kinds = Counter(f"{d.type} {d.resource}" for d in related or now)
     return ", ".join(f"{n} x {what}" for what, n in kinds.items())
 
 

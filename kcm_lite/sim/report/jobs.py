@@ -90,8 +90,8 @@ def _job(w: ApiWrite, job: Job, by_uid: dict[str, JobCourse], by_key: dict[str, 
         course.started = w.t
     course.last = job
     if course.verdict is None:
-        said = (c for c in job.status.conditions if c.type in ("Complete", "Failed"))
-        course.verdict = next((c for c in said if c.status == "True"), None)
+        final = (c for c in job.status.conditions if c.type in ("Complete", "Failed"))
+        course.verdict = next((c for c in final if c.status == "True"), None)
         if course.verdict is not None:
             course.ended = w.t
     if w.new is None:

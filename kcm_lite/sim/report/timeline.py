@@ -113,25 +113,25 @@ def timeline(trace: Trace, *, start: float = 0.0) -> Timeline:
     """Return the lines of a run from ``start`` seconds on, oldest first."""
     lines: list[Line] = []
     open_lines: dict[tuple[str, str], Line] = {}
-    refused = {(refusal.t, refusal.message) for refusal in trace.of(Refusal)}
+    rejected = {(refusal.t, refusal.message) for refusal in trace.of(Refusal)}
     faults: set[int] = set()  # the faults that have started
     for record in trace.records:
         outside = _is_external(record, faults)
         if record.t < start or (
-            isinstance(record, ApiWrite) and (record.t, record.message) in refused
+            isinstance(record, ApiWrite) and (record.t, record.message) in rejected
         ):  # report a user's rejected request only once, with kubectl's message
             continue
-        for thing in happenings(record):
-            key = (thing.subject, thing.replaces or thing.what)
+        for happening in happenings(record):
+            key = (happening.subject, happening.replaces or happening.what)
             line = open_lines.get(key)
             if line is not None and record.t - line.end <= CLOSE:
                 line.end = record.t
-                if thing.replaces:
-                    line.t, line.what = record.t, thing.what
+                if happening.replaces:
+                    line.t, line.what = record.t, happening.what
                 else:
                     line.count += 1
             else:
-                line = Line(record.t, record.t, thing.subject, thing.what, outside=outside)
+                line = Line(record.t, record.t, happening.subject, happening.what, outside=outside)
                 open_lines[key] = line
                 lines.append(line)
     return Timeline(sorted(lines, key=lambda line: line.t))
@@ -189,8 +189,8 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
         yield from _pod(w, old, new)
     elif isinstance(obj, Event):
         if isinstance(new, Event) and new.type != "Normal" and new.reason not in TOLD_ANYWAY:
-            about = new.involved_object
-            yield Happening(f"{about.kind}/{about.name}", f"{new.reason}: {new.message}")
+            involved = new.involved_object
+            yield Happening(f"{involved.kind}/{involved.name}", f"{new.reason}: {new.message}")
     elif w.agent != "user" and (steps := _storage_steps(old, new)) is not None:
         yield from steps
     elif new is None:
@@ -292,8 +292,8 @@ def _pod(w: ApiWrite, old: Object | None, new: Object | None) -> Iterator[Happen
         yield _of_pod(new, "{pods} restarted")
     if is_ready(new) != is_ready(old) and new.status.phase == "Running":
         yield _of_pod(new, "{pods} ready" if is_ready(new) else "{pods} no longer ready")
-    going = new.metadata.deletion_timestamp != old.metadata.deletion_timestamp
-    if w.agent == "user" and not going and (changes := _changes(old, new)):
+    deletion_changed = new.metadata.deletion_timestamp != old.metadata.deletion_timestamp
+    if w.agent == "user" and not deletion_changed and (changes := _changes(old, new)):
         yield Happening(name_of(new), f"{w.agent} sets {changes}")
 
 
@@ -386,9 +386,9 @@ def _differences(a: Any, b: Any, path: str = "") -> Iterator[tuple[str, Any, Any
 
 def around(lines: Iterable[Line], t: float, *, before: int = 6, after: int = 2) -> list[Line]:
     """Return the lines just before and after time ``t``."""
-    every = list(lines)
-    split = sum(line.t <= t for line in every)
-    return every[max(0, split - before) : split + after]
+    ordered = list(lines)
+    split = sum(line.t <= t for line in ordered)
+    return ordered[max(0, split - before) : split + after]
 
 
 def is_furniture(obj: Object) -> bool:
@@ -400,8 +400,8 @@ def _endpoint_counts(found: EndpointSlice) -> str:
     """Summarize the endpoint counts of an EndpointSlice."""
     conditions = [e.conditions for e in found.endpoints]
     text = f"endpoints: {len(conditions)}, ready {sum(bool(c.ready) for c in conditions)}"
-    going = sum(bool(c.terminating) for c in conditions)
-    return text + (f", terminating {going}" if going else "")
+    terminating = sum(bool(c.terminating) for c in conditions)
+    return text + (f", terminating {terminating}" if terminating else "")
 
 
 # ---- truncation
@@ -470,10 +470,10 @@ def _distances(lines: Sequence[Line]) -> list[int]:
 
 def _effect(lines: Sequence[Line], action: int) -> int | None:
     """Return the index of an action's first effect, preferring lines about the same object."""
-    about = lines[action].subject
+    subject = lines[action].subject
     after = [i for i in range(action + 1, min(action + FAR, len(lines))) if not lines[i].outside]
-    prefix = about.partition("/")[2] + "-"  # of the names of its dependents
-    for i in after if about else ():
-        if lines[i].subject == about or lines[i].subject.partition("/")[2].startswith(prefix):
+    prefix = subject.partition("/")[2] + "-"  # of the names of its dependents
+    for i in after if subject else ():
+        if lines[i].subject == subject or lines[i].subject.partition("/")[2].startswith(prefix):
             return i
     return after[0] if after else None

@@ -36,31 +36,31 @@ def _replicas(obj: ReplicaSet | ReplicationController) -> str:
     status: Any = obj.status
     if any(c.type in FAILURES and c.status == "True" for c in status.conditions):
         return "failing"
-    wanted = 1 if obj.spec.replicas is None else obj.spec.replicas
+    desired = 1 if obj.spec.replicas is None else obj.spec.replicas
     current = status.observed_generation >= obj.metadata.generation
     counts = (status.replicas, status.ready_replicas, status.available_replicas)
-    return "complete" if current and counts == (wanted,) * 3 else "progressing"
+    return "complete" if current and counts == (desired,) * 3 else "progressing"
 
 
 def _stateful_set(sts: StatefulSet) -> str:
     """Check that all pods are available, and that those at or above the partition are updated."""
-    status, wanted = sts.status, sts.spec.replicas or 0
+    status, desired = sts.status, sts.spec.replicas or 0
     strategy = sts.spec.update_strategy
     partition = (strategy.rolling_update.partition or 0) if strategy.rolling_update else 0
-    due = max(0, wanted - partition) if strategy.type == "RollingUpdate" else 0
+    due = max(0, desired - partition) if strategy.type == "RollingUpdate" else 0
     counts = (status.replicas, status.ready_replicas, status.available_replicas)
     current = status.observed_generation >= sts.metadata.generation
-    done = current and counts == (wanted,) * 3 and status.updated_replicas >= due
+    done = current and counts == (desired,) * 3 and status.updated_replicas >= due
     return "complete" if done else "progressing"
 
 
 def _daemon_set(ds: DaemonSet) -> str:
     """Check that every eligible node runs an available, up-to-date pod."""
     status, due = ds.status, ds.spec.update_strategy.type == "RollingUpdate"
-    wanted = status.desired_number_scheduled
+    desired = status.desired_number_scheduled
     current = status.observed_generation >= ds.metadata.generation
-    new = status.updated_number_scheduled == wanted or not due
-    done = current and new and status.number_available == wanted and not status.number_misscheduled
+    new = status.updated_number_scheduled == desired or not due
+    done = current and new and status.number_available == desired and not status.number_misscheduled
     return "complete" if done else "progressing"
 
 

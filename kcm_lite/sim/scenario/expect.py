@@ -146,7 +146,7 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     subject, key = subjects[0], None
     if subject == OBJECT:
         key = object_key(raw["object"], f"{path}.object", problems, namespace)
-        look, test = _object(raw, path, problems)
+        extract, test = _object(raw, path, problems)
         if len(problems) == before and "path" in raw:
             _check_field(key[0], raw, path, problems)
     else:
@@ -156,12 +156,14 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
                 problems.append(Problem(f"{path}.{word}", text))
         default = 1 if subject in ("event", "refused") else None
         test = _comparison(raw, path, problems, default=default)
-        look = filter_of(subject, raw[subject], f"{path}.{subject}", problems, namespace)
+        extract = filter_of(subject, raw[subject], f"{path}.{subject}", problems, namespace)
     if len(problems) > before:
         return None
     text = ", ".join(f"{k}: {_inline(v)}" for k, v in value.items())
     node = raw.get("pods", {}).get("node", "")
-    return Expectation(path, text, mode, start, end, subject, key, look, test, "path" in raw, node)
+    return Expectation(
+        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node
+    )
 
 
 def _inline(value: Any) -> str:
@@ -198,9 +200,9 @@ def _object(
 ) -> tuple[Callable[[Any], Any], Test]:
     whats = [k for k in ("path", "verdict", "exists") if k in raw]
     if "verdict" in raw:
-        wanted = raw["verdict"]
+        expected = raw["verdict"]
         _only(raw, ("verdict",), path, problems)
-        return verdict_of, lambda found: bool(found == wanted)
+        return verdict_of, lambda found: bool(found == expected)
     if whats == ["exists"]:
         _only(raw, ("exists",), path, problems)
         return lambda obj: obj is not None, lambda found: bool(found == raw["exists"])
@@ -243,11 +245,11 @@ def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Pr
         return
     types = SCALARS.get("string" if "|" in found else found)
     for word in ("equals", "notEquals"):
-        wanted = raw.get(word)
-        if types is None or wanted is None or type(wanted) in types:
+        expected = raw.get(word)
+        if types is None or expected is None or type(expected) in types:
             continue
         want = WORDS.get("string" if str in types else found, "a number")
-        problems.append(Problem(f"{path}.{word}", f"got {show(wanted)}, want {want}"))
+        problems.append(Problem(f"{path}.{word}", f"got {show(expected)}, want {want}"))
 
 
 def _only(raw: dict[str, Any], words: Iterable[str], path: str, problems: list[Problem]) -> None:
@@ -283,7 +285,7 @@ def _comparison(
             problems.append(
                 Problem(f"{path}.matches", f"the value is not a regular expression: {error}")
             )
-    return lambda found: all(holds(word, wanted, found) for word, wanted in given.items())
+    return lambda found: all(holds(word, expected, found) for word, expected in given.items())
 
 
 # ---- evaluation
@@ -349,15 +351,15 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
     """Evaluate assertions against the first ``end`` seconds of a trace."""
     watchers = [_Watcher(e, end) for e in expectations]
     now = 0.0
-    for happened in trace.records:
-        if not isinstance(happened, ApiWrite | SyncEnd | Refusal):
+    for entry in trace.records:
+        if not isinstance(entry, ApiWrite | SyncEnd | Refusal):
             continue
-        if happened.t > now:
+        if entry.t > now:
             for watcher in watchers:
-                watcher.judge(now, happened.t)
-            now = happened.t
+                watcher.judge(now, entry.t)
+            now = entry.t
         for watcher in watchers:
-            watcher.take(happened)
+            watcher.take(entry)
     for watcher in watchers:
         watcher.judge(now, inf)
     return [_without_object(w.outcome) if w.lacks else w.outcome for w in watchers if w.outcome]

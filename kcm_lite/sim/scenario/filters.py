@@ -164,9 +164,9 @@ def _pods(raw: Mapping[str, Any]) -> Filter:
 
 
 def _events(raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str) -> Filter:
-    about = None
+    involved = None
     if "object" in raw:
-        about = object_key(raw["object"], f"{path}.object", problems, namespace)
+        involved = object_key(raw["object"], f"{path}.object", problems, namespace)
 
     def counts(event: Any) -> bool:
         ref = event.involved_object
@@ -174,7 +174,7 @@ def _events(raw: Mapping[str, Any], path: str, problems: list[Problem], namespac
             raw.get("reason", event.reason) == event.reason
             and raw.get("type", event.type) == event.type
             and raw.get("message", "") in event.message
-            and (about is None or about == (ref.kind, ref.namespace, ref.name))
+            and (involved is None or involved == (ref.kind, ref.namespace, ref.name))
         )
 
     return counts

@@ -137,19 +137,19 @@ def check_names(names: Iterable[str]) -> None:
         raise BadInput(problems)
 
 
-def _target(objects: Iterable[Mapping[str, Any]], wanted: str) -> int:
+def _target(objects: Iterable[Mapping[str, Any]], requested: str) -> int:
     have = {
         f"{o['kind']}/{o['metadata']['name']}": i
         for i, o in enumerate(objects)
         if o.get("kind") in KINDS and o.get("metadata", {}).get("name")
     }
-    if wanted in have:
-        return have[wanted]
-    if len(have) == 1 and not wanted:
+    if requested in have:
+        return have[requested]
+    if len(have) == 1 and not requested:
         return next(iter(have.values()))
-    got = f"got {show(wanted)}, " if wanted else "no target is set; "
+    got = f"got {show(requested)}, " if requested else "no target is set; "
     want = f"want one of {', '.join(have)}" if have else f"want a {' or a '.join(KINDS)} in objects"
-    raise BadInput([Problem("target", f"{got}{want}{nearest(wanted, have)}")])
+    raise BadInput([Problem("target", f"{got}{want}{nearest(requested, have)}")])
 
 
 def _with(raw: Any, path: list[str | int], value: Any) -> Any:
@@ -203,12 +203,12 @@ def _deployment(trace: Trace, course: Course, end: float) -> dict[str, Any]:
 
 def _created(trace: Trace, sets: set[str], start: float) -> int:
     """Count the pods created for the given ReplicaSets since ``start``."""
-    made = (
+    owners = (
         controller_of(w.new)
         for w in trace.of(ApiWrite, verb="create", resource="pods", subresource="")
         if w.t >= start and isinstance(w.new, Pod)
     )
-    return sum(ref is not None and ref.name in sets for ref in made)
+    return sum(ref is not None and ref.name in sets for ref in owners)
 
 
 def _job(course: JobCourse) -> dict[str, Any]:

@@ -90,12 +90,12 @@ async def _release(
 ) -> None:
     """Let the reader release a Lease. A rival takes it over right after the first request."""
     connection.identity, key = me, key_of({"metadata": LEASE})
-    admin, mine = client.Client(connection), _lookup("Client")(connection)
+    admin, own = client.Client(connection), _lookup("Client")(connection)
     before: Object = {}
     if holder is not None:
         spec = {"holderIdentity": holder, "leaseDurationSeconds": 15}
         before = await admin.create("Lease", {"metadata": LEASE, "spec": spec})
-    send, pending = mine.send, [rival] if rival else []
+    send, pending = own.send, [rival] if rival else []
 
     async def send_and_take_over(*args: Any, **kwargs: Any) -> Any:
         response = await send(*args, **kwargs)
@@ -104,9 +104,9 @@ async def _release(
             await admin.update(changed(lease, "spec", holderIdentity=pending.pop()))
         return response
 
-    mine.send = send_and_take_over
+    own.send = send_and_take_over
     try:
-        await release(mine)
+        await release(own)
     except _lookup("APIError") as error:
         if holder is None and error.reason == "NotFound":
             raise Mistake('a missing Lease is not an error. Use `ignoring("NotFound")`.') from None
@@ -148,18 +148,18 @@ def check_release_lease(release: Answer) -> None:
 def check_named_pods(sync: Answer) -> None:
     """Scale a ReplicaSet up and down, and delete its pods, with several watch lags."""
     random = Random(0)
-    for name, lag, most in zip(random.sample(NAMES, 3), (0.002, 0.3, 2), (4, 12, 7), strict=True):
+    for name, lag, peak in zip(random.sample(NAMES, 3), (0.002, 0.3, 2), (4, 12, 7), strict=True):
         with _sandbox(lag=lag, namespace=random.choice(["default", "shop"])) as sandbox:
             _start_named(sandbox, sync)
             story, previous = f"ReplicaSet {name}, watch lag {lag} s", 0
-            for replicas in random.randint(1, 2), most, most, random.randint(2, 3), 0:
+            for replicas in random.randint(1, 2), peak, peak, random.randint(2, 3), 0:
                 sandbox.apply(workload("ReplicaSet", name, replicas=replicas))
                 story += f"; scale to {replicas}" if replicas != previous else ""
                 sandbox.run_for(0.001)  # so that the new replica count is observed first
                 if replicas <= previous:  # after scaling down, the controller finds it gone
-                    victim = f"{name}-{previous - 1 if replicas < previous else most // 2}"
+                    victim = f"{name}-{previous - 1 if replicas < previous else peak // 2}"
                     sandbox.delete(
-                        f"pod/{victim}", grace_period_seconds=0 if replicas < most else 5
+                        f"pod/{victim}", grace_period_seconds=0 if replicas < peak else 5
                     )
                     story += f"; a user deletes {victim}"
                 _expect_pods(sandbox, [f"{name}-{i}" for i in range(replicas)], story)

@@ -89,11 +89,11 @@ def begin_drain(
 ) -> tuple[Drain, Task[None]]:
     """Start a drain without a timeout, and return its progress and its task."""
     cordon(cluster, name)
-    pods = [seen for seen in cluster.kubelets.pods.values() if is_drained(seen.pod, name)]
-    alone = [object_key(seen.pod) for seen in pods if is_lone(seen.pod)]
-    if alone and not force:
+    pods = [state for state in cluster.kubelets.pods.values() if is_drained(state.pod, name)]
+    standalone = [object_key(state.pod) for state in pods if is_lone(state.pod)]
+    if standalone and not force:
         why = "cannot delete Pods that declare no controller (use --force to override)"
-        raise CommandError(f'unable to drain node "{name}": {why}: {", ".join(alone)}')
+        raise CommandError(f'unable to drain node "{name}": {why}: {", ".join(standalone)}')
     options = DeleteOptions(grace_period_seconds=grace_period_seconds)
     cluster.draining.add(name)
     job = Drain(name, cluster.now)
@@ -118,7 +118,7 @@ async def _empty(
     if not pods:
         _end(cluster, job, "drained")
         return
-    job.left = {seen.pod.metadata.uid for seen in pods}
+    job.left = {state.pod.metadata.uid for state in pods}
 
     def on_pod(event: WatchEvent) -> None:
         if event.type == "DELETED":
@@ -129,17 +129,17 @@ async def _empty(
     unsubscribe = cluster.server.subscribe(Pod, on_pod)
     waiting = pods
     while waiting:
-        waiting = [seen for seen in waiting if not _evicted(cluster, job, seen, options)]
+        waiting = [state for state in waiting if not _evicted(cluster, job, state, options)]
         if waiting:
             await cluster.clock.sleep(AGAIN)
 
 
-def _evicted(cluster: Cluster, job: Drain, seen: PodState, options: DeleteOptions) -> bool:
+def _evicted(cluster: Cluster, job: Drain, state: PodState, options: DeleteOptions) -> bool:
     """Try to evict a pod. Return False if the eviction should be retried."""
-    meta = seen.pod.metadata
+    meta = state.pod.metadata
     what = f'error when evicting pods/"{meta.name}" -n "{meta.namespace}"'
     try:
-        evict(cluster, seen, options=options)
+        evict(cluster, state, options=options)
     except NotFound:
         return True
     except TooManyRequests as error:

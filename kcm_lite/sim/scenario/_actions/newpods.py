@@ -26,8 +26,8 @@ ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
 
 def pod_template(obj: Object | None) -> PodTemplateSpec | None:
     """Return an object's pod template, or None if it is not a workload."""
-    made = obj.spec.job_template if isinstance(obj, CronJob) else obj
-    template = getattr(getattr(made, "spec", None), "template", None)
+    workload = obj.spec.job_template if isinstance(obj, CronJob) else obj
+    template = getattr(getattr(workload, "spec", None), "template", None)
     return template if isinstance(template, PodTemplateSpec) else None
 
 

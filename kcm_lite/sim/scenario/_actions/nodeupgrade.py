@@ -104,17 +104,17 @@ async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
     staying = [
         s for s in kubelets.pods.values() if s.pod.spec.node_name == name and is_ready(s.pod)
     ]
-    for seen in staying:  # DaemonSet pods, which the drain leaves in place
-        kubelets.set_ready(seen, False)
+    for state in staying:  # DaemonSet pods, which the drain leaves in place
+        kubelets.set_ready(state, False)
     report_node(cluster.server, name, False, cluster.clock.timestamp())
     kubelets.fall_silent(name)
     _note(cluster, job, f"node/{name} is down for {job.downtime:g} s")
     await cluster.clock.sleep(job.downtime)
     cluster.server.get(Node, "", name)
     kubelets.resume(name)
-    for seen in staying:
-        if not (seen.gone or seen.deleting):
-            kubelets.set_ready(seen, True)
+    for state in staying:
+        if not (state.gone or state.deleting):
+            kubelets.set_ready(state, True)
     cordon(cluster, name, False)
     while any(t.key in DOWN_TAINTS for t in cluster.server.get(Node, "", name).spec.taints):
         await cluster.clock.sleep(POLL)

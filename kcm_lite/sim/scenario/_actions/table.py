@@ -135,8 +135,8 @@ def _delete(cluster: Cluster, args: Args) -> None:
 
 def _newest_owned(cluster: Cluster, kind: str, namespace: str) -> str:
     resource = resource_named(kind, cluster.server.kinds)
-    every = cluster.objects(resource.type, namespace=namespace or None)
-    owned = [o for o in every if o.metadata.owner_references]
+    objects = cluster.objects(resource.type, namespace=namespace or None)
+    owned = [o for o in objects if o.metadata.owner_references]
     if not owned:
         raise LookupError(f"no {resource.kind} has an owner")
     return max(owned, key=_age_rank).metadata.name
@@ -170,9 +170,9 @@ def picked(cluster: Cluster, args: Args) -> list[PodState]:
         case "newest":
             chosen = pods[-1:]
         case "nth":
-            chosen = [seen for seen in pods if seen.index == args.get("n", 1)]
+            chosen = [state for state in pods if state.index == args.get("n", 1)]
         case "ready" | "notReady" as pick:
-            chosen = [seen for seen in pods if is_ready(seen.pod) == (pick == "ready")][:1]
+            chosen = [state for state in pods if is_ready(state.pod) == (pick == "ready")][:1]
         case _:
             chosen = pods
     if not chosen:
@@ -183,35 +183,35 @@ def picked(cluster: Cluster, args: Args) -> list[PodState]:
 
 def _delete_pod(cluster: Cluster, args: Args) -> None:
     options = DeleteOptions(grace_period_seconds=args.get("gracePeriodSeconds"))
-    for seen in picked(cluster, args):
-        meta = seen.pod.metadata
+    for state in picked(cluster, args):
+        meta = state.pod.metadata
         cluster.server.delete(Pod, meta.namespace, meta.name, options)
 
 
 def _evict_pod(cluster: Cluster, args: Args) -> None:
-    for seen in picked(cluster, args):
-        evict(cluster, seen)
+    for state in picked(cluster, args):
+        evict(cluster, state)
 
 
 def _mark_pod(cluster: Cluster, args: Args) -> None:
     """Set labels or annotations."""
     marks = {key: args[key] for key in ("labels", "annotations") if key in args}
-    for seen in picked(cluster, args):
-        meta = seen.pod.metadata
+    for state in picked(cluster, args):
+        meta = state.pod.metadata
         cluster.server.patch(Pod, meta.namespace, meta.name, {"metadata": marks})
 
 
 def _set_pod_phase(cluster: Cluster, args: Args) -> None:
-    for seen in picked(cluster, args):
-        cluster.note("scenario", f"Pod/{seen.pod.metadata.name} is set to {args['phase']}")
-        cluster.kubelets.set_phase(seen, args["phase"], reason=args.get("reason", ""))
+    for state in picked(cluster, args):
+        cluster.note("scenario", f"Pod/{state.pod.metadata.name} is set to {args['phase']}")
+        cluster.kubelets.set_phase(state, args["phase"], reason=args.get("reason", ""))
 
 
 def _set_pod_ready(cluster: Cluster, args: Args) -> None:
-    for seen in picked(cluster, args):
-        state = "ready" if args["ready"] else "not ready"
-        cluster.note("scenario", f"Pod/{seen.pod.metadata.name} is marked {state}")
-        cluster.kubelets.set_ready(seen, args["ready"])
+    readiness = "ready" if args["ready"] else "not ready"
+    for state in picked(cluster, args):
+        cluster.note("scenario", f"Pod/{state.pod.metadata.name} is marked {readiness}")
+        cluster.kubelets.set_ready(state, args["ready"])
 
 
 def _fail_probe(cluster: Cluster, args: Args) -> None:
@@ -219,8 +219,8 @@ def _fail_probe(cluster: Cluster, args: Args) -> None:
     pods = [s for s in picked(cluster, args) if cluster.kubelets._fail_probe(s, kind, seconds)]
     if not pods:
         raise LookupError(f"none of the selected pods is running and has a {kind} probe")
-    for seen in pods:
-        name = seen.pod.metadata.name
+    for state in pods:
+        name = state.pod.metadata.name
         cluster.note("scenario", f"the {kind} probe of Pod/{name} fails for {seconds:g} s")
 
 

@@ -65,10 +65,10 @@ def restore(
         StatusError: The API server rejects an object.
     """
     cluster.manager.kill()
-    every = list(objects)
-    pods = [obj for obj in every if isinstance(obj, Pod)]
+    manifests = list(objects)
+    pods = [obj for obj in manifests if isinstance(obj, Pod)]
     sets: dict[tuple[str, str], StatefulSet] = {}  # by namespace and name of their revision
-    for obj, location in zip(every, chain(locations, repeat(None)), strict=False):
+    for obj, location in zip(manifests, chain(locations, repeat(None)), strict=False):
         if isinstance(obj, ControllerRevision):
             meta = obj.metadata
             obj = _as_written_here(obj, sets.pop((meta.namespace, meta.name), None))
@@ -126,9 +126,9 @@ def _as_written_here(revision: ControllerRevision, sts: StatefulSet | None) -> C
 
 def _remember_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
     """Recreate the ControllerRevision of a StatefulSet's pods, which ``kubectl get all`` omits."""
-    mine = [pod for pod in pods if pod.metadata.labels.get(REVISION_LABEL) == name]
-    if mine:
-        then = replace(sts.spec, template=_as_run(sts.spec.template, mine[0]))
+    matching = [pod for pod in pods if pod.metadata.labels.get(REVISION_LABEL) == name]
+    if matching:
+        then = replace(sts.spec, template=_as_run(sts.spec.template, matching[0]))
         digest = name.removeprefix(f"{sts.metadata.name}-")
         revision = new_revision(replace(sts, spec=then), 1, digest, HASH_LABEL)
         cluster.server.create(revision, agent=CLUSTER)
@@ -149,11 +149,11 @@ def _counted(ds: DaemonSet, pods: list[Pod]) -> DaemonSet:
 
 def _as_run(template: PodTemplateSpec, pod: Pod) -> PodTemplateSpec:
     """Return the template with the `PROGRAM` fields of a pod, which may be out of date."""
-    there = {c.name: to_wire(c) for c in (*pod.spec.init_containers, *pod.spec.containers)}
+    running = {c.name: to_wire(c) for c in (*pod.spec.init_containers, *pod.spec.containers)}
     wire = to_wire(template)
     for group in ("initContainers", "containers"):
         for container in wire["spec"].get(group, ()):
-            has = there.get(container["name"], {})
+            has = running.get(container["name"], {})
             for key in PROGRAM:
                 container.pop(key, None)
             container |= {key: has[key] for key in PROGRAM if key in has}
