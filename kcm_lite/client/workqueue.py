@@ -315,7 +315,7 @@ class DelayingQueue(WorkQueue[T]):
         super()._close()
         self._heap.clear()
         self._ready_at.clear()
-        _set_timer(self)
+        _set_alarm(self)
 
 
 # %% book/kubernetes/08_work_queue.ipynb#01609ec2
@@ -335,10 +335,10 @@ def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
         queue._ready_at[item] = ready
         heappush(queue._heap, (ready, next(queue._number), item))
         if queue._heap[0][2] is item:
-            _set_timer(queue)
+            _set_alarm(queue)
 
 
-def _set_timer(queue: DelayingQueue[T]) -> None:
+def _set_alarm(queue: DelayingQueue[T]) -> None:
     """Arm the timer for the earliest entry."""
     if queue._alarm is not None:
         queue._alarm.cancel()
@@ -357,7 +357,7 @@ def _add_due(queue: DelayingQueue[T], due: int) -> None:
         if ready_at.get(item) == ready:
             del ready_at[item]
             queue.add(item)
-    _set_timer(queue)
+    _set_alarm(queue)
 
 
 # %% book/kubernetes/08_work_queue.ipynb#45de75e5
