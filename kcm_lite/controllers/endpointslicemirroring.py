@@ -7,12 +7,12 @@ change. See: upstream ``pkg/controller/endpointslicemirroring``.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from ipaddress import IPv4Address, IPv6Address, ip_address
+from ipaddress import IPv4Address, IPv6Address
 
+from kcm_lite.api._codec.addresses import parse_ip
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.api.services import (
@@ -184,15 +184,8 @@ def content_of(endpoints: Endpoints, most: int) -> Content:
 
 def parsed(text: str) -> IPv4Address | IPv6Address | None:
     """Parse an IP address like upstream, accepting leading zeros and IPv4-mapped addresses."""
-    if ":" not in text:
-        text = re.sub(r"\b0+(?=\d)", "", text)
-    try:
-        ip = ip_address(text)
-    except ValueError:
-        return None
-    if isinstance(ip, IPv4Address):
-        return ip
-    return None if ip.scope_id else ip.ipv4_mapped or ip
+    ip = parse_ip(text, sloppy=True)
+    return (ip.ipv4_mapped or ip) if isinstance(ip, IPv6Address) else ip
 
 
 def endpoint_of(address: EndpointAddress, ip: IPv4Address | IPv6Address, ready: bool) -> Endpoint:

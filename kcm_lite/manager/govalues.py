@@ -7,7 +7,6 @@ See: chapter *Options in depth*, *Declare each setting once*.
 
 from __future__ import annotations
 
-import ipaddress
 import re
 import struct
 from collections.abc import Callable, Iterable, Mapping
@@ -15,6 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Generic, NamedTuple, TypeVar
 
+from kcm_lite.api._codec import addresses
 from kcm_lite.api.golang import format_duration, parse_bool, parse_duration, quote
 from kcm_lite.api.quantity import Quantity, parse_quantity
 
@@ -89,10 +89,9 @@ def parse_ip(text: str) -> str:
     """Parse an IPv4 or IPv6 address. An empty string means ``0.0.0.0``."""
     if not text:
         return "0.0.0.0"
-    try:
-        return str(ipaddress.ip_address("" if "%" in text else text.strip()))
-    except ValueError:
-        raise ValueError(f"failed to parse IP: {quote(text)}") from None
+    if (address := addresses.parse_ip(text.strip())) is None:
+        raise ValueError(f"failed to parse IP: {quote(text)}")
+    return str(address)
 
 
 _FIELD = re.compile(r'(?:"((?:[^"]|"")*)"|([^",\n]*))(,|$|\r?\n)')

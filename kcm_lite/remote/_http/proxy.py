@@ -6,10 +6,10 @@ See: ``golang.org/x/net/http/httpproxy``.
 from __future__ import annotations
 
 import os
-from contextlib import suppress
-from ipaddress import ip_address, ip_network
 
 from yarl import URL
+
+from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
 
 
 def proxy_for(url: URL, configured: str = "") -> str | None:
@@ -44,9 +44,10 @@ def _variable(name: str) -> str:
 
 
 def _within(host: str, network: str) -> bool:
-    with suppress(ValueError):
-        return ip_address(host) in ip_network(network, strict=False)
-    return False
+    address, cidr = parse_ip(host), parse_cidr(network)
+    if cidr is None:  # a single address, or a domain
+        return address is not None and address == parse_ip(network)
+    return address is not None and address in cidr.network
 
 
 def _excludes(pattern: str, host: str, port: int | None) -> bool:

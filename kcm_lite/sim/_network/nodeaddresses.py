@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import itertools
 from contextlib import suppress
-from ipaddress import ip_address
 
+from kcm_lite.api._codec.addresses import parse_ip
 from kcm_lite.api.core import Node, PodIP
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
@@ -66,7 +66,6 @@ class NodeAddresses:
 def internal_ip(node: Node) -> str | None:
     """Return the first valid internal address that a node reports, if there is one."""
     for entry in node.status.extra.get("addresses") or ():
-        with suppress(ValueError):
-            if entry.get("type") == "InternalIP":
-                return str(ip_address(entry.get("address")))
+        if entry.get("type") == "InternalIP" and (ip := parse_ip(entry.get("address") or "")):
+            return str(ip)
     return None
