@@ -15,7 +15,7 @@ from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.releases import admission_of, api_note
-from tests.support.manifests import job, stateful_set
+from tests.support.manifests import job, manifest, service, stateful_set
 
 
 def cluster(release: str) -> Cluster:
@@ -127,3 +127,22 @@ def test_custom_resources_may_have_any_field() -> None:
     assert isinstance(read_manifest(raw, namespace="default"), Inert)
     with pytest.raises(BadInput, match=r"^metadata.labels: expected map, got list"):
         read_manifest(raw | {"metadata": {"name": "b", "labels": []}}, namespace="default")
+
+
+@pytest.mark.parametrize(
+    "obj",
+    [
+        manifest(
+            "networking.k8s.io/v1",
+            "NetworkPolicy",
+            spec={"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.1/8"}}]}]},
+        ),
+        service(type="LoadBalancer", loadBalancerSourceRanges=["010.0.0.0/8"]),
+        service(externalIPs=["::ffff:10.0.0.1"]),
+    ],
+)
+def test_an_ambiguous_address_is_rejected_only_since_1_36(obj):
+    for release in ("1.22", "1.35"):
+        cluster(release).apply(obj)
+    with pytest.raises(BadInput, match="must not"):
+        Cluster(controllers=[]).apply(obj)

@@ -9,7 +9,7 @@ import re
 from functools import lru_cache
 from typing import Any
 
-from kcm_lite.api._codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
+from kcm_lite.api._codec.addresses import STRICT, is_ipv4_mapped, parse_cidr, parse_ip
 from kcm_lite.api.validation.content import (
     is_dns1123_subdomain,
     is_valid_port_name,
@@ -119,11 +119,15 @@ def _is_canonical(text: str, parsed: object) -> list[str]:
 
 def validate_address(text: str | None, path: str) -> Causes:
     """Check an IP address of either family."""
+    if not STRICT.get() and parse_ip(text or "", sloppy=True):
+        return []
     return validate_format(text or "", is_ip_address, path)
 
 
 def validate_network(text: str, path: str) -> Causes:
     """Check a CIDR."""
+    if not STRICT.get() and parse_cidr(text, sloppy=True):
+        return []
     return validate_format(text, is_cidr, path)
 
 

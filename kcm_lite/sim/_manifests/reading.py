@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple, TypeVar
 
+from kcm_lite.api._codec.addresses import STRICT_GATE, strict_validation
 from kcm_lite.api._codec.serial import DecodeError, decode
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import LATEST, no_match
@@ -27,6 +28,7 @@ from kcm_lite.api.names import generate_name, new_uid
 from kcm_lite.api.scheme import BY_KIND, resource_of
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.manager.featuregates import FeatureGates, parse_release
 from kcm_lite.sim._manifests.rejections import described, refused, with_remedy, wrong_fields
 from kcm_lite.sim.input.check import BadInput, Problem, show
 
@@ -158,8 +160,11 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
         raise BadInput([Problem("kind", problem)])
     raw = from_old_version(raw)
     version = raw["apiVersion"]
+    strict = FeatureGates(parse_release(release)).enabled(STRICT_GATE)
     if (version, kind) not in BY_KIND:
-        if problems := refused(raw, release):
+        with strict_validation(strict):
+            problems = refused(raw, release)
+        if problems:
             raise BadInput(problems)
         name = str(meta.get("name") or meta.get("generateName"))
         return Inert(version, kind, str(meta.get("namespace") or namespace), name, raw)
@@ -170,7 +175,9 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
     except DecodeError as error:  # decoding stops at the first error, so collect the rest
         problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
         raise BadInput(problems) from None
-    if causes := would_be_refused(obj):
+    with strict_validation(strict):
+        causes = would_be_refused(obj)
+    if causes:
         raise BadInput([Problem(c.field, c.message) for c in causes])
     return obj
 
