@@ -131,11 +131,17 @@ def validate_network(text: str, path: str) -> Causes:
     return validate_format(text, is_cidr, path)
 
 
-@lru_cache(16_384)  # controllers write the same addresses again with each change to a Service
 def is_endpoint_address(text: str) -> list[str]:
     """Check an IP address that other hosts must be able to reach."""
-    if (address := parse_ip(text)) is None or is_ipv4_mapped(address):
+    return _is_reachable(text, STRICT.get())
+
+
+@lru_cache(16_384)  # controllers write the same addresses again with each change to a Service
+def _is_reachable(text: str, strict: bool) -> list[str]:
+    address = parse_ip(text, sloppy=not strict)
+    if address is None or (strict and is_ipv4_mapped(address)):
         return is_ip_address(text)
+    address = getattr(address, "ipv4_mapped", None) or address
     if address.is_unspecified:
         return [f"may not be unspecified ({text})"]
     if address.is_loopback:
