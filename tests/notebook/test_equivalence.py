@@ -40,7 +40,7 @@ def snapshot():
         f"{module.__name__}.{name}": stable(describe(value))
         for module in modules
         for name, value in vars(module).items()
-        if not name.startswith("__") and name != "_CACHES"  # these are keyed by address
+        if not name.startswith("__") and name != "CACHES"  # these are keyed by address
     }
 
 states = [snapshot()]

@@ -11,7 +11,7 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
-from kcm_lite._edits import EDITED_MODULES
+from kcm_lite import _edits
 
 RECORD = Path(__file__).with_suffix(".json")
 PRECOMPUTED = RECORD.with_name("changed.txt")
@@ -41,5 +41,5 @@ def changed_modules() -> frozenset[str]:
 
 def is_as_tested(tracker: str) -> bool:
     """Whether no module that a tracker mirrors has been edited, on disk or in memory."""
-    edited = changed_modules() | EDITED_MODULES
+    edited = changed_modules() | _edits.EDITED_MODULES
     return not edited or edited.isdisjoint(MIRRORED[tracker])
