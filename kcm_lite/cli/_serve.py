@@ -24,7 +24,7 @@ from kcm_lite.manager.registry import (
 from kcm_lite.serve._kubeconfigfile import check_path
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
-from kcm_lite.sim.faults._plans import STARTUP_PLAN, read_plan
+from kcm_lite.sim.faults._runtime.plans import STARTUP_PLAN, read_plan
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.kubectl import CommandError

@@ -13,13 +13,15 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from kcm_lite import _edits
-from kcm_lite.notebook import _exercises, _export, _kernel, _live, _modules, _plots
+from kcm_lite.notebook import _exercises, _export, _live, _plots
 from kcm_lite.notebook._chapters import download as _download
 from kcm_lite.notebook._chapters import figures as _figures
 from kcm_lite.notebook._chapters import kernel as _chapter_kernel
 from kcm_lite.notebook._chapters.figures import Plot
 from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
 from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._live import kernel as _kernel
+from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.viz.explorer import Control
 
 __all__ = [

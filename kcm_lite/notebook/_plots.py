@@ -8,7 +8,7 @@ from html import escape
 from itertools import cycle
 from typing import Any
 
-from kcm_lite.notebook._kernel import current_shell
+from kcm_lite.notebook._live.kernel import current_shell
 from kcm_lite.viz.figures import SETS, Figure
 from kcm_lite.viz.show import captioned
 

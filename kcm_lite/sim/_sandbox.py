@@ -18,7 +18,7 @@ from kcm_lite.api.request import ObjectList, Request, WatchClosed
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._plans import Plan
+from kcm_lite.sim.faults._runtime.plans import Plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.trace import ApiWrite, Trace
 

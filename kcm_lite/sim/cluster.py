@@ -56,8 +56,8 @@ from kcm_lite.sim._scheduler.binder import Binder
 from kcm_lite.sim._storage.driver import Driver
 from kcm_lite.sim._storage.state import Storage
 from kcm_lite.sim.apply import Applied, apply, outcome
-from kcm_lite.sim.faults._injection import Injection
-from kcm_lite.sim.faults._plans import Plan, read_plan
+from kcm_lite.sim.faults._runtime.injection import Injection
+from kcm_lite.sim.faults._runtime.plans import Plan, read_plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.faults.wire import FaultyWire

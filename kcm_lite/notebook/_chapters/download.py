@@ -15,7 +15,7 @@ from kcm_lite._workbook.edits import edited_cells, lost_edits
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import kernel, wheel
 from kcm_lite.notebook._export import DownloadLink
-from kcm_lite.notebook._kernel import current_shell
+from kcm_lite.notebook._live.kernel import current_shell
 from kcm_lite.viz.show import WIDTH
 
 

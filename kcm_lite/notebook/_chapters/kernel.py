@@ -18,8 +18,8 @@ from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.edits import lost_edits
 from kcm_lite._workbook.modules import assemble, parse
 from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._kernel import LOOKS_EXPORTED
 from kcm_lite.notebook._live import NOT_APPLIED
+from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED
 from kcm_lite.viz.show import is_static
 
 

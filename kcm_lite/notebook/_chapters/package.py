@@ -14,7 +14,7 @@ from typing import Any
 
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import Module, assemble, defined_names
-from kcm_lite.notebook._source import undefined_globals
+from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
 """The name of the reader's package."""

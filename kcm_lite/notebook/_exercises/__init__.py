@@ -1,6 +1,6 @@
 """Run a reader's function through an exercise's checker.
 
-Each main chapter has a module here, whose ``EXERCISES`` maps names to checkers.
+Each of the `CHAPTERS` has a module here, whose ``EXERCISES`` maps names to checkers.
 """
 
 from __future__ import annotations
@@ -8,20 +8,42 @@ from __future__ import annotations
 import functools
 import importlib
 import inspect
-import pkgutil
+import textwrap
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.api.errors import StatusError
-from kcm_lite.notebook._feedback import Feedback
 from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.viz.show import WIDTH
+
+CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
+MAX_CALLS = 100_000
+
+
+@dataclass(frozen=True)
+class Feedback:
+    """Whether the reader's function is correct, and what happened when it ran."""
+
+    passed: bool
+    message: str
+    plot: StepPlot | None = None
+    traceback: str = ""
+
+    def show(self) -> None:
+        text = f"{'Passed' if self.passed else 'Not yet'}: {self.message}"
+        lines = [textwrap.fill(line, WIDTH, break_on_hyphens=False) for line in text.splitlines()]
+        print("\n".join([*lines, *self.traceback.splitlines()]))
+        if self.plot:
+            self.plot.show()
+
 
 Answer = Callable[..., Any]
 Checker = Callable[[Answer], Feedback]
-MAX_CALLS = 100_000
 
 
 class _TooManyCalls(AssertionError):
@@ -42,11 +64,10 @@ def evaluate(name: str, function: Answer) -> Feedback:
 
 
 def _find_checker(name: str) -> Checker:
-    chapters = [m.name for m in pkgutil.iter_modules(__path__) if not m.name.startswith("_")]
     prefix = name.partition(".")[0]
     checkers: dict[str, Checker] = {
         f"{chapter}.{exercise}": checker
-        for chapter in ([prefix] if prefix in chapters else chapters)
+        for chapter in ([prefix] if prefix in CHAPTERS else CHAPTERS)
         for exercise, checker in importlib.import_module(f"{__name__}.{chapter}").EXERCISES.items()
     }
     if name not in checkers:

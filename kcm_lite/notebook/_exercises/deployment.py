@@ -12,7 +12,7 @@ from unittest import mock
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment import limits, rolling, templates
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._exercises import Feedback
 from kcm_lite.notebook._plots import StepPlot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure

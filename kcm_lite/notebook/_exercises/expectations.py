@@ -16,14 +16,9 @@ from kcm_lite.client.cache import last_state
 from kcm_lite.controllers.context import RELEASE_1_22
 from kcm_lite.controllers.replicaset import handlers, manage
 from kcm_lite.controllers.replicaset.types import ReplicaSetController
-from kcm_lite.notebook._exercises.replicaset import (
-    KEY,
-    MAX_REQUESTS,
-    active_pods,
-    plot_pods,
-    replica_set,
-)
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises.replicaset import KEY, MAX_REQUESTS, active_pods, plot_pods
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
@@ -85,7 +80,7 @@ def check_classify(function: Callable[..., Any]) -> Feedback:
         closing(_new_cluster(pod_lag=0.2)) as cluster,
     ):
         for replicas, seconds in ((5, 3), (3, 3), (6, 0.5), (5, 3)):  # the last deletes a new pod
-            cluster.apply(replica_set(replicas))
+            cluster.apply(workload("ReplicaSet", "web", replicas=replicas))
             cluster.run_for(seconds)
         cluster.inject(DropWatch(resource="pods", expired=True, lasts=1))
         cluster.run_for(0.5)
@@ -140,7 +135,7 @@ def _scale_up(
         patch.object(manage, "create_missing", create_missing),
         closing(_new_cluster(pod_lag)) as cluster,
     ):
-        cluster.apply(replica_set(replicas, name))
+        cluster.apply(workload("ReplicaSet", name, replicas=replicas))
         cluster.run_for(2)
         created = _created(cluster)
         changes = list(cluster.trace.of(ExpectationChange))

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import pairwise, product, zip_longest
-from typing import Any
 from unittest.mock import patch
 
 from kcm_lite.api.batch import TRACKING_FINALIZER, UncountedTerminatedPods
@@ -16,7 +15,8 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.job import backoff
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._exercises import Feedback
 from kcm_lite.notebook._plots import StepPlot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
@@ -31,15 +31,6 @@ SYNCS = 18
 MAX_WRITES = 60
 
 Delay = Callable[[int, float], object]
-
-
-def _job(**spec: int) -> dict[str, Any]:
-    return {
-        "apiVersion": "batch/v1",
-        "kind": "Job",
-        "metadata": {"name": "work"},
-        "spec": {**spec, "template": {"spec": POD_SPEC}},
-    }
 
 
 def check_backoff(function: Delay) -> Feedback:
@@ -104,7 +95,7 @@ def _run_failing_job(function: Delay, parallelism: int) -> tuple[list[int], str]
         patch.object(backoff, "remaining_time", validated),
         closing(Cluster(controllers=["job-controller"], profile=profile, detail=False)) as cluster,
     ):
-        cluster.apply(_job(parallelism=parallelism, backoffLimit=8))
+        cluster.apply(workload("Job", "work", parallelism=parallelism, backoffLimit=8))
         cluster.run_for(duration)
     writes = cluster.trace.of(ApiWrite, resource="pods", verb="create", subresource="")
     return sorted({round(write.t) for write in writes}), problem
@@ -229,7 +220,7 @@ def _cluster_with_pods(earlier: int, times: tuple[int, ...]) -> Cluster:
     runtimes = {f"work-{number}": second - 1 for number, second in enumerate(times)}
     overrides = [{"match": {"name": name}, "exit": {"after": t}} for name, t in runtimes.items()]
     cluster = Cluster(nodes=1, controllers=[], profile={"overrides": overrides}, detail=False)
-    cluster.apply(_job(completions=earlier + len(times)))
+    cluster.apply(workload("Job", "work", completions=earlier + len(times)))
     job = cluster.object("job/work")
     status = replace(job.status, succeeded=earlier)
     cluster.server.update(replace(job, status=status), subresource="status")

@@ -16,15 +16,12 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.start import run
 from kcm_lite.manager.validation import Problem
-from kcm_lite.notebook._exercises._manager import (
-    apply_workload,
-    manager_context,
-    parse_options,
-    pods_created,
-)
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises.shared import manager_context, parse_options, pods_created
 from kcm_lite.notebook._plots import StepPlot
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.trace import SyncStart
 
 WORKERS = "concurrent-replicaset-syncs"
@@ -96,7 +93,7 @@ def check_validate_workers(validate: Callable[..., Any]) -> Feedback:
         if problems:
             reported = sorted(problem.flag for problem in problems)
             if reported != sorted(line.invalid):
-                shown = ", ".join(reported[:3]) + (", ..." if reported[3:] else "")
+                shown = first_names(reported)
                 return Feedback(
                     False,
                     f"for {line.args}, you reported {len(reported)} invalid flag(s) ({shown}); "
@@ -129,7 +126,7 @@ def check_validate_workers(validate: Callable[..., Any]) -> Feedback:
 
 def _run_deployment(options: KubeControllerManagerOptions) -> list[tuple[float, int]]:
     with closing(Cluster(controllers=(), detail=False)) as cluster:
-        apply_workload(cluster, "Deployment", "web", REPLICAS)
+        cluster.apply(workload("Deployment", "web", replicas=REPLICAS))
         cluster.clock.run(run(manager_context(cluster, options)))
         cluster.run_for(5)
         return pods_created(cluster)
@@ -260,7 +257,7 @@ def _run_replica_sets(options: KubeControllerManagerOptions) -> tuple[int, list[
     options.generic.controllers = ["replicaset"]
     with closing(Cluster(controllers=())) as cluster:
         for i in range(REPLICA_SETS):
-            apply_workload(cluster, "ReplicaSet", f"web-{i}", 1)
+            cluster.apply(workload("ReplicaSet", f"web-{i}", replicas=1))
         cluster.clock.run(run(manager_context(cluster, options)))
         cluster.run_for(1)
         return len({sync.worker for sync in cluster.trace.of(SyncStart)}), pods_created(cluster)

@@ -16,7 +16,8 @@ from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.workqueue import WorkQueue
 from kcm_lite.controllers.replicaset import manage, sync
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._exercises import Feedback
 from kcm_lite.notebook._plots import StepPlot
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.podutil import filter_active_pods
@@ -26,24 +27,6 @@ from kcm_lite.trace import ApiWrite
 KEY = "default/web"
 MAX_REQUESTS = 60
 """Pod requests after which a check stops a runaway answer."""
-
-
-def replica_set(replicas: int, name: str = "web") -> dict[str, Any]:
-    """Return the manifest of the ReplicaSet that the checks use."""
-    labels = {"app": "web"}
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "ReplicaSet",
-        "metadata": {"name": name},
-        "spec": {
-            "replicas": replicas,
-            "selector": {"matchLabels": labels},
-            "template": {
-                "metadata": {"labels": labels},
-                "spec": {"containers": [{"name": "web", "image": "nginx:1.27"}]},
-            },
-        },
-    }
 
 
 def active_pods(cluster: Cluster) -> list[Pod]:
@@ -138,7 +121,7 @@ def _count_replicas(
         patch.object(sync, "manage_replicas", manage_replicas),
         closing(Cluster(controllers=["replicaset"], qps=0, profile={"readyAfter": 1})) as cluster,
     ):
-        cluster.apply(replica_set(desired))
+        cluster.apply(workload("ReplicaSet", "web", replicas=desired))
         cluster.run_for(pause)
         for pod, fate in zip(active_pods(cluster), fates, strict=False):
             name = pod.metadata.name
@@ -287,14 +270,14 @@ def _scale(
 ) -> Feedback:
     """Start with some pods. Each step is a replica count, and whether a user deletes a pod."""
     with closing(Cluster(controllers=[], qps=0, latency=Latency(0.010, 0.050))) as cluster:
-        template = replica_set(0)["spec"]["template"]
+        template = workload("ReplicaSet", "web", replicas=0)["spec"]["template"]
         for number in range(existing):
             metadata = template["metadata"] | {"name": f"old-{number}"}
             cluster.apply(template | {"apiVersion": "v1", "kind": "Pod", "metadata": metadata})
         syncs = _start_sync_loop(cluster, function)
         for desired, delete_one in steps:
             syncs.clear()
-            cluster.apply(replica_set(desired))
+            cluster.apply(workload("ReplicaSet", "web", replicas=desired))
             if delete_one:
                 cluster.delete(f"pod/{active_pods(cluster)[0].metadata.name}")
             before = len(active_pods(cluster))

@@ -15,8 +15,9 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.replicaset.sync import new_replica_set_controller, sync_replica_set
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.start import ManagerContext, run_controllers, start_informers
-from kcm_lite.notebook._exercises._manager import apply_workload, manager_context, pods_created
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises.shared import manager_context, pods_created
 from kcm_lite.notebook._plots import StepPlot
 from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.sim.cluster import Cluster
@@ -35,7 +36,7 @@ def _failover(
 ) -> Iterator[tuple[Cluster, ManagerContext]]:
     """Yield a cluster with a ReplicaSet's running pods, and a manager that has not started."""
     with closing(Cluster(controllers=["replicaset"], detail=False)) as cluster:
-        apply_workload(cluster, "ReplicaSet", "web", pods)
+        cluster.apply(workload("ReplicaSet", "web", replicas=pods))
         cluster.run_until(FAILOVER_AT)
         cluster.manager.kill()
         for resource, delay in list_delays.items():

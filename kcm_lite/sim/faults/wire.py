@@ -1,7 +1,7 @@
 """An in-memory transport with hooks for fault injection.
 
-`kcm_lite.sim.faults._injection` adds a rule when a fault starts and removes it when the fault ends.
-Without rules, the transport behaves normally.
+A fault adds a rule when it starts, and removes the rule when it ends. Without rules, the transport
+behaves normally.
 """
 
 from __future__ import annotations

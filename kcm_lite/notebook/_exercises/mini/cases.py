@@ -8,8 +8,7 @@ from copy import deepcopy
 from random import Random
 from typing import Any, NamedTuple
 
-from kcm_lite.notebook._exercises import Answer, Checker, explain_error
-from kcm_lite.notebook._feedback import Feedback
+from kcm_lite.notebook._exercises import Answer, Checker, Feedback, explain_error
 
 CASES = 300
 

@@ -15,10 +15,9 @@ from kcm_lite.mini.leaderelection import LEASE
 from kcm_lite.mini.objects import Object, changed, condition, is_terminating, key_of, parse_time
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Answer, Checker, explain_error
+from kcm_lite.notebook._exercises import Answer, Checker, Feedback, explain_error
 from kcm_lite.notebook._exercises.mini.cases import unwrapped
 from kcm_lite.notebook._exercises.mini.objects import NAMES
-from kcm_lite.notebook._feedback import Feedback
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 

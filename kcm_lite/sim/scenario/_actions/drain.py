@@ -16,7 +16,7 @@ from kcm_lite.api.request import WatchEvent
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._target import evict
+from kcm_lite.sim.faults._runtime.target import evict
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report._common.history import noted
 from kcm_lite.trace import Note, Trace

@@ -17,7 +17,7 @@ from kcm_lite.api.meta import DeleteOptions, Object, replace
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._target import evict, matching_pods
+from kcm_lite.sim.faults._runtime.target import evict, matching_pods
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import (
     Check,

@@ -21,7 +21,7 @@ from kcm_lite.controllers.nodelifecycle.types import Settings
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
-from kcm_lite.sim.faults._target import FaultTarget, disrupt_pod, running_pods
+from kcm_lite.sim.faults._runtime.target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
 from kcm_lite.sim.faults.types import NodeDeath
 from kcm_lite.sim.faults.wire import Fate, WatchRule

@@ -1,4 +1,4 @@
-"""The test rig that the exercises of *Startup* and *Options to config* share."""
+"""The setup and measurements that the exercises of several chapters share."""
 
 from __future__ import annotations
 
@@ -26,14 +26,6 @@ def manager_context(cluster: Cluster, options: KubeControllerManagerOptions) -> 
     return new_context(
         config, cluster.transport, cluster.clock, rng=random.Random(0), trace=cluster.trace
     )
-
-
-def apply_workload(cluster: Cluster, kind: str, name: str, replicas: int) -> None:
-    labels = {"app": name}
-    containers = [{"name": "web", "image": "nginx:1.27"}]
-    template = {"metadata": {"labels": labels}, "spec": {"containers": containers}}
-    spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
-    cluster.apply({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec})
 
 
 def pods_created(cluster: Cluster, since: float = 0.0) -> list[tuple[float, int]]:

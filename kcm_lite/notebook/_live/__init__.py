@@ -20,7 +20,7 @@ from types import ModuleType
 from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES
-from kcm_lite.notebook._modules import (
+from kcm_lite.notebook._live.modules import (
     Change,
     LoadedPackage,
     compiled,
@@ -29,7 +29,7 @@ from kcm_lite.notebook._modules import (
     shipped_source,
     shipped_statements,
 )
-from kcm_lite.notebook._source import Statement, parse, undefined_globals
+from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
 from kcm_lite.viz.show import WIDTH
 
 DIRECTIVE = re.compile(
@@ -148,7 +148,7 @@ class Session:
         return module, []
 
     def _new_module(self, name: str) -> tuple[ModuleType, list[str]]:
-        root = Path(__file__).parents[1]
+        root = Path(__file__).parents[2]
         known = [".".join(p.relative_to(root).with_suffix("").parts) for p in root.rglob("*.py")]
         hint = _did_you_mean(name.removeprefix("kcm_lite."), known)
         package, _, attribute = name.rpartition(".")

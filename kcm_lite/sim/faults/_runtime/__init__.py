@@ -1,0 +1,1 @@
+"""Apply faults to a running cluster, and read the plans that list them."""
