@@ -53,8 +53,8 @@ def server_only(pods: int, trace: Trace | None) -> float:
     """Return the CPU seconds that the server uses without a transport."""
     clock = VirtualClock()
     server = APIServer(clock, trace=trace)
-    seen: list[WatchEvent] = []
-    server.subscribe(Pod, seen.append)
+    events: list[WatchEvent] = []
+    server.subscribe(Pod, events.append)
 
     async def call(request: Request) -> Any:
         return server.handle(request)
@@ -71,7 +71,7 @@ def on_the_wire(pods: int, trace: Trace | None) -> float:
     clock = VirtualClock()
     server = APIServer(clock, trace=trace)
     wire = InMemoryTransport(server, clock, trace=trace)
-    seen = 0
+    events = 0
 
     async def direct(request: Request) -> Any:
         return server.handle(request)
@@ -80,10 +80,10 @@ def on_the_wire(pods: int, trace: Trace | None) -> float:
         return await (direct if request.verb == "get" else wire.call)(request)
 
     async def watcher() -> None:
-        nonlocal seen
+        nonlocal events
         watch = wire.watch(Pod)
         while True:
-            seen += len(await watch.next())
+            events += len(await watch.next())
 
     async def main() -> None:
         clock.spawn(watcher(), name="watcher")
@@ -93,7 +93,7 @@ def on_the_wire(pods: int, trace: Trace | None) -> float:
         await clock.sleep(1)
 
     seconds = cpu(lambda: clock.run(main()))
-    assert seen == WRITES * pods, f"{seen} events of {WRITES * pods}"
+    assert events == WRITES * pods, f"{events} events of {WRITES * pods}"
     return seconds
 
 

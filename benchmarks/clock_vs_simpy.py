@@ -32,7 +32,7 @@ def on_clock(keys: int, workers: int) -> Result:
     """Run the model as coroutines on a ``VirtualClock``."""
     clock = VirtualClock()
     queue: asyncio.Queue[int] = asyncio.Queue()
-    seen: list[int] = []
+    events: list[int] = []
 
     async def write() -> None:
         await clock.sleep(SEND)
@@ -43,7 +43,7 @@ def on_clock(keys: int, workers: int) -> Result:
             key = await queue.get()
             await clock.sleep(READ)
             await asyncio.gather(write(), write())
-            clock.call_later(WATCH, seen.append, key)
+            clock.call_later(WATCH, events.append, key)
 
     for key in range(keys):
         queue.put_nowait(key)
@@ -51,14 +51,14 @@ def on_clock(keys: int, workers: int) -> Result:
         clock.spawn(worker(), name=f"worker-{n}")
     end = clock.settle()
     clock.close()
-    return len(seen) * 6, end
+    return len(events) * 6, end
 
 
 def on_simpy(keys: int, workers: int) -> Result:
     """Run the model as generators in a SimPy ``Environment``."""
     env = simpy.Environment()
     queue = simpy.Store(env)
-    seen: list[int] = []
+    events: list[int] = []
 
     def write() -> Generator[Any, Any, None]:
         yield env.timeout(SEND)
@@ -69,14 +69,14 @@ def on_simpy(keys: int, workers: int) -> Result:
             key = yield queue.get()
             yield env.timeout(READ)
             yield env.all_of([env.process(write()), env.process(write())])
-            env.timeout(WATCH, key).callbacks.append(lambda event: seen.append(event.value))
+            env.timeout(WATCH, key).callbacks.append(lambda event: events.append(event.value))
 
     for key in range(keys):
         queue.put(key)
     for _ in range(workers):
         env.process(worker())
     env.run()
-    return len(seen) * 6, round(float(env.now), 9)
+    return len(events) * 6, round(float(env.now), 9)
 
 
 def timed(model: Callable[[int, int], Result], keys: int, workers: int) -> tuple[float, Result]:

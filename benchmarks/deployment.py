@@ -23,7 +23,7 @@ import time
 from collections.abc import Callable, Generator
 from typing import Any
 
-from runs import HEAD, apart, best, costs, finish, parser, tell, web
+from runs import HEAD, apart, best, costs, finish, parser, print_row, web
 
 AIMS = {1_000: (1.5, 300.0), 3_000: (5.0, 300.0)}
 GROWTH = 1.3
@@ -42,8 +42,8 @@ def created_and_rolled(pods: int) -> dict[str, Any]:
 
     def done(status: Any) -> bool:
         counts = {status.replicas, status.updated_replicas, status.available_replicas}
-        seen = status.observed_generation == 2
-        return seen and counts == {pods} and not status.terminating_replicas
+        observed = status.observed_generation == 2
+        return observed and counts == {pods} and not status.terminating_replicas
 
     def run() -> Cluster:
         cluster = Cluster(nodes=max(3, pods // 100), qps=0, detail=False)
@@ -88,7 +88,7 @@ def main() -> int:
     print(HEAD)
     for pods in args.sizes:
         run = best(args.repeat, created_and_rolled, pods)
-        tell(run, (runs or [run])[0])
+        print_row(run, (runs or [run])[0])
         runs.append(run)
         for limit, seconds in REAL.get(pods, {}).items():
             times = seconds / run["cpu"]

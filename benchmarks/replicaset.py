@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from runs import HEAD, best, costs, finish, parser, tell, web
+from runs import HEAD, best, costs, finish, parser, print_row, web
 
 AIMS = {1_000: (0.5, 400.0), 10_000: (5.0, 400.0), 150_000: (30.0, 800.0)}
 GROWTH = 1.2
@@ -52,7 +52,7 @@ def main() -> int:
     print(HEAD)
     for pods in args.sizes:
         run = best(args.repeat, all_ready, pods, args.pods_per_node)
-        tell(run, (runs or [run])[-1])
+        print_row(run, (runs or [run])[-1])
         runs.append(run)
     return finish(args.json, runs, "pods", AIMS, GROWTH)
 

@@ -76,7 +76,7 @@ def parser(doc: str | None, sizes: list[int]) -> argparse.ArgumentParser:
 HEAD = "   pods   wall s    cpu s     MB   writes  writes/s   us/pod  growth"
 
 
-def tell(run: dict[str, Any], base: dict[str, Any]) -> None:
+def print_row(run: dict[str, Any], base: dict[str, Any]) -> None:
     """Print a run's table row, and store its time per pod relative to ``base`` as its growth."""
     per_pod = run["cpu"] / run["pods"]
     run["growth"] = per_pod / (base["cpu"] / base["pods"])
