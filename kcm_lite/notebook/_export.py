@@ -17,8 +17,8 @@ from urllib.parse import quote
 from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.notebook._live import SESSION
-from kcm_lite.notebook._modules import shipped_source
-from kcm_lite.notebook._source import parse, undefined_globals
+from kcm_lite.notebook._live.modules import shipped_source
+from kcm_lite.notebook._live.source import parse, undefined_globals
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")
 FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")

@@ -125,7 +125,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
     """The faults to inject in this test. Empty unless the test has a ``kcm_faults`` marker."""
     _check_versions()
-    from kcm_lite.sim.faults._plans import read_plan
+    from kcm_lite.sim.faults._runtime.plans import read_plan
 
     return read_plan(getattr(request, "param", ()))
 
@@ -134,7 +134,7 @@ def kcm_faults(request: pytest.FixtureRequest) -> tuple[Fault, ...]:
 def kcm_cluster(request: pytest.FixtureRequest, kcm_faults: tuple[Fault, ...]) -> Iterator[Cluster]:
     """A simulated cluster in virtual time."""
     from kcm_lite.sim.cluster import Cluster
-    from kcm_lite.sim.faults._plans import read_plan, report_unfired, unfired
+    from kcm_lite.sim.faults._runtime.plans import read_plan, report_unfired, unfired
     from kcm_lite.sim.scenario._setup.arguments import release_arguments
 
     marker = request.node.get_closest_marker("kcm_cluster")

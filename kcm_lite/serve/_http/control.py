@@ -24,8 +24,8 @@ from kcm_lite.serve._cluster.live import Live
 from kcm_lite.serve._cluster.notices import Notices
 from kcm_lite.serve._http.rest import UnknownPath
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._plans import read_plan, unfired
-from kcm_lite.sim.faults._target import matching_pods
+from kcm_lite.sim.faults._runtime.plans import read_plan, unfired
+from kcm_lite.sim.faults._runtime.target import matching_pods
 from kcm_lite.sim.faults.types import Fault, Window
 from kcm_lite.sim.input.check import BadInput, Check, Problem, anything, integer, record, string
 from kcm_lite.sim.input.durations import duration

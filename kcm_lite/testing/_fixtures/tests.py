@@ -13,7 +13,7 @@ import pytest
 
 from kcm_lite.api._codec.yaml import SUFFIXES
 from kcm_lite.serve.kubeconfig import write_private
-from kcm_lite.sim.faults._plans import read_plan, report_unfired
+from kcm_lite.sim.faults._runtime.plans import read_plan, report_unfired
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing._isolation.environment import (

@@ -12,7 +12,13 @@ from functools import cached_property
 from pathlib import Path
 
 from kcm_lite.serve.kubeconfig import write_private
-from kcm_lite.sim.faults._plans import STARTUP_PLAN, Plan, entry_of, read_plan, report_unfired
+from kcm_lite.sim.faults._runtime.plans import (
+    STARTUP_PLAN,
+    Plan,
+    entry_of,
+    read_plan,
+    report_unfired,
+)
 from kcm_lite.sim.faults.types import Fault, PodChaos
 from kcm_lite.testing._server.admin import Admin
 from kcm_lite.testing._server.process import ServerProcess
