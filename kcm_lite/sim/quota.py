@@ -75,7 +75,7 @@ class QuotaLoop:
             return
         self._quotas[key] = quota
         if quota.spec.hard != quota.status.hard:
-            self._plan(key)
+            self._schedule(key)
 
     def _on_object(self, event: WatchEvent) -> None:
         if not self._quotas:
@@ -84,9 +84,9 @@ class QuotaLoop:
         if event.type == "DELETED" or (isinstance(obj, Pod) and is_pod_terminal(obj)):
             for key, quota in self._quotas.items():
                 if quota.metadata.namespace == obj.metadata.namespace:
-                    self._plan(key)
+                    self._schedule(key)
 
-    def _plan(self, key: str) -> None:
+    def _schedule(self, key: str) -> None:
         if not self._due:
             self.clock.call_later(self.delay, self._sync)
         self._due[key] = None

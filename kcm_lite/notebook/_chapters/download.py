@@ -27,9 +27,8 @@ def download(directory: Path) -> Path:
     book = _committed_cells() if in_clone else read_cells()
     edited = {*edited_cells(book, cells), *(_not_shipped(cells) if in_clone else ())}
     names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
-    print("Edited cells:" if names else "No cell is edited, so this is the book's code.")
-    for name in names:
-        print(name)
+    heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
+    print(heading, *names, sep="\n")
     for old, new in lost_edits(book, cells):
         warning = (
             f"Warning: your edit to {old.name} in {old.cell.filename} is not in the package, "

@@ -19,7 +19,7 @@ from kcm_lite._workbook.edits import lost_edits
 from kcm_lite._workbook.modules import assemble, parse
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._live import NOT_APPLIED
-from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED
+from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
 from kcm_lite.viz.show import is_static
 
 
@@ -110,10 +110,7 @@ class Chapter(ast.NodeTransformer):
         cell, self._pending = self._pending, None
         if cell is None or re.search(r"^open_chapter\(", cell.source, re.MULTILINE):
             return node
-        arguments = f"{cell.id!r}, {cell.source!r}"
-        call = ast.parse(f"__import__({__name__!r}, fromlist=['']).enter_cell({arguments})")
-        for part in ast.walk(call):  # the call's columns do not exist in the cell's first line
-            vars(part).update(col_offset=0, end_col_offset=0)
+        call = call_of(__name__, f"enter_cell({cell.id!r}, {cell.source!r})")
         return ast.Module(call.body + ([] if cell.module else node.body), [])
 
 

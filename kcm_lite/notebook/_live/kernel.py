@@ -29,15 +29,20 @@ class ExportedCells(ast.NodeTransformer):
         source, self._pending = self._pending, None
         if source is None:
             return node
-        call = ast.parse(f"__import__({__name__!r}, fromlist=['']).apply_cell({source!r})")
-        for part in ast.walk(call):  # the call's columns do not exist in the cell's first line
-            vars(part).update(col_offset=0, end_col_offset=0)
-        return call
+        return call_of(__name__, f"apply_cell({source!r})")
 
     def after_cell(self, result: Any) -> None:
         if self._pending is not None:  # a syntax error stopped IPython before the transformation
             self._pending = None
             print(NOT_APPLIED)
+
+
+def call_of(module: str, call: str) -> ast.Module:
+    """Return code that calls a module's function without adding a name to the notebook."""
+    tree = ast.parse(f"__import__({module!r}, fromlist=['']).{call}")
+    for part in ast.walk(tree):  # the call's columns do not exist in the cell's first line
+        vars(part).update(col_offset=0, end_col_offset=0)
+    return tree
 
 
 def apply_cell(source: str) -> None:

@@ -540,9 +540,7 @@ def _autoscaler_outcome(
     if bad is not None:
         reason = _condition_text(bad)
         line = f"{subject} cannot scale {target}: {reason}"
-        return WorkloadOutcome(
-            subject, "stuck", line, data={**data, "state": "stuck"}, reason=reason
-        )
+        return WorkloadOutcome(subject, "stuck", line, (), data | {"state": "stuck"}, reason)
     if not status.conditions:
         line = f"{subject} has not evaluated {target} yet; it syncs every 15 s"
     elif sizes:

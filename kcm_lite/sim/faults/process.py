@@ -249,10 +249,10 @@ class ProcessTrace(Trace):
 
     def fall_silent(self) -> None:
         """Discard all further records."""
-        self.write = _forget
+        self.write = _discard
 
 
-def _forget(record: Record) -> None:
+def _discard(record: Record) -> None:
     pass
 
 

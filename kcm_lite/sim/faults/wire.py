@@ -88,10 +88,10 @@ class FaultyWire(InMemoryTransport):
         self.triggers: list[tuple[int, Callable[[], None]]] = []
         self.beside: list[FaultyWire] = []
         self.bookmarks = True
-        self._crowded = 100  # prune closed watches when there are this many
+        self._prune_at = 100  # prune closed watches when there are this many
         self._open: dict[Watch, type[Object]] = {}
         self._held: dict[Watch, float] = {}  # delivery time of each watch's last delayed batch
-        self._forgotten: dict[tuple[str, type[Object]], int] = {}
+        self._expired: dict[tuple[str, type[Object]], int] = {}
         """The latest expired ``resourceVersion`` for each client and kind."""
 
     def another(self, latency: Latency) -> FaultyWire:
@@ -108,7 +108,7 @@ class FaultyWire(InMemoryTransport):
         """Send a request and wait for the response, applying any latency rules.
 
         Args:
-            answer: A handler to use instead of the API server.
+            answer: A handler to use handler of the API server.
         """
         clock = self.clock  # get_running_loop() costs a system call before Python 3.12
         loop = clock if isinstance(clock, Loop) and clock.is_running() else get_running_loop()
@@ -122,7 +122,7 @@ class FaultyWire(InMemoryTransport):
         return await reply
 
     def _serve(
-        self, request: Request, reply: Future[Any], back: float, instead: Answer | None
+        self, request: Request, reply: Future[Any], back: float, handler: Answer | None
     ) -> None:
         """Process a request unless a rule prevents it, and schedule the response."""
         if self.lost and self.lost.pop(id(request), None) is not None:
@@ -135,7 +135,7 @@ class FaultyWire(InMemoryTransport):
                 break
         if fate is None or fate.done:
             try:
-                response = (instead or self.server.handle)(request)
+                response = (handler or self.server.handle)(request)
             except StatusError as refused:
                 error = refused
         committed = error is None and request.verb not in READS
@@ -172,16 +172,16 @@ class FaultyWire(InMemoryTransport):
 
     def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
         """Start a watch, unless a fault rejects it."""
-        if len(self._open) >= self._crowded:  # prune rarely, because there may be thousands
+        if len(self._open) >= self._prune_at:  # prune rarely, because there may be thousands
             self._open = {w: kind for w, kind in self._open.items() if w.ended is None}
             self._held = {w: due for w, due in self._held.items() if w.ended is None}
-            self._crowded = 2 * len(self._open) + 100
+            self._prune_at = 2 * len(self._open) + 100
         error: Exception | None = None
         if any(rule(type) for rule in self.refusing):
             error = ConnectionRefusedError("connection refused")
-        elif forgotten := self._forgotten.pop((client, type), 0):
+        elif expired_version := self._expired.pop((client, type), 0):
             version = more.get("resource_version", "")
-            if version and int(version) <= forgotten and not more.get("send_initial_events"):
+            if version and int(version) <= expired_version and not more.get("send_initial_events"):
                 newest = self.server.store.revision
                 error = Expired(f"too old resource version: {version} ({newest})")
         if error is not None:
@@ -206,7 +206,7 @@ class FaultyWire(InMemoryTransport):
         broken = [(w, kind) for w, kind in self._open.items() if w.ended is None and which(kind)]
         for watch, kind in broken:
             if expired:
-                self._forgotten[watch.client, kind] = self.server.store.revision
+                self._expired[watch.client, kind] = self.server.store.revision
             end(watch, ConnectionResetError("connection reset by peer"))
         others = sum(wire.break_watches(which, expired=expired) for wire in self.beside)
         return len(broken) + others

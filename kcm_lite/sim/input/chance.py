@@ -64,7 +64,7 @@ class Chance:
     def __init__(self, seed: str) -> None:
         self._seed = seed
         self._random: dict[str, random.Random] = {}
-        self._urns: dict[str, tuple[int, int]] = {}  # remaining (successes, samples) per stream
+        self._batches: dict[str, tuple[int, int]] = {}  # remaining (successes, samples) per stream
 
     def _of(self, stream: str) -> random.Random:
         if stream not in self._random:
@@ -80,11 +80,11 @@ class Chance:
 
         For example, at 20%, exactly one randomly chosen call in each batch of five returns True.
         """
-        winning, left = self._urns.get(place, (0, 0))
+        winning, left = self._batches.get(place, (0, 0))
         if left == 0:
             winning, left = share.numerator, share.denominator
         won = self._of(place).randrange(left) < winning
-        self._urns[place] = winning - won, left - 1
+        self._batches[place] = winning - won, left - 1
         return won
 
 

@@ -152,7 +152,7 @@ class Replicas:
             new_identity(name, rng),
             rng,
             cluster.trace,
-            on_leading=lambda lease: self._leads(name, lease),
+            on_leading=lambda lease: self._on_leading(name, lease),
             on_exit=lambda code, why: self._exit(process, f"exit {code}: {why}"),
         )
         self.processes[name], self.managers[name] = process, manager
@@ -209,7 +209,7 @@ class Replicas:
 
     # ---- callbacks
 
-    def _leads(self, name: str, lease: str) -> None:
+    def _on_leading(self, name: str, lease: str) -> None:
         self.spans.append(Span(name, lease, self.cluster.now))
         self._note(name, f"became leader ({lease})")
 

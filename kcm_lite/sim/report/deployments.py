@@ -100,7 +100,7 @@ Change = tuple[float, int, int, int]
 """A time, and the changes in the active, terminating and available pod counts."""
 
 
-class _Life(msgspec.Struct):
+class _PodState(msgspec.Struct):
     """The state tracked for a pod while reading the trace."""
 
     owner: str  # UID of the ReplicaSet
@@ -108,7 +108,7 @@ class _Life(msgspec.Struct):
     ready_since: float | None = None
 
 
-class _Set(msgspec.Struct):
+class _OwnerState(msgspec.Struct):
     """The state tracked for a ReplicaSet while reading the trace.
 
     Attributes:
@@ -129,8 +129,8 @@ class _Reader(msgspec.Struct):
     """The state accumulated while reading the trace, indexed by UID."""
 
     courses: dict[str, Course] = {}
-    sets: dict[str, _Set] = {}
-    lives: dict[str, _Life] = {}
+    sets: dict[str, _OwnerState] = {}
+    pods: dict[str, _PodState] = {}
     limits: dict[str, list[tuple[float, int, int, int]]] = {}  # t, wanted, floor, ceiling
     upgrade: float = math.inf
 
@@ -150,13 +150,13 @@ def courses(
     reader = _Reader(upgrade=math.inf if upgrade is None else upgrade)
     for w, obj in accepted_writes(trace):
         if isinstance(obj, _Rolling):
-            _workload(reader, w, obj)
+            _read_workload(reader, w, obj)
         elif isinstance(obj, ReplicaSet):
-            _set(reader, w, obj)
+            _read_replica_set(reader, w, obj)
         elif isinstance(obj, Pod):
-            _pod(reader, w, obj)
-    for life in reader.lives.values():
-        _unready(reader, life, end, at_end=True)
+            _read_pod(reader, w, obj)
+    for state in reader.pods.values():
+        _end_availability(reader, state, end, at_end=True)
     changes: dict[str, list[Change]] = {uid: [] for uid in reader.courses}
     for rs in reader.sets.values():
         for uid in dict.fromkeys(owner for owner, _, _ in rs.spans):
@@ -166,7 +166,7 @@ def courses(
     return [c for c in reader.courses.values() if all_kinds or isinstance(c.last, Deployment)]
 
 
-def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
+def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     uid = d.metadata.uid
     course = reader.courses.get(uid)
     if course is None:
@@ -176,7 +176,7 @@ def _workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         if not keep:
             _change(course, d, w.t)
     if not isinstance(d, Deployment):  # it owns its pods directly
-        own = reader.sets.setdefault(uid, _Set(0, spans=[(uid, w.t, math.inf)]))
+        own = reader.sets.setdefault(uid, _OwnerState(0, spans=[(uid, w.t, math.inf)]))
         own.min_ready = d.spec.min_ready_seconds
     course.last = d
     if w.new is None:
@@ -221,11 +221,11 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
     course.finished = None
 
 
-def _set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
+def _read_replica_set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
     owner = owner_uid(rs) if w.new is not None else ""
     known = reader.sets.get(rs.metadata.uid)
     if known is None:
-        known = reader.sets[rs.metadata.uid] = _Set(rs.spec.min_ready_seconds)
+        known = reader.sets[rs.metadata.uid] = _OwnerState(rs.spec.min_ready_seconds)
     known.min_ready = rs.spec.min_ready_seconds
     before = known.spans[-1] if known.spans else ("", 0.0, 0.0)
     current = before[0] if before[2] == math.inf else ""
@@ -241,46 +241,46 @@ def _set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
         course.sizes.append((w.t, rs.metadata.name, size if owner else 0))
 
 
-def _pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
+def _read_pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
     uid = pod.metadata.uid
-    life = reader.lives.get(uid)
-    if life is None:
+    state = reader.pods.get(uid)
+    if state is None:
         owner = owner_uid(pod)
         if owner not in reader.sets or w.new is None:
             return
-        life = reader.lives[uid] = _Life(owner)
+        state = reader.pods[uid] = _PodState(owner)
         reader.sets[owner].count(w.t, pods=1)
-    replica_set = reader.sets[life.owner]
+    replica_set = reader.sets[state.owner]
     if w.new is None:
-        _unready(reader, life, w.t)
-        replica_set.count(w.t, **{"terminating" if life.terminating else "pods": -1})
-        del reader.lives[uid]
+        _end_availability(reader, state, w.t)
+        replica_set.count(w.t, **{"terminating" if state.terminating else "pods": -1})
+        del reader.pods[uid]
         return
     inactive = not is_pod_active(pod)
-    if inactive and not life.terminating:
-        life.terminating = True
+    if inactive and not state.terminating:
+        state.terminating = True
         replica_set.count(w.t, pods=-1, terminating=1)
     if inactive or not is_ready(pod):
-        _unready(reader, life, w.t)
-    elif life.ready_since is None:
-        life.ready_since = w.t
+        _end_availability(reader, state, w.t)
+    elif state.ready_since is None:
+        state.ready_since = w.t
 
 
-def _unready(reader: _Reader, life: _Life, t: float, *, at_end: bool = False) -> None:
+def _end_availability(reader: _Reader, state: _PodState, t: float, *, at_end: bool = False) -> None:
     """Record a pod's period of availability when that period or the run ends."""
-    if life.ready_since is None:
+    if state.ready_since is None:
         return
-    owner, since = reader.sets[life.owner], life.ready_since
+    owner, since = reader.sets[state.owner], state.ready_since
     if wait := owner.min_ready:  # counted from the time of the condition, which is in whole seconds
         since = max(since, math.floor(since + FRACTION) - FRACTION + wait)
-    life.ready_since = None
+    state.ready_since = None
     if since <= t:
         owner.count(since, available=1)
         if not at_end:
             owner.count(t, available=-1)
 
 
-def _changes_for(rs: _Set, uid: str) -> Iterator[Change]:
+def _changes_for(rs: _OwnerState, uid: str) -> Iterator[Change]:
     """Yield a ReplicaSet's pod count changes while a Deployment owned it."""
     for owner, start, end in rs.spans:
         if owner == uid:

@@ -133,7 +133,7 @@ def in_short(explanation: Explanation, most: int) -> list[str]:
         return str(explanation).splitlines()
     for words in ROUTINE:
         if len(reasons) > most:
-            reasons = _joined([r for r in reasons if not r[1].startswith(words)])
+            reasons = _merge_repeats([r for r in reasons if not r[1].startswith(words)])
     lines = [f"  {stamp(t)}  {text}" for t, text in reasons]
     if len(lines) > most:
         half = most // 2
@@ -141,7 +141,7 @@ def in_short(explanation: Explanation, most: int) -> list[str]:
     return [explanation.subject, *lines, f"  {omitted(len(explanation.reasons) - len(lines))}"]
 
 
-def _joined(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
+def _merge_repeats(reasons: list[tuple[float, str]]) -> list[tuple[float, str]]:
     """Merge adjacent identical messages, including those that were merged before."""
     out: list[tuple[float, str, int, str]] = []
     for t, text in reasons:
@@ -165,7 +165,7 @@ def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Expl
         reasons = _lease(trace, namespace, name)
     else:
         reasons = _workload(trace, resource, key)
-    merged = tuple(_joined(sorted(reasons, key=lambda r: r[0])))
+    merged = tuple(_merge_repeats(sorted(reasons, key=lambda r: r[0])))
     if merged:
         return Explanation(f"{resource.kind}/{name}", merged)
     writes = trace.of(ApiWrite, resource=resource.name)

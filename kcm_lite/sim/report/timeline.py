@@ -199,7 +199,7 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
     elif old is None:
         yield Happening(name_of(obj), f"created by {w.agent}{_desired(new)}")
     elif new.metadata.deletion_timestamp and not old.metadata.deletion_timestamp:
-        yield Happening(name_of(obj), f"deletion requested by {w.agent}{_waits(new)}")
+        yield Happening(name_of(obj), f"deletion requested by {w.agent}{_finalizers(new)}")
     elif isinstance(old, Node) and isinstance(new, Node) and w.subresource == "status":
         if is_ready(new) != is_ready(old):
             yield Happening(name_of(obj), "ready" if is_ready(new) else "no longer ready")
@@ -262,7 +262,7 @@ def _desired(obj: Any) -> str:
     return "" if replicas is None else f", replicas {replicas}"
 
 
-def _waits(obj: Object) -> str:
+def _finalizers(obj: Object) -> str:
     return f", waiting for {', '.join(f)}" if (f := obj.metadata.finalizers) else ""
 
 
@@ -341,7 +341,9 @@ NOISE = ("metadata.resourceVersion", "metadata.generation", "status.")
 
 def _changes(old: Object, new: Object) -> str:
     """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
-    found = (d for d in _differences(_shown(old), _shown(new)) if not d[0].startswith(NOISE))
+    found = (
+        d for d in _differences(_comparable(old), _comparable(new)) if not d[0].startswith(NOISE)
+    )
     secret = new.KIND == "Secret"  # reports end up in CI logs
     parts = [
         path
@@ -354,7 +356,7 @@ def _changes(old: Object, new: Object) -> str:
     return ", ".join(parts[:3]) + (f" and {len(parts) - 3} more" if len(parts) > 3 else "")
 
 
-def _shown(obj: Object) -> dict[str, Any]:
+def _comparable(obj: Object) -> dict[str, Any]:
     """Encode an object without its last-applied-configuration annotation."""
     wire = encode(obj)
     annotations: dict[str, str] = wire["metadata"].get("annotations", {})

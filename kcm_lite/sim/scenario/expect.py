@@ -135,7 +135,7 @@ FIELDS: Mapping[str, Check] = {
 def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) -> Expectation | None:
     before = len(problems)
     raw = record(FIELDS)(value, path, problems)
-    mode, start, end = _when(raw, path, problems)
+    mode, start, end = _interval(raw, path, problems)
     subjects = [s for s in SUBJECTS if s in raw]
     if isinstance(value, Mapping) and len(subjects) != 1:
         problems.append(
@@ -172,7 +172,7 @@ def _inline(value: Any) -> str:
     return value if isinstance(value, str) else show(value)
 
 
-def _when(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[str, float, float]:
+def _interval(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[str, float, float]:
     given = [k for k in ("at", "within", "always") if k in raw]
     if not given:
         return "at", inf, inf
@@ -303,10 +303,10 @@ class _Watcher:
         self.start, self.end = min(expectation.start, end), min(expectation.end, end)
         self.value: Any = expectation.look(None) if expectation.subject == OBJECT else 0
         self.members: set[str] = set()
-        self.lacks = expectation.compares  # true until the object first appears
+        self.missing = expectation.compares  # true until the object first appears
         self.outcome: Outcome | None = None
 
-    def take(self, record: ApiWrite | SyncEnd | Refusal) -> None:
+    def observe(self, record: ApiWrite | SyncEnd | Refusal) -> None:
         """Update the observed value from a trace record."""
         if self.e.subject == COUNTED[type(record)]:
             self.value += self.e.look(record)
@@ -321,7 +321,7 @@ class _Watcher:
         if self.e.subject == OBJECT:
             meta = obj.metadata
             if self.e.key == (obj.KIND, meta.namespace, meta.name):
-                self.value, self.lacks = self.e.look(write.new), False
+                self.value, self.missing = self.e.look(write.new), False
         elif self.e.subject == "pods":
             if isinstance(obj, Pod):
                 if write.new is not None and self.e.look(write.new):
@@ -333,7 +333,7 @@ class _Watcher:
             old = write.old.count if isinstance(write.old, Event) else 0
             self.value += max(write.new.count or 1, 1) - old
 
-    def judge(self, now: float, until: float) -> None:
+    def decide(self, now: float, until: float) -> None:
         """Set the outcome if the value during the interval [now, until) determines it."""
         if self.outcome is not None:
             return
@@ -356,13 +356,13 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
             continue
         if entry.t > now:
             for watcher in watchers:
-                watcher.judge(now, entry.t)
+                watcher.decide(now, entry.t)
             now = entry.t
         for watcher in watchers:
-            watcher.take(entry)
+            watcher.observe(entry)
     for watcher in watchers:
-        watcher.judge(now, inf)
-    return [_without_object(w.outcome) if w.lacks else w.outcome for w in watchers if w.outcome]
+        watcher.decide(now, inf)
+    return [_without_object(w.outcome) if w.missing else w.outcome for w in watchers if w.outcome]
 
 
 def _without_object(outcome: Outcome) -> Outcome:

@@ -130,17 +130,9 @@ def filter_of(
     subject: str, raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str
 ) -> Filter:
     """Return a predicate that selects the pods, Events or trace records to count."""
-    match subject:
-        case "pods":
-            return _pods(raw)
-        case "event":
-            return _events(raw, path, problems, namespace)
-        case "writes":
-            return _writes(raw)
-        case "refused":
-            return _refused(raw)
-        case _:
-            return _syncs(raw)
+    if subject == "event":
+        return _events(raw, path, problems, namespace)
+    return {"pods": _pods, "writes": _writes, "refused": _refused}.get(subject, _syncs)(raw)
 
 
 def _pods(raw: Mapping[str, Any]) -> Filter:

@@ -21,7 +21,6 @@ from typing import Any
 from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.nodes.profile import KEYS
@@ -203,11 +202,8 @@ def _deployment(trace: Trace, course: Course, end: float) -> dict[str, Any]:
 
 def _created(trace: Trace, sets: set[str], start: float) -> int:
     """Count the pods created for the given ReplicaSets since ``start``."""
-    owners = (
-        controller_of(w.new)
-        for w in trace.of(ApiWrite, verb="create", resource="pods", subresource="")
-        if w.t >= start and isinstance(w.new, Pod)
-    )
+    writes = trace.of(ApiWrite, verb="create", resource="pods", subresource="")
+    owners = (controller_of(w.new) for w in writes if w.t >= start and w.new is not None)
     return sum(ref is not None and ref.name in sets for ref in owners)
 
 

@@ -245,7 +245,7 @@ def call_error(harm: ActiveFault, fault: faults.CallError, rng: Random, end: End
     """Make matching requests fail."""
     left = fault.times
 
-    def judge(request: Request) -> Fate | None:
+    def outcome(request: Request) -> Fate | None:
         nonlocal left
         if left == 0 or not applies_to(fault, request):
             return None
@@ -259,7 +259,7 @@ def call_error(harm: ActiveFault, fault: faults.CallError, rng: Random, end: End
         harm.note(text, error=fault.error, agent=request.agent, name=request.name)
         return fate_of(fault, request)
 
-    return add_rule(harm.cluster.transport.failing, judge)
+    return add_rule(harm.cluster.transport.failing, outcome)
 
 
 def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> Undo:
@@ -428,7 +428,7 @@ def node_death(harm: ActiveFault, fault: faults.NodeDeath, rng: Random, end: End
 def pod_chaos(harm: ActiveFault, fault: faults.PodChaos, rng: Random, end: End) -> Undo:
     """Disrupt randomly chosen pods."""
 
-    async def strike() -> None:
+    async def disrupt() -> None:
         while True:
             await harm.cluster.clock.sleep(draw(fault.every, rng), background=True)
             if victims := list(running_pods(harm.cluster, fault.selector or {}, fault.namespace)):
@@ -438,7 +438,7 @@ def pod_chaos(harm: ActiveFault, fault: faults.PodChaos, rng: Random, end: End) 
                 disrupt_pod(harm.cluster, state, fault.effect)
 
     harm.note(f"random pod faults: {fault.effect}{format_end(end)}")
-    task = harm.cluster.clock.spawn(strike(), name="pod chaos")
+    task = harm.cluster.clock.spawn(disrupt(), name="pod chaos")
     harm.plans.append(task)
 
     def stop() -> None:

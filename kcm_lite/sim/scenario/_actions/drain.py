@@ -97,7 +97,7 @@ def begin_drain(
     options = DeleteOptions(grace_period_seconds=grace_period_seconds)
     cluster.draining.add(name)
     job = Drain(name, cluster.now)
-    return job, cluster.clock.spawn(_empty(cluster, job, pods, options), name=f"drain {name}")
+    return job, cluster.clock.spawn(_evict_all(cluster, job, pods, options), name=f"drain {name}")
 
 
 def is_drained(pod: Pod, node: str) -> bool:
@@ -111,7 +111,7 @@ def is_lone(pod: Pod) -> bool:
     return controller_of(pod) is None and not is_pod_terminal(pod)
 
 
-async def _empty(
+async def _evict_all(
     cluster: Cluster, job: Drain, pods: list[PodState], options: DeleteOptions
 ) -> None:
     """Evict the pods, and end the drain when the last one has been deleted."""
@@ -122,7 +122,7 @@ async def _empty(
 
     def on_pod(event: WatchEvent) -> None:
         if event.type == "DELETED":
-            _settle(cluster, job, event.object.metadata.uid)
+            _stop_waiting(cluster, job, event.object.metadata.uid)
             if job.ended is not None:  # an upgrade drains every node, so watches must not pile up
                 cluster.clock.call_later(0, unsubscribe)
 
@@ -152,11 +152,11 @@ def _evicted(cluster: Cluster, job: Drain, state: PodState, options: DeleteOptio
     except StatusError as error:
         job.refused[meta.name], job.failed = error.message, True
         _note(cluster, job, f"{what}: {error.message}")
-        _settle(cluster, job, meta.uid)
+        _stop_waiting(cluster, job, meta.uid)
     return True
 
 
-def _settle(cluster: Cluster, job: Drain, uid: str) -> None:
+def _stop_waiting(cluster: Cluster, job: Drain, uid: str) -> None:
     """Stop waiting for a pod, and end the drain if it was the last one."""
     if uid in job.left:
         job.left.discard(uid)

@@ -71,29 +71,31 @@ def restore(
     for obj, location in zip(manifests, chain(locations, repeat(None)), strict=False):
         if isinstance(obj, ControllerRevision):
             meta = obj.metadata
-            obj = _as_written_here(obj, sets.pop((meta.namespace, meta.name), None))
+            obj = _reencoded(obj, sets.pop((meta.namespace, meta.name), None))
         if isinstance(obj, DaemonSet):
-            obj = _counted(obj, pods)
+            obj = _with_template_generation(obj, pods)
         stored = put_from(cluster, obj, location)
         if isinstance(obj, Job) and isinstance(stored, Job) and obj.status != JobStatus():
-            _report(cluster, replace(stored, status=_as_of(obj, cluster.clock.timestamp())))
+            _write_status(
+                cluster, replace(stored, status=_restored_status(obj, cluster.clock.timestamp()))
+            )
         if isinstance(obj, StatefulSet) and isinstance(stored, StatefulSet):
             status = StatefulSetStatus(current_revision=obj.status.current_revision)
-            _report(cluster, replace(stored, status=status))
+            _write_status(cluster, replace(stored, status=status))
             sets[stored.metadata.namespace, obj.status.update_revision] = stored
     for (_, name), sts in sets.items():
-        _remember_revision(cluster, sts, name, pods)
+        _recreate_revision(cluster, sts, name, pods)
     latency, cluster.transport.latency = cluster.transport.latency, Latency(0.0, 0.0)
     cluster.manager.start()
     cluster.clock.settle(until=cluster.now)  # sync the caches without advancing the clock
     cluster.transport.latency = latency
 
 
-def _report(cluster: Cluster, obj: Object) -> None:
+def _write_status(cluster: Cluster, obj: Object) -> None:
     cluster.server.update(obj, subresource="status", agent=CLUSTER)
 
 
-def _as_of(job: Job, now: datetime) -> JobStatus:
+def _restored_status(job: Job, now: datetime) -> JobStatus:
     """Return the counts and conditions of a Job, as if they had just been written."""
     status, done = job.status, is_job_finished(job)
     return replace(
@@ -113,7 +115,7 @@ def _as_of(job: Job, now: datetime) -> JobStatus:
 # ---- matching pods to the current template
 
 
-def _as_written_here(revision: ControllerRevision, sts: StatefulSet | None) -> ControllerRevision:
+def _reencoded(revision: ControllerRevision, sts: StatefulSet | None) -> ControllerRevision:
     """Re-encode a StatefulSet's revision in the form that our controller writes.
 
     Kubernetes versions serialize the same template differently, and the controller compares the
@@ -124,30 +126,34 @@ def _as_written_here(revision: ControllerRevision, sts: StatefulSet | None) -> C
     return replace(revision, data=template_data(sts.spec.template))
 
 
-def _remember_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
+def _recreate_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
     """Recreate the ControllerRevision of a StatefulSet's pods, which ``kubectl get all`` omits."""
     matching = [pod for pod in pods if pod.metadata.labels.get(REVISION_LABEL) == name]
     if matching:
-        then = replace(sts.spec, template=_as_run(sts.spec.template, matching[0]))
+        then = replace(sts.spec, template=_with_program_of(sts.spec.template, matching[0]))
         digest = name.removeprefix(f"{sts.metadata.name}-")
         revision = new_revision(replace(sts, spec=then), 1, digest, HASH_LABEL)
         cluster.server.create(revision, agent=CLUSTER)
 
 
-def _counted(ds: DaemonSet, pods: list[Pod]) -> DaemonSet:
+def _with_template_generation(ds: DaemonSet, pods: list[Pod]) -> DaemonSet:
     """Increment the template generation if the template was edited after the export."""
     number, meta = template_generation(ds) or 0, ds.metadata
     template = default_pod_template(ds.spec.template)
     for pod in pods:
         owners = [ref.name for ref in pod.metadata.owner_references if ref.kind == ds.KIND]
         label = pod.metadata.labels.get(GENERATION_LABEL)
-        if owners == [meta.name] and label == str(number) and _as_run(template, pod) != template:
+        if (
+            owners == [meta.name]
+            and label == str(number)
+            and _with_program_of(template, pod) != template
+        ):
             annotations = {**meta.annotations, TEMPLATE_GENERATION: str(number + 1)}
             return replace(ds, metadata=replace(meta, annotations=annotations))
     return ds
 
 
-def _as_run(template: PodTemplateSpec, pod: Pod) -> PodTemplateSpec:
+def _with_program_of(template: PodTemplateSpec, pod: Pod) -> PodTemplateSpec:
     """Return the template with the `PROGRAM` fields of a pod, which may be out of date."""
     running = {c.name: to_wire(c) for c in (*pod.spec.init_containers, *pod.spec.containers)}
     wire = to_wire(template)
