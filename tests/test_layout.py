@@ -1,8 +1,15 @@
 """The rules of the package's layout that the import contracts cannot express."""
 
+import ast
+import re
 from graphlib import TopologicalSorter
 
 import grimp
+
+from tests.released import source_modules
+from tests.support.tools import ROOT
+
+MODULES = set(source_modules())
 
 
 def test_the_modules_of_the_api_server_import_each_other_without_a_cycle():
@@ -12,3 +19,39 @@ def test_the_modules_of_the_api_server_import_each_other_without_a_cycle():
     imports = {name: graph.find_modules_directly_imported_by(name) & modules for name in modules}
     assert any(imports.values())
     TopologicalSorter(imports).prepare()
+
+
+def borrowed_private_names(source):
+    """Return the underscore names that a module takes from the package's other modules."""
+    found, modules = [], {}
+    nodes = list(ast.walk(ast.parse(source)))
+    for node in nodes:
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("kcm_lite"):
+            for alias in node.names:
+                if (path := f"{node.module}.{alias.name}") in MODULES:
+                    modules[alias.asname or alias.name] = path
+                else:
+                    found.append(path)
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and getattr(node.value, "id", None) in modules:
+            found.append(f"{modules[node.value.id]}.{node.attr}")
+    return [path for path in found if re.search(r"\._[A-Za-z]\w*$", path)]
+
+
+def test_no_module_uses_the_underscore_name_of_another():
+    found = {
+        str(path.relative_to(ROOT)): names
+        for path in sorted(ROOT.glob("kcm_lite/**/*.py"))
+        if "_compat" not in path.parts  # it builds retired interfaces from today's internals
+        if (names := borrowed_private_names(path.read_text(encoding="utf-8")))
+    }
+    assert found == {}, "move each name to a private package, and drop its underscore"
+
+
+def test_an_underscore_name_is_noticed_but_a_private_module_is_not():
+    source = """
+from kcm_lite import __version__, _extras, trace as records
+from kcm_lite.clock import _hidden
+records._secret, _extras.install_hint
+"""
+    assert borrowed_private_names(source) == ["kcm_lite.clock._hidden", "kcm_lite.trace._secret"]

@@ -313,7 +313,7 @@ def owner_of(obj: Object, kind: type[Object], cache: Cache[Any]) -> Any:
 
 
 def see_claim(cp: Any, claim: PersistentVolumeClaim, initial: bool = False) -> None:
-    if claimprotection._needs_sync(claim):
+    if claimprotection.needs_sync(claim):
         cp.queue.add(key_of(claim))
 
 

@@ -9,10 +9,10 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.meta import controller_of
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.trace import ApiWrite, Note, Trace
 from kcm_lite.viz._plotting.parts import (
     Json,
-    accepted_writes,
     bars,
     stacked_axes,
     step_line,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 from contextlib import AbstractContextManager
 
-from kcm_lite.manager._pki import load_root_ca, load_token_signer
-from kcm_lite.manager._process import on_shutdown
+from kcm_lite.manager._runtime.process import on_shutdown
+from kcm_lite.manager._security.pki import load_root_ca, load_token_signer
 from kcm_lite.manager.config import Config
 from kcm_lite.reconcile.loop import Sign
 

@@ -17,7 +17,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.leaderelection import check_durations
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
-from kcm_lite.manager._pki import serving_certificate
+from kcm_lite.manager._security.pki import serving_certificate
 from kcm_lite.manager.checks import feature_gates, validate
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.files import (

@@ -1,7 +1,7 @@
 """The controller manager's HTTPS endpoints: ``/healthz``, ``/metrics`` and ``/configz``.
 
 The manager's own bearer token grants access to every path. On a real API server, other clients are
-authenticated and authorized as upstream does it; see ``remote/_delegation.py``.
+authenticated and authorized as upstream does it; see ``remote/_manager/delegation.py``.
 See: k8s.io/apiserver ``pkg/server/healthz``, ``pkg/endpoints/filters``; k8s.io/component-base
 ``configz``.
 """
@@ -22,8 +22,8 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.manager._pki import server_tls_context
-from kcm_lite.manager._users import ANONYMOUS, Authority, User, user_of
+from kcm_lite.manager._security.pki import server_tls_context
+from kcm_lite.manager._security.users import ANONYMOUS, Authority, User, user_of
 from kcm_lite.manager.config import SecureServingInfo
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration
 from kcm_lite.manager.settings import Group, to_versioned, to_wire

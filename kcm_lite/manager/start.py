@@ -22,7 +22,7 @@ from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.context import RELEASE_1_22, TODAY, Gates
 from kcm_lite.manager._context import create_controller_context
-from kcm_lite.manager._pki import load_root_ca, load_token_signer
+from kcm_lite.manager._security.pki import load_root_ca, load_token_signer
 from kcm_lite.manager.config import CompletedConfig, Config
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.files import refuse

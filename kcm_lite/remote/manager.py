@@ -27,8 +27,8 @@ from kcm_lite.clock import RealClock
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.registry import agent_of
 from kcm_lite.eventloop import YOUNG
-from kcm_lite.manager._process import ManagerRunner
-from kcm_lite.manager._startup_report import effective_flags, log_omissions
+from kcm_lite.manager._runtime.process import ManagerRunner
+from kcm_lite.manager._runtime.report import effective_flags, log_omissions
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.leading import Manager, start

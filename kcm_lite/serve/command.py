@@ -25,9 +25,9 @@ from kcm_lite.apiserver._plugins.chain import (
 from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
 from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
-from kcm_lite.manager._gc import collect
-from kcm_lite.manager._pki import self_signed, server_tls_context
-from kcm_lite.manager._process import ProcessRunner, interruptible, raise_connection_limits
+from kcm_lite.manager._runtime.gc import collect
+from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
+from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._cluster.live import GuardedLive

@@ -14,11 +14,9 @@ from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report.deployments import Point, courses
 from kcm_lite.trace import ApiWrite, QueueOp, Trace
-from kcm_lite.viz._plotting.parts import (
-    accepted_writes,
-)
 
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")
 """The states in a pod's lifecycle, in order."""

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kcm_lite.manager._pki import self_signed
+from kcm_lite.manager._security.pki import self_signed
 
 PROGRAM = """
 import gc, os, sys

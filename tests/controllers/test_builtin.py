@@ -11,8 +11,8 @@ import pytest
 
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.controllers._setup.standalone import standalone_context
-from kcm_lite.manager._pki import self_signed
-from kcm_lite.manager._startup_report import _RecordedSettings
+from kcm_lite.manager._runtime.report import _RecordedSettings
+from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.sim.cluster import Cluster
 

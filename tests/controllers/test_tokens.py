@@ -32,7 +32,7 @@ from kcm_lite.api.errors import InternalError, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.controllers.serviceaccounttoken import ACCOUNT, ACCOUNT_UID, AGENT, TYPE
-from kcm_lite.manager._pki import self_signed
+from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions

@@ -7,7 +7,7 @@ import pytest
 
 from kcm_lite.client._kubeconfig import Access
 from kcm_lite.clock import VirtualClock
-from kcm_lite.manager._startup_report import MANAGER_FLAGS, effective_flags
+from kcm_lite.manager._runtime.report import MANAGER_FLAGS, effective_flags
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.flags import flags_of

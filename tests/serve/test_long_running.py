@@ -216,7 +216,7 @@ def test_the_clock_matches_the_wall_clock(monkeypatch, step):
     now = {"monotonic": 100.0, "wall": cluster.clock.now().timestamp() + 1.7}  # startup took time
     fake = SimpleNamespace(monotonic=lambda: now["monotonic"], time=lambda: now["wall"])
     monkeypatch.setattr(_live, "time", fake)
-    monkeypatch.setattr("kcm_lite.manager._process.time", fake)
+    monkeypatch.setattr("kcm_lite.manager._runtime.process.time", fake)
     live, times = _live.GuardedLive(cluster, 1.0), []
     for tick in range(500):
         now["monotonic"] += _live.TICK

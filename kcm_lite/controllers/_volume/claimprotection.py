@@ -38,7 +38,7 @@ class ClaimProtection:
 async def process_claim(cp: ClaimProtection, key: str) -> None:
     """Add the finalizer to a live PVC, or remove it from a deleted PVC that is not in use."""
     claim = cp.claims.indexer.get(key)
-    if claim is None or not _needs_sync(claim):
+    if claim is None or not needs_sync(claim):
         return
     meta = claim.metadata
     if meta.deletion_timestamp is None:
@@ -78,7 +78,7 @@ def decide(cp: ClaimProtection, key: str, what: str, reason: str) -> None:
     record_decision(cp, AGENT, key, what, reason, f"PersistentVolumeClaim/{key}")
 
 
-def _needs_sync(claim: PersistentVolumeClaim) -> bool:
+def needs_sync(claim: PersistentVolumeClaim) -> bool:
     """Whether a live PVC lacks the finalizer, or a deleted PVC still has it."""
     meta = claim.metadata
     return (PROTECTION in meta.finalizers) is (meta.deletion_timestamp is not None)
@@ -102,7 +102,7 @@ def _enqueue_claims(cp: ClaimProtection, obj: Pod | Tombstone[Pod]) -> None:
 def build(context: ControllerContext) -> Run:
     """Build the PVC protection controller."""
     loop = ControlLoop(context, AGENT, queue="pvcprotection")
-    claims = loop.reconciles(PersistentVolumeClaim, on=("add", "update"), when=_needs_sync)
+    claims = loop.reconciles(PersistentVolumeClaim, on=("add", "update"), when=needs_sync)
     pods = loop.informer(Pod)
     cp = ClaimProtection(loop.client, claims, pods, loop.queue, loop.clock, loop.trace)
     pods.add_indexers({POD_CLAIM_INDEX: claims_of})

@@ -17,7 +17,7 @@ import msgspec
 from kcm_lite.api._certificates.pem import der_blocks
 from kcm_lite.apiserver._auth.users import MASTERS
 from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
-from kcm_lite.manager._users import User
+from kcm_lite.manager._security.users import User
 from kcm_lite.manager.config import Config
 from kcm_lite.manager.validation import InvalidOptions, Problem
 from kcm_lite.remote._manager.transport import LoggingTransport

@@ -33,7 +33,7 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
-from kcm_lite.manager._process import Pacer
+from kcm_lite.manager._runtime.process import Pacer
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._cluster.retention import Snapshots
 from kcm_lite.sim.cluster import Cluster

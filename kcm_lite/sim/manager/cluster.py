@@ -10,7 +10,7 @@ from typing import Any
 
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.client.metrics import Registry
-from kcm_lite.manager._process import debug_handlers
+from kcm_lite.manager._runtime.process import debug_handlers
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start

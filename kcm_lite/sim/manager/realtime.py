@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.manager._process import ManagerRunner, Pacer
+from kcm_lite.manager._runtime.process import ManagerRunner, Pacer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.sim.manager.cluster import ManagedCluster
 from kcm_lite.sim.scenario.parse import Scenario

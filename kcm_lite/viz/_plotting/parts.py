@@ -2,20 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.trace import ApiWrite, Trace
-
 Json = dict[str, Any]
-
-
-def accepted_writes(trace: Trace, **filters: Any) -> Iterator[tuple[ApiWrite, Any]]:
-    """Yield each accepted write with its object, which is the last state after a deletion."""
-    for write in trace.of(ApiWrite, **filters):
-        obj = write.new if write.new is not None else write.old
-        if write.code < 300 and obj is not None:
-            yield write, obj
 
 
 def step_line(points: Iterable[tuple[float, Any]], name: str, style: Json, **more: Any) -> Json:

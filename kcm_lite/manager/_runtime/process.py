@@ -25,7 +25,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.manager.validation import InvalidOptions, Problem
 
 if TYPE_CHECKING:  # imported on first use, because they would slow down the startup of serve
-    from kcm_lite.manager._users import Authority
+    from kcm_lite.manager._security.users import Authority
     from kcm_lite.manager.config import Config, SecureServingInfo
     from kcm_lite.manager.endpoints import Endpoints, Server
     from kcm_lite.manager.leading import Manager
