@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.sim._analysis.blockers import unschedulable_pods
 from kcm_lite.sim._analysis.results import verdicts
 from tests.support.manifests import daemon_set, deployment, job, replica_set, stateful_set
 from tests.support.sim import run
@@ -96,3 +97,24 @@ def test_json_says_the_same(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     data = json.loads(capsys.readouterr().out)
     assert data["not_followed"] == []
     assert data["verdicts"][0]["heldUpBy"][0].startswith("1 pod not scheduled: 0/3 nodes are")
+
+
+def test_a_name_in_the_schedulers_message_is_not_mistaken_for_a_reason():
+    claim = {
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": "taint"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+    }
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "taint"}}]
+    taints = [{"key": "gpu", "effect": "NoSchedule"}]
+    done = run(
+        objects=[with_pods(deployment(1), volumes=volumes)],
+        actions=[
+            {"at": 0, "do": "taintNode", "node": 1, "taints": taints},
+            {"at": 100, "do": "create", "object": claim},
+        ],
+    )
+    (group,) = unschedulable_pods(done.cluster)
+    assert group.why.endswith('persistentvolumeclaim "taint" not found.')
+    assert group.hints == ("create the PVC taint, or correct claimName in the volume data",)

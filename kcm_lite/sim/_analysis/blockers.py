@@ -5,7 +5,7 @@ A status condition can be out of date, so the diagnosis uses the final objects a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -33,7 +33,13 @@ from kcm_lite.sim._analysis.volumes import (
 )
 from kcm_lite.sim._kubelet.probes import fatal_probe
 from kcm_lite.sim._scheduler.binder import other_scheduler
-from kcm_lite.sim._scheduler.filters import NO_CLAIMS, NO_STATE
+from kcm_lite.sim._scheduler.filters import (
+    ANTI_AFFINITY_MISMATCH,
+    EXISTING_ANTI_AFFINITY,
+    SPREAD_LABEL_MISSING,
+    SPREAD_MISMATCH,
+    TAINTED,
+)
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import by_owner, is_owned_by, noted, owner_uid
@@ -236,9 +242,8 @@ def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition is None or condition.status != "False":
         return other_scheduler(pod)
-    if condition.message.endswith(f". {NO_STATE}"):
-        return condition.message.removesuffix(f" {NO_STATE}")
-    return condition.message.partition(" preemption:")[0].removesuffix(f" {NO_CLAIMS},")
+    diagnosis = cluster._scheduler.diagnoses.get(pod.metadata.uid)
+    return diagnosis.summary if diagnosis else condition.message
 
 
 def _pending_state(cluster: Cluster, pod: Pod) -> str:
@@ -345,6 +350,12 @@ def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
 
 
 MAX_HINTS = 4
+TOPOLOGY_REASONS = {
+    ANTI_AFFINITY_MISMATCH,
+    EXISTING_ANTI_AFFINITY,
+    SPREAD_MISMATCH,
+    SPREAD_LABEL_MISSING,
+}
 NODE_FLAGS = {"cpu": "--node-cpu", "memory": "--node-memory", "pods": "--node-pods"}
 DEFAULT_MAX_PODS = 110
 """The kubelet's default limit on pods per node."""
@@ -380,7 +391,9 @@ def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
             why = f"spec.nodeName refers to node {name}, which does not exist"
             groups.setdefault((why, ()), []).append(pod.metadata.name)
         elif not name and (why := _unschedulable_reason(cluster, pod)):
-            found = (*volume_hints(cluster, pod, why), *_scheduling_hints(pod, why, nodes))
+            diagnosis = cluster._scheduler.diagnoses.get(pod.metadata.uid)
+            reasons = diagnosis.reasons if diagnosis else frozenset()
+            found = (*volume_hints(cluster, pod, reasons), *_scheduling_hints(pod, reasons, nodes))
             hints = tuple(dict.fromkeys(found))[:MAX_HINTS]
             groups.setdefault((why, hints), []).append(pod.metadata.name)
     return [UnschedulablePods(tuple(names), why, hints) for (why, hints), names in groups.items()]
@@ -394,17 +407,17 @@ def _unschedulable_reason(cluster: Cluster, pod: Pod) -> str:
     return _scheduler_message(cluster, pod)
 
 
-def _scheduling_hints(pod: Pod, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
+def _scheduling_hints(pod: Pod, reasons: Set[str], nodes: tuple[Node, ...]) -> Iterator[str]:
     spec = pod.spec
     if not nodes:
         return
     yield from _node_name_hints(spec, nodes)
     yield from _label_hints(spec, nodes)
-    if "taint" in why:
+    if TAINTED in reasons:
         yield from _taint_hints(spec, nodes)
-    if "anti-affinity" in why or "topology spread" in why:
+    if reasons & TOPOLOGY_REASONS:
         yield from _topology_hints(pod, nodes)
-    yield from _resource_hints(spec, why, nodes)
+    yield from _resource_hints(spec, reasons, nodes)
 
 
 def _node_name_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
@@ -451,11 +464,11 @@ def _topology_hints(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:
             yield f"all nodes have the same {key}; vary it with --node-label {key}=a,b,c"
 
 
-def _resource_hints(spec: PodSpec, why: str, nodes: tuple[Node, ...]) -> Iterator[str]:
+def _resource_hints(spec: PodSpec, reasons: Set[str], nodes: tuple[Node, ...]) -> Iterator[str]:
     """Compare the pod's requests with node capacity for each insufficient resource."""
     requests = {name: str(amount) for name, amount in pod_requests(spec).items()}
-    short = [name for name in requests if f"Insufficient {name}" in why]
-    if "Too many pods" in why:
+    short = [name for name in requests if f"Insufficient {name}" in reasons]
+    if "Too many pods" in reasons:
         short.append("pods")
     if not short:
         return

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 
 from kcm_lite.api._objects.storage import (
     NO_PROVISIONER,
@@ -65,30 +65,28 @@ def binding_problem(cluster: Cluster, pod: Pod) -> str:
     return f"waiting for PVC {', '.join(names)} to be bound" if names else ""
 
 
-def volume_hints(cluster: Cluster, pod: Pod, why: str) -> Iterator[str]:
+def volume_hints(cluster: Cluster, pod: Pod, reasons: Set[str]) -> Iterator[str]:
     """Yield the cause and remedy for each PVC that keeps a pod from being scheduled."""
     storage = cluster._storage
     for name, source in pod_claims(pod):
-        key, subject = f"{pod.metadata.namespace}/{name}", f'persistentvolumeclaim "{name}"'
-        claim = storage.claims.get(key)
-        if f"{subject} not found" in why:
-            yield f"create the PVC {name}, or correct claimName in the volume {source['name']}"
-        elif f"{subject} is being deleted" in why:
+        key = f"{pod.metadata.namespace}/{name}"
+        if (claim := storage.claims.get(key)) is None:
+            if "ephemeral" not in source and not storage.assumption(key):
+                yield f"create the PVC {name}, or correct claimName in the volume {source['name']}"
+        elif claim.metadata.deletion_timestamp is not None:
             yield f"create the PVC {name} again after the pods that use it have been deleted"
-        elif claim is None:
-            continue
-        elif CLAIM_IN_USE in why and "ReadWriteOncePod" in claim.spec.access_modes:
+        elif CLAIM_IN_USE in reasons and "ReadWriteOncePod" in claim.spec.access_modes:
             yield _exclusive_hint(cluster, pod, name)
         elif storage.assumption(key):
             continue
         elif error := cluster._driver.error_of(key):
             yield error
         elif not is_bound(claim):
-            if UNBOUND_IMMEDIATE in why or NO_VOLUMES in why:
+            if reasons & {UNBOUND_IMMEDIATE, NO_VOLUMES}:
                 yield from _unbound_hints(cluster, claim)
         elif (volume := storage.volumes.get(claim.spec.volume_name)) is None:
             yield f"restore the volume {claim.spec.volume_name}, or replace the PVC {name}"
-        elif VOLUME_AFFINITY_MISMATCH in why or VOLUME_ZONE_MISMATCH in why:
+        elif reasons & {VOLUME_AFFINITY_MISMATCH, VOLUME_ZONE_MISMATCH}:
             yield from _location_hints(cluster, name, volume)
 
 

@@ -32,7 +32,7 @@ from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.sim._scheduler.occupancy import Occupancy
 from kcm_lite.sim._scheduler.podinfo import Demands, PodInfo, demands_of
 from kcm_lite.sim._scheduler.preemption import PREEMPTED, Preemption
-from kcm_lite.sim._scheduler.scheduler import Scheduler
+from kcm_lite.sim._scheduler.scheduler import Diagnosis, Scheduler
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim._storage.scheduling import Claims, VolumeRules, claims_of
 from kcm_lite.sim._storage.state import BINDER, Storage
@@ -79,6 +79,7 @@ class Binder:
         self.occupancy = Occupancy(machines)
         self.scheduler = Scheduler(machines, self.occupancy, Siblings(server), self._budgets)
         self.plan, self._watch, self.enabled = plan, watch, enabled
+        self.diagnoses: dict[str, Diagnosis] = {}  # the latest for each pod, by UID
         self._unscheduled = UnschedulableReporter(server, clock)
         self._waiting: dict[str, tuple[PodInfo, float]] = {}  # by UID, with the last attempt
         # The pods with a planned attempt: its time, and whether it is a retry. By priority.
@@ -157,6 +158,7 @@ class Binder:
     def forget(self, seen: PodInfo) -> None:
         """Stop tracking a deleted pod."""
         self._waiting.pop(seen.pod.metadata.uid, None)
+        self.diagnoses.pop(seen.pod.metadata.uid, None)
         self._unscheduled.forget(seen.pod)
         self._dequeue(seen)
         if seen.demands.claims and self._release(seen):
@@ -243,6 +245,7 @@ class Binder:
         if not (demands.volumes and demands.volumes.problem):  # no node or pod can solve that
             self._waiting[info.pod.metadata.uid] = info, due
         diagnosis = self.scheduler.diagnose(info.pod, info.behaviour.node, demands)
+        self.diagnoses[info.pod.metadata.uid] = diagnosis
         self._unscheduled.report(info.pod, diagnosis.message, diagnosis.nominated)
         if diagnosis.preemption is not None:
             self._preempt(info, diagnosis.preemption)

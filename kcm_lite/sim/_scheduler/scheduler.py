@@ -57,14 +57,23 @@ class Diagnosis(NamedTuple):
     """What to do about a pod that fits nowhere.
 
     Attributes:
-        message: The text for the PodScheduled condition and the FailedScheduling Event.
+        summary: Why the pod fits no node.
+        reasons: The filters' separate reasons, without their node counts.
+        details: What upstream's message adds after the summary, mostly about preemption.
         nominated: The pod's ``nominatedNodeName`` from now on.
         preemption: The pods to preempt, if any.
     """
 
-    message: str
+    summary: str
+    reasons: frozenset[str] = frozenset()
+    details: str = ""
     nominated: str = ""
     preemption: Preemption | None = None
+
+    @property
+    def message(self) -> str:
+        """The text for the PodScheduled condition and the FailedScheduling Event."""
+        return f"{self.summary} {self.details}".rstrip()
 
 
 class Scheduler:
@@ -224,23 +233,28 @@ class Scheduler:
         occupancy.refresh()
         if demands.volumes and demands.volumes.problem and demands.names != ():
             why = demands.volumes.problem
-            return Diagnosis(f"0/{len(nodes)} nodes are available: {why}. {NO_STATE}")
+            return Diagnosis(
+                f"0/{len(nodes)} nodes are available: {why}.", frozenset({why}), NO_STATE
+            )
         eligible = self._eligible(demands)  # checking all nodes would make a DaemonSet quadratic
         results = {m.name: first_failure(occupancy, m, pod, demands) for m in eligible}
         failures = {name: failure for name, failure in results.items() if failure}
-        message = unavailable(len(nodes), failures.values(), NOT_NAMED)
+        reasons = frozenset(reason for failure in failures.values() for reason in failure.reasons)
+        summary = unavailable(len(nodes), failures.values(), NOT_NAMED)
         if demands.names == ():
-            message = f"0/{len(nodes)} nodes are available: {TERMS_CONFLICT}."
-        prefix = f"{message} {NO_CLAIMS}, preemption:"
+            summary = f"0/{len(nodes)} nodes are available: {TERMS_CONFLICT}."
+        prefix = f"{NO_CLAIMS}, preemption:"
         if why := ineligible(occupancy, pod, failures):
-            return Diagnosis(f"{prefix} {why}", pod.status.nominated_node_name)
+            return Diagnosis(summary, reasons, f"{prefix} {why}", pod.status.nominated_node_name)
         helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
         found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
         if any(priority < demands.priority for priority in occupancy.priorities):
             found = find_preemption(occupancy, pod, demands, helpful, self._budgets())
         if isinstance(found, Preemption):
-            return Diagnosis(message, found.node, found)
-        return Diagnosis(f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}")
+            return Diagnosis(summary, reasons, "", found.node, found)
+        return Diagnosis(
+            summary, reasons, f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}"
+        )
 
     def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
         """Return the reasons why a pod does not fit each node, by node name."""
