@@ -55,3 +55,14 @@ from kcm_lite.clock import _hidden
 records._secret, _extras.install_hint
 """
     assert borrowed_private_names(source) == ["kcm_lite.clock._hidden", "kcm_lite.trace._secret"]
+
+
+def test_the_tree_in_the_architecture_shows_what_exists():
+    tree = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8").split("```text\n")[1]
+    listed, parent = set(), ""
+    for line in tree.partition("```")[0].splitlines():
+        name = line.split()[0].rstrip("/").removesuffix(".py")
+        parent = parent if line.startswith(" ") else name
+        listed.add(f"kcm_lite.{parent}.{name}" if line.startswith(" ") else f"kcm_lite.{name}")
+    assert listed <= MODULES
+    assert {f"kcm_lite.{p.parent.name}" for p in ROOT.glob("kcm_lite/*/__init__.py")} <= listed
