@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.core import Node
 from kcm_lite.api.meta import controller_of
 from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.trace import ApiWrite, Note, Trace
@@ -81,8 +82,8 @@ def _ready_pods(trace: Trace) -> Steps:
 def _ready_nodes(trace: Trace) -> list[tuple[float, int]]:
     ready: set[str] = set()
     out: list[tuple[float, int]] = []
-    for w, node in accepted_writes(trace, resource="nodes"):
-        (ready.add if w.new is not None and is_ready(node) else ready.discard)(w.name)
+    for w, _ in accepted_writes(trace, resource="nodes"):
+        (ready.add if isinstance(w.new, Node) and is_ready(w.new) else ready.discard)(w.name)
         _step(out, w.t, len(ready))
     return out
 

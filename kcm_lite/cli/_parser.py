@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import math
+import re
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
@@ -223,7 +224,7 @@ def whole_number(
     text: str, most: float = math.inf, want: str = "a whole number >= 0", least: int = 0
 ) -> int:
     """Parse an integer from ``least`` to ``most``; ``want`` describes the range in errors."""
-    if not text.isascii() or not text.isdigit() or not least <= int(text) <= most:
+    if not re.fullmatch(r"\+?[0-9]+(_[0-9]+)*", text) or not least <= int(text) <= most:
         raise ValueError(f'got "{text}", want {want}')
     return int(text)
 

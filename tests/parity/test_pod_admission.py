@@ -124,7 +124,7 @@ def random_pod(rng):
     )
 
 
-@pytest.mark.parametrize("version", ["v1.21", "v1.30", "v1.34"])
+@pytest.mark.parametrize("version", [f"v1.{minor}" for minor in (19, 21, 22, 23, 25, 30, 33, 34)])
 @pytest.mark.parametrize("level", ["baseline", "restricted"])
 def test_random_pods(both, namespace, level, version):
     label(both, namespace, enforce=level, enforce_version=version)

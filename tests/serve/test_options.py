@@ -61,3 +61,7 @@ def test_pods_of_jobs_succeed_unless_a_scenario_says_what_pods_do(
     cluster.apply(JOB)
     cluster.run_for(20)
     assert phase in [pod.status.phase for pod in cluster.objects(Pod)]
+
+
+def test_a_number_can_have_a_sign_and_underscores():
+    assert parser().parse_args(["serve", "--seed=1_000", "--nodes=+2"]).seed == 1000

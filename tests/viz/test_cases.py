@@ -12,6 +12,7 @@ from kcm_lite.viz.cases import (
     STEPS,
     case_figure,
     case_readout,
+    clipped,
     pods_over_time,
     read_cases,
     summed,
@@ -107,3 +108,8 @@ def test_the_page_says_what_the_files_say() -> None:
 )
 def test_a_reference_is_a_link_if_it_can_be(reference: str, link: str) -> None:
     assert linked(reference) == link
+
+
+def test_only_a_line_that_does_not_fit_is_clipped():
+    assert clipped("x" * WIDTH) == "x" * WIDTH
+    assert clipped("x" * (WIDTH + 1)) == "x" * (WIDTH - 3) + "..."

@@ -210,6 +210,16 @@ def test_panels_can_stand_side_by_side() -> None:
     assert figure.layout.yaxis.domain == figure.layout.yaxis2.domain
 
 
+@pytest.mark.parametrize(("columns", "spacing"), [(1, 0), (2, 0.02)])
+def test_panels_fill_the_figure_without_overlapping(columns, spacing):
+    layout = fault_figure(dict.fromkeys("abcd", CALM), WEB, columns=columns).layout
+    rows = sorted({layout[f"yaxis{n}"].domain for n in ("", 2, 3, 4)})
+    assert len(rows) == 4 // columns and rows[0][0] == 0
+    edges = [edge for domain in rows for edge in domain]
+    assert edges == sorted(set(edges)) and edges[-1] < 1
+    assert layout.xaxis.domain == pytest.approx((0, 1 / columns - spacing))
+
+
 def test_a_picture_can_end_early_and_draws_close_moments_once() -> None:
     run = hurt(CallError(error="internal", resource="pods", verb="create", rate=0.5))
     figure = fault_figure({"": run}, WEB, end=4)
