@@ -171,3 +171,52 @@ def test_whatever_is_typed_is_read_or_refused_with_its_place() -> None:
             assert str(error).startswith("file: document ")
         else:
             assert [read(dump(document.raw)) for document in found] == [d.raw for d in found]
+
+
+@pytest.mark.parametrize(
+    ("style", "value"), [("|", "x\n"), (">", "x\n"), ("|+", "x\n"), ("|-", "x")]
+)
+def test_the_last_line_is_ended_as_kubectl_does(style, value):
+    assert read(f"k: {style}\n  x") == read(f"k: {style}\n  x\n") == {"k": value}
+
+
+@pytest.mark.parametrize(
+    "joint", ["---\n\ufeff", "\ufeff---\n", "---\r\n\ufeff# c\r\n", "\ufeff---\n# c\n\ufeff"]
+)
+def test_each_document_can_have_a_byte_order_mark(joint):
+    documents = load_documents(f"\ufeffa: 1\nb: 1\n{joint}a: 2\nb: 2\n")
+    assert [d.raw for d in documents] == [{"a": 1, "b": 1}, {"a": 2, "b": 2}]
+
+
+def nested_anchors(*levels):
+    inner, lines = "x", []
+    for i, count in enumerate(levels):
+        lines.append(f"k{i}: &a{i} {'[' * count}{inner}{']' * count}\n")
+        inner = f"*a{i}"
+    return "".join(lines)
+
+
+LONG = "x" * 100_000
+TOO_LARGE = "the object is 4,1.* bytes"
+EXPANSIONS = {
+    "depth": (nested_anchors(100, 100, 100), "line 3: the document is nested too deeply"),
+    "merges": ("a: " + "{<<: " * 2000 + "{}" + "}" * 2000, "nested too deeply"),
+    "keys": ("{? " * 2000 + "a" + "}" * 2000, "nested too deeply"),
+    "values": (f"a: [&a {LONG}{', *a' * 4000}]", "beyond the limit of 32 MB"),
+    "in keys": (f"a: [&a {{? {LONG}: 1}}{', *a' * 4000}]", "beyond the limit of 32 MB"),
+    "object": (f"kind: A\na: [&a {LONG}{', *a' * 40}]", TOO_LARGE),
+    "item": (f"kind: List\nitems:\n- {{kind: A, a: [&a {LONG}{', *a' * 40}]}}", TOO_LARGE),
+    "scenario": (f"a: &a {LONG}\nobjects:\n- {{kind: A, a: [{'*a, ' * 41}]}}", f"3: {TOO_LARGE}"),
+}
+
+
+@pytest.mark.parametrize("name", EXPANSIONS)
+def test_the_limits_apply_after_aliases_are_expanded(name):
+    text, message = EXPANSIONS[name]
+    with pytest.raises(ManifestError, match=message):
+        load_documents(text)
+
+
+def test_aliases_can_reach_the_limits():
+    assert read(nested_anchors(100, 100, DEEPEST - 201) + "b: &b [1]\nc: [[*b]]\n")["c"] == [[[1]]]
+    assert len(read(f"kind: A\na: [&a {LONG}{', *a' * 30}]")["a"]) == 31

@@ -33,7 +33,9 @@ class Part:
         self.empty = self._content == end
 
     def __str__(self) -> str:
-        return self._text[self._start : self._end]
+        # Joined files have a byte order mark in each document, but libyaml allows only one.
+        before = self._text[self._start : self._content].replace("\ufeff", "")
+        return before + self._text[self._content : self._end].removesuffix("\ufeff")
 
     def __len__(self) -> int:
         return self._end - self._start
@@ -45,6 +47,14 @@ class Part:
     def begins(self, word: str) -> bool:
         """Report whether the content begins with a word."""
         return self._text.startswith(word, self._content, self._end)
+
+    def may_exceed(self, size: int) -> bool:
+        """Report whether the value can be larger than ``size`` bytes, as any with an alias can."""
+        return 4 * len(self) > size or self._has_asterisk
+
+    @cached_property
+    def _has_asterisk(self) -> bool:
+        return self._text.find("*", self._start, self._end) >= 0
 
     @cached_property
     def places(self) -> tuple[Any, Places]:

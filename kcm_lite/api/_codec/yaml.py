@@ -16,8 +16,10 @@ from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, TextIO
 
 from kcm_lite.api._codec.documents import Document, Node, Part, parts
+from kcm_lite.api._codec.redaction import REDACTED, contains_secret
 from kcm_lite.api._codec.serial import encode, to_wire
 from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
+from kcm_lite.api._codec.yamlreader import LARGEST as LARGEST
 from kcm_lite.api._codec.yamlreader import TAG, Unreadable, read_value
 from kcm_lite.api._codec.yamlreader import TOO_DEEP as TOO_DEEP
 from kcm_lite.api._codec.yamlscalars import means_itself
@@ -28,16 +30,13 @@ __all__ = ["Document", "ManifestError", "NoMap", "dump", "load_documents", "read
 
 SUFFIXES = (".yaml", ".yml", ".json")
 
-LARGEST = 32 << 20
-"""The maximum size of a YAML document, in characters."""
-
 
 class ManifestError(ValueError):
     """A manifest cannot be loaded. The message starts with the error's location."""
 
 
 class NoMap(ManifestError):
-    """A document is valid YAML or JSON but is not a map, so it cannot be a Kubernetes object."""
+    """A document is valid YAML or JSON, but neither is a map nor lists Kubernetes objects."""
 
 
 # --- reading ------------------------------------------------------------------------------------
@@ -85,10 +84,6 @@ def read_text(path: str, stdin: TextIO | None = None) -> str:
         raise ManifestError(f"{path}: {error.strerror}") from None
 
 
-class _NoMap(Unreadable):
-    """A document is not a map."""
-
-
 class _Value(NamedTuple):
     """A parsed document, its first line within its part, and each map's line keyed by ``id``."""
 
@@ -97,14 +92,23 @@ class _Value(NamedTuple):
     lines: Mapping[int, int]
 
 
-def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
+def load_documents(
+    text: str | TextIO, source: str = "file", *, strays: list[NoMap] | None = None
+) -> list[Document]:
     """Parse all documents, skipping empty ones and expanding List objects into their items.
+
+    Args:
+        text: The contents of a file.
+        source: The file's name.
+        strays: If provided, each `NoMap` error is added here instead of being raised.
 
     Raises:
         ManifestError: A document is invalid YAML, has a duplicate key, or is not a map.
     """
     if not isinstance(text, str):
         text = text.read()
+    if not text.endswith("\n"):  # as kubectl does; it changes the value of a final block scalar
+        text += "\n"
     documents: list[Document] = []
     index = 0
     for part in parts(text):
@@ -112,25 +116,65 @@ def load_documents(text: str | TextIO, source: str = "file") -> list[Document]:
         try:
             for number, value in enumerate(_values(part)):
                 index += number > 0
+                if not isinstance(value.raw, Mapping) and not _lists_objects(value.raw):
+                    where = f"{source}: document {index}, line {part.line_in_file(value.line)}"
+                    stray = NoMap(f"{where}: expected a map, got {type(value.raw).__name__}")
+                    if strays is None:
+                        raise stray
+                    strays.append(stray)
+                    continue
                 raw = _as_map(value.raw, value.line)
                 document = Document(source, index, part.line_in_file(value.line), raw, Node(part))
                 documents += _flatten(document, Node(part), value)
         except Unreadable as error:
-            error_type = NoMap if isinstance(error, _NoMap) else ManifestError
-            error = explained(str(part), error)
+            # An unindented "-----BEGIN" starts a new part in the middle of a Secret.
+            secret = contains_secret(text if _bad_separator(part) else str(part))
+            error = explained(str(part), error, secret=secret)
+            problem = _without_values(error, str(part)) if secret else error
             where = f"{source}: document {index}, line {part.line_in_file(error.line)}"
-            raise error_type(f"{where}: {error}") from None
+            raise ManifestError(f"{where}: {problem}") from None
     return documents
+
+
+def _lists_objects(raw: Any) -> bool:
+    return isinstance(raw, list) and any(map(_is_object, raw))
+
+
+def _is_object(raw: Any) -> bool:
+    return isinstance(raw, Mapping) and "apiVersion" in raw and "kind" in raw
+
+
+def _bad_separator(part: Part) -> bool:
+    return bool(part.separator and not part.separator.startswith("#"))
+
+
+_QUOTED = re.compile(
+    r"""(?P<safe>(as[ ]in|key|follow)[ ]"(\\.|[^"\\])*")|"(\\.|[^"\\])*"
+    |((?<=found[ ])|(?<=character[ ])|(?<=handle[ ]))'.+?'|(?<=number[ ])[-\d]\S*""",
+    re.VERBOSE,
+)
+"""The input that an error message quotes, except for keys and the examples in hints."""
+
+
+def _without_values(error: Unreadable, text: str) -> str:
+    """Return the message of an error in a Secret, with the name of the field but not its value."""
+    problem = _QUOTED.sub(lambda found: found["safe"] or REDACTED, str(error))
+    line = "".join(text.split("\n")[error.line - 1 : error.line])
+    field = re.match(r" +([-\w.]+): ", line)
+    if REDACTED not in problem or not field:
+        return problem
+    return f"{field[1]}: {problem}; if this is the value, put it in quotes"
 
 
 def _values(part: Part) -> list[_Value]:
     """Parse a part of a file, which contains one YAML document or one or more JSON documents."""
-    if part.separator and not part.separator.startswith("#"):
-        raise Unreadable(f'only a comment can follow "---", found {quote(part.separator)}', 1)
+    if _bad_separator(part):
+        found = quote(part.separator or "")
+        raise Unreadable(f'only a comment can follow "---", found {found}', 1)
     if part.empty:
         return []
-    if part.begins("{") and (found := _load_json(part)):
-        return found
+    if part.begins("{") and (values := _load_json(part)):
+        return values
     if part.begins("%"):
         raise Unreadable(
             "kubectl does not support directives such as %YAML; remove the line", part.first
@@ -175,7 +219,7 @@ def _reject_constant(word: str) -> float:
 def _as_map(raw: Any, line: int) -> Mapping[str, Any]:
     if isinstance(raw, Mapping):
         return raw
-    raise _NoMap(f"expected a map, got {type(raw).__name__}", line)
+    raise Unreadable(f"expected a map, got {type(raw).__name__}", line)
 
 
 def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document]:
@@ -184,7 +228,8 @@ def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document
     kind, items = raw.get("kind"), raw.get("items", [] if raw.get("kind") == "List" else ())
     items = [] if items is None else items  # an empty list is sometimes serialized as null
     if not (isinstance(kind, str) and kind.endswith("List") and isinstance(items, list)):
-        _check_size(raw, node.part, value.line)
+        if node.part.may_exceed(MAX_REQUEST_BYTES):
+            _check_size(raw, value.line, value.lines)
         yield document
         return
     inherited = {}
@@ -200,13 +245,16 @@ def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document
         yield from _flatten(Document(*position, full, inner), inner, value._replace(line=line))
 
 
-def _check_size(raw: Mapping[str, Any], part: Part, line: int) -> None:
-    if len(part) <= MAX_REQUEST_BYTES or "kind" not in raw:
-        return
-    size = len(json.dumps(raw, separators=(",", ":")))
-    if size > MAX_REQUEST_BYTES:
-        limit = f"the API server's limit is {MAX_REQUEST_BYTES:,}"
-        raise Unreadable(f"the object is {size:,} bytes; {limit}", line)
+def _check_size(raw: Any, line: int, lines: Mapping[int, int]) -> None:
+    """Limit the size of an object, or of each object in another document, such as a scenario."""
+    if isinstance(raw, dict) and "kind" in raw:
+        size = len(json.dumps(raw, separators=(",", ":"), ensure_ascii=False).encode())
+        if size > MAX_REQUEST_BYTES:
+            limit = f"the API server's limit is {MAX_REQUEST_BYTES:,}"
+            raise Unreadable(f"the object is {size:,} bytes; {limit}", line)
+    elif isinstance(raw, dict | list):
+        for item in raw.values() if isinstance(raw, dict) else raw:
+            _check_size(item, lines.get(id(item), line), lines)
 
 
 # --- writing ------------------------------------------------------------------------------------
@@ -319,7 +367,7 @@ TRIES = 10
 _TEMPLATE = re.compile(r"\{\{[^\n]*?\}\}|\{%[^\n]*?%\}|\{\{[^\n]*")
 
 
-def explained(text: str, error: Unreadable) -> Unreadable:
+def explained(text: str, error: Unreadable, *, secret: bool) -> Unreadable:
     """If a template expression caused a parse error, return an error that points to it.
 
     Ordinary strings can also contain ``{{``, so an expression is reported only if removing it lets
@@ -336,5 +384,5 @@ def explained(text: str, error: Unreadable) -> Unreadable:
             if later.line <= error.line and str(later) == str(error):
                 continue
         line = text.count("\n", 0, template.start()) + 1
-        return Unreadable(f"{template[0]} is a template: {RENDER}", line)
+        return Unreadable(f"{REDACTED if secret else template[0]} is a template: {RENDER}", line)
     return error

@@ -20,6 +20,9 @@ DEEPEST = 300
 
 TOO_DEEP = f"the document is nested too deeply: the limit is {DEEPEST} levels"
 
+LARGEST = 32 << 20
+"""The maximum size of a YAML document, in characters, before and after aliases are expanded."""
+
 MOST_WORK = 5_000_000
 """The maximum number of characters to reparse when handling input that only Go accepts."""
 
@@ -106,6 +109,8 @@ def read_value(
             raise Unreadable(problem, mark.line + 1 if mark else 1) from None
         except yaml.reader.ReaderError as error:
             raise _bad_character(text, text.index(chr(error.character))) from None
+        except RecursionError:  # nested keys and merges, which add no levels to the value
+            raise Unreadable(TOO_DEEP, 1) from None
         except UnicodeEncodeError as error:  # how the C parser reports an invalid character
             raise _bad_character(text, error.start) from None
 
@@ -136,13 +141,16 @@ def _bad_character(text: str, at: int) -> Unreadable:
 
 
 class _Anchor:
-    """An anchor's value and its node count, which is 0 while the value is being parsed."""
+    """An anchor's value, with its node count, characters and levels after expansion.
 
-    __slots__ = ("size", "value")
+    The node count is 0 while the value is being parsed.
+    """
+
+    __slots__ = ("characters", "levels", "size", "value")
 
     def __init__(self) -> None:
         self.value: Any = None
-        self.size = 0
+        self.size = self.characters = self.levels = 0
 
 
 class _Reader:
@@ -163,6 +171,8 @@ class _Reader:
         self._lines, self._places, self._repeats = lines, places, repeats
         self._anchors: dict[str, _Anchor] = {}
         self._read = self._copied = 0  # all values, and values expanded from aliases
+        self._characters = 0  # in all keys and scalars
+        self._deepest = 0  # the deepest level in the innermost anchor that is being parsed
         self._scalar_type, self._alias_type = yaml.ScalarEvent, yaml.AliasEvent
         self._map_type, self._map_end = yaml.MappingStartEvent, yaml.MappingEndEvent
         self._list_end, self._stream_end = yaml.SequenceEndEvent, yaml.StreamEndEvent
@@ -194,19 +204,24 @@ class _Reader:
         kind = type(event)
         self._read += 1
         if kind is self._alias_type:
-            return self._copy(event)
-        before = self._read
+            return self._copy(event, depth)
         if event.anchor is not None:
             anchor = self._anchors[event.anchor] = _Anchor()
+            read, characters, deepest = self._read, self._characters, self._deepest
+            self._deepest = depth - 1
         value: Any
         if kind is self._scalar_type:
             value = self._scalar(event)
+            self._characters += len(event.value)
         elif depth > DEEPEST:
             self._fail(TOO_DEEP, event)
         else:
+            self._deepest = max(self._deepest, depth)
             value = (self._map if kind is self._map_type else self._list)(event, depth)
         if event.anchor is not None:
-            anchor.value, anchor.size = value, self._read - before + 1
+            anchor.value, anchor.size = value, self._read - read + 1
+            anchor.characters = self._characters - characters
+            anchor.levels, self._deepest = self._deepest - depth + 1, max(self._deepest, deepest)
         return value
 
     def _scalar(self, event: Any) -> Scalar:
@@ -217,7 +232,7 @@ class _Reader:
         except NotJSON as error:
             self._fail(str(error), event)
 
-    def _copy(self, event: Any) -> Any:
+    def _copy(self, event: Any, depth: int) -> Any:
         """Resolve an alias, rejecting cycles and excessive expansion."""
         anchor = self._anchors.get(event.anchor)
         if anchor is None:
@@ -230,6 +245,12 @@ class _Reader:
         if self._copied > 100 and self._read > 1000 and self._copied > most * self._read:
             values = f"{self._copied:,} of {self._read:,} values are copies"
             self._fail(f"too much alias expansion: {values}; the limit is {most:.0%}", event)
+        self._characters += anchor.characters
+        self._deepest = max(self._deepest, depth + anchor.levels - 1)
+        if self._deepest > DEEPEST:
+            self._fail(TOO_DEEP, event)
+        if self._characters > LARGEST:
+            self._fail(f"aliases expand the document beyond the limit of {LARGEST >> 20} MB", event)
         return anchor.value
 
     def _list(self, event: Any, depth: int) -> list[Any]:
@@ -252,6 +273,7 @@ class _Reader:
             if key is None:
                 self._merge(out, self._next(), depth)
                 continue
+            self._characters += len(key)
             if key in lines and self._repeats is None:
                 self._fail(f"key {quote(key)} occurs twice (first on line {lines[key]})", item)
             out[key] = self._value(start := self._next(), depth + 1)

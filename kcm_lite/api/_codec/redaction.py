@@ -1,0 +1,56 @@
+"""Hide the values of Secrets in reports and errors, which end up in CI logs.
+
+Stored objects and the API server's responses keep their values.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+REDACTED = "<redacted>"
+
+_KEY_END = r"""\\*["']?\s*:"""  # in YAML, JSON, or JSON inside a string
+_KIND = re.compile(rf"\bkind{_KEY_END}[^,{{}}\n]{{0,40}}\bSecret", re.IGNORECASE)
+_DATA = re.compile(rf"\b(data|patch){_KEY_END}", re.IGNORECASE)
+_STRING_DATA = re.compile(rf"\bstringData{_KEY_END}")
+
+
+def is_secret(raw: Mapping[str, Any]) -> bool:
+    """Return whether a manifest is a Secret, or a scenario's action is about one."""
+    kind = raw.get("kind")
+    return isinstance(kind, str) and kind.lower() in ("secret", "secrets")
+
+
+def contains_secret(text: str) -> bool:
+    """Return whether YAML or JSON text, valid or not, appears to contain a Secret's values."""
+    return bool(_STRING_DATA.search(text) or (_KIND.search(text) and _DATA.search(text)))
+
+
+def redact(value: Any) -> Any:
+    """Return a copy of a JSON value without the values of any Secret in it, at any depth."""
+    if isinstance(value, str):  # such as an annotation with a copy of the manifest
+        return REDACTED if contains_secret(value) else value
+    if isinstance(value, list | tuple):
+        return [*map(redact, value)]
+    if not isinstance(value, Mapping):
+        return value
+    secret = is_secret(value)
+    hidden = ("stringdata", "data", "patch") if secret else ("stringdata",)
+    out = {}
+    for key, item in value.items():
+        out[key] = mask(item) if str(key).lower() in hidden else redact(item)
+    meta = out.get("metadata")
+    if secret and isinstance(meta, dict) and isinstance(found := meta.get("annotations"), dict):
+        for key, text in found.items():
+            if str(key).endswith("/last-applied-configuration") or _DATA.search(str(text)):
+                found[key] = REDACTED
+    return out
+
+
+def mask(value: Any) -> Any:
+    """Hide a value, or the values of a map. Null stays, because it means that there is none."""
+    if isinstance(value, Mapping):
+        return {key: None if item is None else REDACTED for key, item in value.items()}
+    return None if value is None else REDACTED
