@@ -67,7 +67,7 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class Strategy(Generic[O]):
-    """A kind's `Rules`, with the standard behaviour filled in for every omitted hook."""
+    """A kind's `Rules`, with the standard behavior filled in for every omitted hook."""
 
     default: Callable[[O], O]
     prepare_for_create: Callable[[O], O]

@@ -226,7 +226,7 @@ HELP = {
 
 
 class WorkQueueMetrics:
-    """The metric families that all work queues share, labelled by queue name."""
+    """The metric families that all work queues share, labeled by queue name."""
 
     def __init__(self, registry: Registry, clock: Clock) -> None:
         self.clock = clock

@@ -63,7 +63,7 @@ def leases_lock(values: Values, names: Names) -> Iterator[Problem]:
 
 SIGNERS = {
     "kubelet-serving": "cluster-signing-kubelet-serving",
-    "kubelet-client": "cluster-signing-kube-apiserver-client",  # mislabelled upstream too
+    "kubelet-client": "cluster-signing-kube-apiserver-client",  # mislabeled upstream too
     "kube-apiserver-client": "cluster-signing-kube-apiserver",
     "legacy-unknown": "cluster-signing-legacy-unknown",
 }

@@ -20,7 +20,7 @@ LINES = {
     "adds": ("#d9822b", 2, "dash", "creations expected"),
     "dels": ("#9b6bd1", 2, "dash", "deletions expected"),
 }
-"""Each column's colour, width, dash and label. Wide lines come first, so overlaps stay visible."""
+"""Each column's color, width, dash and label. Wide lines come first, so overlaps stay visible."""
 
 
 def counters(trace: Trace, key: str) -> pd.DataFrame:

@@ -37,7 +37,7 @@ LINES = {
     "good": ("#2f9e62", 2.5, "solid"),
     "said": ("#9b6bd1", 1.5, "dash"),
 }
-"""Each column's colour, width and dash. Wide lines come first, so overlaps stay visible."""
+"""Each column's color, width and dash. Wide lines come first, so overlaps stay visible."""
 NAMES = {"wanted": "desired", "pods": "pods", "good": "ready", "said": "available (in status)"}
 JOB_NAMES = {
     "wanted": "desired completions",
@@ -161,7 +161,7 @@ def fault_figure(
     rows = -(-len(runs) // columns)
     height = 105 * rows if several else 220
     panel_height, panel_width = 1 / rows, 1 / columns
-    close = columns > 2  # a long title would run into its neighbour on a phone
+    close = columns > 2  # a long title would run into its neighbor on a phone
     gap, spacing = (36 if close else 26) / height if several else 0.0, 0.02 if columns > 1 else 0.0
     names = JOB_NAMES if subject.startswith("Job/") else NAMES
     data: list[Json] = []

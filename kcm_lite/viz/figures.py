@@ -35,7 +35,7 @@ LINES = {
     "available": ("#b58be6", 2, "solid", "available"),
     "wanted": ("#8d99a8", 2, "dot", "desired"),
 }
-"""Each column's colour, width, dash and label. Wide lines come first, so overlaps stay visible."""
+"""Each column's color, width, dash and label. Wide lines come first, so overlaps stay visible."""
 ROLLOUT = {
     "pods": ("#6aa5e3", 2.5, "solid", "pods"),
     "ceiling": ("#6aa5e3", 1.5, "dot", "maximum pods"),

@@ -64,7 +64,7 @@ def ownership(nodes: Iterable[Node]) -> go.Figure:
 
 
 def colour(node: Node) -> str:
-    """Return the colour that shows whether a graph node is live, being deleted or virtual.
+    """Return the color that shows whether a graph node is live, being deleted or virtual.
 
     A virtual node represents an object that is known only from an owner reference.
     """

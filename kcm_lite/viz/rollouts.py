@@ -21,7 +21,7 @@ from kcm_lite.viz.rows import pod_states
 
 AVAILABLE, PROMISED = COLOURS["ready"], COLOURS["failed"]
 STATES = {state: COLOURS[state] for state in ("pending", "running", "ready", "terminating")}
-"""The pod states that are drawn, and their colours. Finished pods are not drawn."""
+"""The pod states that are drawn, and their colors. Finished pods are not drawn."""
 ROWS = {"": (0.73, 1.0), "2": (0.46, 0.66), "3": (0.0, 0.35)}
 """The vertical extent of each panel, measured from the bottom, by the number of its y axis."""
 

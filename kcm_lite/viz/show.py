@@ -73,7 +73,7 @@ def _aligned(rows: Sequence[Mapping[str, object]], columns: Sequence[str]) -> st
 
 
 def coloured(figure: go.Figure) -> go.Figure:
-    """Apply the book's palette to traces that have no explicit colour, and return the figure.
+    """Apply the book's palette to traces that have no explicit color, and return the figure.
 
     If there are several traces, the first is grey, because it represents the old or naive version.
     A template with a custom palette is left unchanged.

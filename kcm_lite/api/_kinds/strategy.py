@@ -71,7 +71,7 @@ def strategy_of(resource: Resource) -> Strategy[Any]:
 
 
 def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -> Strategy[Any]:
-    """Fill in the standard behaviour for the hooks that the rules omit."""
+    """Fill in the standard behavior for the hooks that the rules omit."""
     check = rules.check or (lambda obj: [])
     validate_update = rules.validate_update or updated(check)
     validate_status_update = rules.validate_status_update or validate_update

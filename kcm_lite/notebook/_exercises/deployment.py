@@ -85,7 +85,7 @@ def start_rollout(rollout: Rollout) -> Cluster:
 
 
 def plot_replicas(cluster: Cluster, rollout: Rollout, start: float) -> StepPlot:
-    """Plot the replica count of each ReplicaSet, labelled with its image."""
+    """Plot the replica count of each ReplicaSet, labeled with its image."""
     sizes = measure(cluster.trace, "default/web", start=start).sizes
     sizes = (*sizes, (cluster.now, sizes[-1][1]))
     series: dict[str, list[tuple[float, float]]] = {

@@ -167,7 +167,7 @@ def _add_spread(
     for spread, tally in preferences.spread:
         domains = [tally.domains.get(candidate.node) for _, candidate in rated]
         if tally.per_node:
-            # Each node is a domain. For other keys than the hostname, unlabelled nodes share one.
+            # Each node is a domain. For other keys than the hostname, unlabeled nodes share one.
             every = spread.topology_key == HOSTNAME
             sizes = [len(c.positions) for _, c in rated if every or c.node in tally.domains]
             size = sum(sizes) + (len(sizes) < len(rated))

@@ -15,7 +15,7 @@ CONFIG = {"displaylogo": False, "showSendToCloud": False}
 """Removes the toolbar buttons that link to Plotly's site or upload the figure to it."""
 
 # The kernel does not know the reader's theme. This grey is legible on both light and dark
-# backgrounds, and THEME_STYLE replaces it with the theme's text colour where CSS applies.
+# backgrounds, and THEME_STYLE replaces it with the theme's text color where CSS applies.
 _TEXT = "rgb(119, 120, 121)"
 _GRID = "rgba(128, 128, 128, 0.3)"
 _TRANSPARENT = "rgba(0, 0, 0, 0)"
@@ -27,7 +27,7 @@ THEME_STYLE = (
 
 
 def styled(figure: go.Figure) -> dict[str, Any]:
-    """Return the figure's JSON with narrow margins and colours that suit any theme.
+    """Return the figure's JSON with narrow margins and colors that suit any theme.
 
     The style goes into the template, so the figure's own settings take precedence.
     """
@@ -47,7 +47,7 @@ def styled(figure: go.Figure) -> dict[str, Any]:
     }.items():
         layout.setdefault(key, {}).update(values)
     layout.update(paper_bgcolor=_TRANSPARENT, plot_bgcolor=_TRANSPARENT)
-    # Plotly chooses a label's colour as if its tile were opaque.
+    # Plotly chooses a label's color as if its tile were opaque.
     if any("rgba" in str(trace.get("colorscale")) for trace in content["data"]):
         template.setdefault("data", {})["heatmap"] = [{"textfont": {"color": _TEXT}}]
     content["layout"].setdefault("height", HEIGHT)  # JupyterLab ignores a template's height

@@ -24,7 +24,7 @@ class Narration(NamedTuple):
         label: The message's label.
         first: The narration for the first occurrence.
         later: The narration for later occurrences. Defaults to ``first``.
-        tone: The message's colour.
+        tone: The message's color.
     """
 
     label: str

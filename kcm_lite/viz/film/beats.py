@@ -21,7 +21,7 @@ Way = tuple[str, ...]
 
 
 class Flight(msgspec.Struct, frozen=True, array_like=True):
-    """An animated message, with its route, label and colour."""
+    """An animated message, with its route, label and color."""
 
     way: Way
     label: str
