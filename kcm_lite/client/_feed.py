@@ -59,6 +59,20 @@ def group_of(indexer: Indexer[T], index: str, value: str) -> Mapping[str, T]:
     return indexer.indices[index].groups.get(value, {})
 
 
+def _logged_group(indexer: Indexer[T], index: str, value: str) -> _LoggedGroup[T]:
+    group = group_of(indexer, index, value)
+    if not isinstance(group, _LoggedGroup):
+        group = _LoggedGroup(group)
+        if group:
+            indexer.indices[index].groups[value] = group
+    return group
+
+
+def ranks_of(indexer: Indexer[T], index: str, value: str) -> Mapping[str, int]:
+    """Return a number for each key that matches ``value``, which increases in the cache's order."""
+    return _logged_group(indexer, index, value).ranks
+
+
 class Feed(Generic[T]):
     """One reader's position in the changes to the objects that match ``value`` in an index.
 
@@ -81,14 +95,16 @@ class Feed(Generic[T]):
         group, position = group_of(self._indexer, self._index, self._value), self._position
         if group is not self.group and (group or self.group):  # an index drops its empty groups
             position = None
-            self.group = group if isinstance(group, _LoggedGroup) else _LoggedGroup(group)
-            if group:
-                self._indexer.indices[self._index].groups[self._value] = self.group
+            self.group = _logged_group(self._indexer, self._index, self._value)
         log, end = self.group.log, self.group.end
         self._position = end
         if position is None or end - position > len(log):
             return None
         return () if position == end else dict.fromkeys(log[position - end :])
+
+    def ranks(self) -> Mapping[str, int]:
+        """Return a number for each key in `group`, which increases in the order of the cache."""
+        return self.group.ranks
 
     def rewind(self) -> None:
         """Make the next read start over."""

@@ -28,14 +28,14 @@ from kcm_lite.api.policy import (
     with_condition,
 )
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
-from kcm_lite.client._feed import Feed
-from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, key_of, last_state
+from kcm_lite.client._labels import CandidateFeed, candidate_selectors, candidates, required_labels
+from kcm_lite.client.cache import Indexer, key_of, last_state
 from kcm_lite.client.clientset import Client, get_scale
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
+from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_selector
 from kcm_lite.reconcile._startup.monitors import refresh_for_scale
 from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile._sync.owners import resolve_owner
@@ -162,7 +162,8 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
 def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> list[Pod]:
     """Return the pods that a PDB selects."""
     selector = label_selector_as_selector(pdb.spec.selector)
-    return dc.pods.lister().list(pdb.metadata.namespace, selector)
+    pods = candidates(dc.pods.indexer, pdb.metadata.namespace, required_labels(selector))
+    return [pod for pod in pods if selector.matches(pod.metadata.labels)]
 
 
 async def get_expected_pod_count(
@@ -269,7 +270,8 @@ class _PodTracker:
     def __init__(self, pdb: PodDisruptionBudget, pods: Indexer[Pod]) -> None:
         self.selector, self._healthy = pdb.spec.selector, 0
         self._matches = label_selector_as_selector(self.selector).matches
-        self._pods = Projection(Feed(pods, NAMESPACE_INDEX, pdb.metadata.namespace), self._row)
+        feed = CandidateFeed(pods, pdb.metadata.namespace, required_labels(self.selector))
+        self._pods = Projection(feed, self._row)
         self._owners = SortedGroups[Pod]()
 
     def _row(self, pod: Pod, rank: int) -> tuple[int, Pod, str | None, int] | None:
@@ -299,7 +301,8 @@ class _PodTracker:
 
 def _select_pods(dc: DisruptionController, pdb: PodDisruptionBudget) -> _Selection:
     """Summarize a PDB's cached pods, from its tracker if possible."""
-    if not should_track_namespace("disruption", dc.pods.indexer, pdb.metadata.namespace):
+    labels = required_labels(pdb.spec.selector)
+    if not should_track_selector("disruption", dc.pods.indexer, pdb.metadata.namespace, labels):
         pods = get_pods_for_budget(dc, pdb)
         return _Selection(len(pods), pods, pods, 0)
     key = object_key(pdb)
@@ -437,7 +440,7 @@ def _check_disruption_target(dc: DisruptionController, pod: Pod) -> None:
 
 def _enqueue_budget(dc: DisruptionController, pod: Pod) -> None:
     """Enqueue the PDB that selects a pod. If several do, use the first."""
-    budgets = dc.budgets.indexer.by_index(NAMESPACE_INDEX, pod.metadata.namespace)
+    budgets = candidate_selectors(dc.budgets.indexer, pod).values()
     found = [pdb for pdb in budgets if matches(pdb, pod)]
     if len(found) > 1:
         meta, name = pod.metadata, found[0].metadata.name

@@ -25,15 +25,15 @@ from kcm_lite.api.services import (
     SubsetPort,
     is_headless,
 )
-from kcm_lite.client._feed import Feed
-from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, last_state
+from kcm_lite.client._labels import CandidateFeed
+from kcm_lite.client.cache import Indexer, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import ENDPOINTS, EndpointsGates
-from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_namespace
+from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_selector
 from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile._sync.endpoints import per_template, stamped
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -181,7 +181,8 @@ class _AddressTracker:
 
     def __init__(self, service: Service, pods: Indexer[Pod]) -> None:
         self.service = service
-        self._pods = Projection(Feed(pods, NAMESPACE_INDEX, service.metadata.namespace), self._row)
+        feed = CandidateFeed(pods, service.metadata.namespace, service.spec.selector)
+        self._pods = Projection(feed, self._row)
         self._groups = SortedGroups[EndpointAddress]()
         self._ports = per_template(lambda pod: tuple(_ports(service, pod)))
 
@@ -289,7 +290,7 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
 def _desired_subsets(ec: EndpointsController, service: Service) -> Subsets:
     """Return the subsets for a Service's cached pods, from its tracker if possible."""
     key, pods = object_key(service), ec.pods.indexer
-    if should_track_namespace("endpoints", pods, service.metadata.namespace):
+    if should_track_selector("endpoints", pods, service.metadata.namespace, service.spec.selector):
         if key not in ec._trackers or ec._trackers[key].service is not service:
             ec._trackers[key] = _AddressTracker(service, pods)
         if (subsets := ec._trackers[key].subsets()) is not None:

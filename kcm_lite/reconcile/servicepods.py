@@ -15,9 +15,10 @@ from kcm_lite.api._objects.memo import MOST_KNOWN, by_identity
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
-from kcm_lite.client._feed import Feed, group_of
-from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
-from kcm_lite.reconcile._incremental import should_track_namespace
+from kcm_lite.client._feed import Feed
+from kcm_lite.client._labels import CandidateFeed, candidate_selectors, candidates
+from kcm_lite.client.cache import Indexer
+from kcm_lite.reconcile._incremental import should_track_selector
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
 
 V = TypeVar("V")
@@ -37,13 +38,8 @@ def selects(service: Service, pod: Pod) -> bool:
 
 def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
     """Return the pods that a Service selects, oldest first."""
-    found, labels, selected = [], None, False
-    for pod in pods.by_index(NAMESPACE_INDEX, service.metadata.namespace):
-        if pod.metadata.labels is not labels:  # pods from one template share a label map
-            labels, selected = pod.metadata.labels, selects(service, pod)
-        if selected:
-            found.append(pod)
-    return found
+    found = candidates(pods, service.metadata.namespace, service.spec.selector)
+    return [pod for pod in found if selects(service, pod)]
 
 
 class PerPod(Generic[V]):
@@ -126,12 +122,8 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
 
 def services_of(pod: Pod, services: Indexer[Service]) -> dict[str, None]:
     """Return the keys of the Services that select a pod."""
-    namespace = pod.metadata.namespace
-    found: dict[str, None] = {}
-    for key, service in group_of(services, NAMESPACE_INDEX, namespace).items():
-        if selects(service, pod):
-            found[key] = None
-    return found
+    found = candidate_selectors(services, pod)
+    return {key: None for key, service in found.items() if selects(service, pod)}
 
 
 def services_to_update(
@@ -195,11 +187,11 @@ class TriggerTimes:
     def _of_cached(self, service: Service, pods: Indexer[Pod]) -> datetime | None:
         """Return the result of `of` for the selected pods, examining only those that changed."""
         key, namespace = object_key(service), service.metadata.namespace
-        if not should_track_namespace("endpoints", pods, namespace):
+        if not should_track_selector("endpoints", pods, namespace, service.spec.selector):
             self._feeds.pop(key, None)
             return self.of(service, pods_of(service, pods))
         if key not in self._feeds or self._feeds[key][0] is not service:
-            self._feeds[key] = service, Feed(pods, NAMESPACE_INDEX, namespace)
+            self._feeds[key] = service, CandidateFeed(pods, namespace, service.spec.selector)
         changed = self._feeds[key][1].read()
         if changed is None:
             return self.of(service, pods_of(service, pods))

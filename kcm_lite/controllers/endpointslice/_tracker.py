@@ -11,6 +11,7 @@ from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
 from kcm_lite.client._feed import Feed
+from kcm_lite.client._labels import CandidateFeed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.controllers.endpointslice._slices import is_owned, place, with_endpoints
 from kcm_lite.controllers.endpointslice.content import (
@@ -56,7 +57,7 @@ class SliceTracker:
         self, service: Service, family: str, pods: Indexer[Pod], nodes: Indexer[Node]
     ) -> None:
         self.service, self._family, self._nodes = service, family, nodes
-        feed = Feed(pods, NAMESPACE_INDEX, service.metadata.namespace)
+        feed = CandidateFeed(pods, service.metadata.namespace, service.spec.selector)
         self._backends = Projection(feed, self._backend)
         self._node_feed = Feed(nodes, NAMESPACE_INDEX, "")
         self._node_labels: dict[str, object] = {}  # of the nodes that endpoints were built from

@@ -13,7 +13,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import object_key, replace, split_key
 from kcm_lite.api.services import EndpointSlice, Service
-from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.client._labels import candidates
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.endpointslice._tracker import SliceTracker
@@ -29,7 +29,7 @@ from kcm_lite.controllers.endpointslice.types import (
     Written,
     is_ours,
 )
-from kcm_lite.reconcile._incremental import should_track_namespace
+from kcm_lite.reconcile._incremental import should_track_selector
 from kcm_lite.reconcile._sync.endpoints import record_slices, stamped
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.servicepods import (
@@ -99,7 +99,8 @@ def _tracked_plan(
     ec: EndpointSliceController, service: Service, slices: list[EndpointSlice], family: str
 ) -> Plan | None:
     """Plan the writes from what has changed, or return None if all pods must be examined."""
-    if not should_track_namespace("endpoints", ec.pods.indexer, service.metadata.namespace):
+    namespace, labels = service.metadata.namespace, service.spec.selector
+    if not should_track_selector("endpoints", ec.pods.indexer, namespace, labels):
         return None
     trackers = ec._trackers.setdefault(object_key(service), {})
     if family not in trackers or trackers[family].service is not service:
@@ -117,7 +118,7 @@ def slices_kept(slices: Cache[EndpointSlice], key: str, manager: str) -> list[En
     namespace, name = split_key(key)
     return [
         found
-        for found in slices.indexer.by_index(NAMESPACE_INDEX, namespace)
+        for found in candidates(slices.indexer, namespace, {SERVICE_NAME: name})
         if found.metadata.labels.get(SERVICE_NAME, "") == name
         and is_ours(found, manager)
         and found.metadata.deletion_timestamp is None

@@ -15,7 +15,7 @@ from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import RESOURCES, Resource
 from kcm_lite.api.selectors import Selector, SelectorError, parse_selector
-from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.client._labels import candidates, required_labels
 from kcm_lite.client.clientset import get_scale
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import Tolerances
 from kcm_lite.controllers.horizontalpodautoscaler.status import (
@@ -114,7 +114,7 @@ def _unusable(hc: HorizontalController, state: SyncState, reason: str, message: 
 
 
 def _selected(hc: HorizontalController, namespace: str, selector: Selector) -> list[Pod]:
-    pods = hc.pods.indexer.by_index(NAMESPACE_INDEX, namespace)
+    pods = candidates(hc.pods.indexer, namespace, required_labels(selector))
     return [pod for pod in pods if selector.matches(pod.metadata.labels)]
 
 

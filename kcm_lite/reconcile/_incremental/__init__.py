@@ -16,9 +16,10 @@ import msgspec
 from kcm_lite import _edits
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.selectors import Selector
-from kcm_lite.client._feed import Feed, group_of
-from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.api.selectors import Labels, Selector
+from kcm_lite.client._feed import Feed
+from kcm_lite.client._labels import count_candidates
+from kcm_lite.client.cache import Indexer
 from kcm_lite.reconcile._incremental.mirrors import is_as_tested
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, pod_controller_index_key
@@ -43,9 +44,9 @@ def should_track(tracker: str, size: int) -> bool:
     return size >= MIN_TRACKED and not _edits.EDITED_MODULES and is_as_tested(tracker)
 
 
-def should_track_namespace(tracker: str, pods: Indexer[Pod], namespace: str) -> bool:
-    """Whether to use a tracker for an object that selects pods from a whole namespace."""
-    return should_track(tracker, len(group_of(pods, NAMESPACE_INDEX, namespace)))
+def should_track_selector(tracker: str, pods: Indexer[Pod], namespace: str, labels: Labels) -> bool:
+    """Whether to use a tracker for an object that selects pods with these labels."""
+    return should_track(tracker, count_candidates(pods, namespace, labels))
 
 
 class Projection(Generic[T, V]):
@@ -68,10 +69,10 @@ class Projection(Generic[T, V]):
             keys = values | group
         elif not keys:
             return (), ()
-        added, outdated = {}, []
+        added, outdated, ranks = {}, [], self._feed.ranks()
         try:
             for key in keys:
-                value = self._compute(group[key], group.ranks[key]) if key in group else None
+                value = self._compute(group[key], ranks[key]) if key in group else None
                 if value is not None:
                     added[key] = value
                 if key in values:

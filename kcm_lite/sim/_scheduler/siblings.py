@@ -10,13 +10,13 @@ from contextlib import suppress
 from kcm_lite.api.apps import ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import NotFound
-from kcm_lite.api.meta import controller_of, object_key
+from kcm_lite.api.meta import controller_of
 from kcm_lite.api.request import WatchEvent
-from kcm_lite.api.selectors import Labels, Selector, label_selector_as_selector, selector_from_set
+from kcm_lite.api.selectors import Selector, label_selector_as_selector, selector_from_set
 from kcm_lite.api.services import Service
 from kcm_lite.apiserver.server import APIServer
-
-Label = tuple[str, str, str]  # a namespace, and a key and value
+from kcm_lite.client.informer import Cache
+from kcm_lite.reconcile.servicepods import services_of
 
 OWNERS = {(k.API_VERSION, k.KIND): k for k in (ReplicaSet, StatefulSet, ReplicationController)}
 """The controllers whose pods are spread. Other pods are spread only if they have a Service."""
@@ -31,31 +31,21 @@ class Siblings:
 
     def __init__(self, server: APIServer) -> None:
         self.server, self.version = server, 0
-        self._filed: dict[str, Label] = {}  # by the Service's key
-        self._selectors: dict[Label, dict[str, Labels]] = {}  # each under one of its labels
+        self._services = Cache(Service).indexer
         server.subscribe(Service, self._on_service)
 
     def _on_service(self, event: WatchEvent) -> None:
         service = event.object
         assert isinstance(service, Service)
-        key, selector = object_key(service), service.spec.selector
-        if (label := self._filed.pop(key, None)) is not None:
-            del self._selectors[label][key]
-            if not self._selectors[label]:
-                del self._selectors[label]
-        if event.type != "DELETED" and selector:
-            label = self._filed[key] = (service.metadata.namespace, *min(selector.items()))
-            self._selectors.setdefault(label, {})[key] = selector
+        (self._services.delete if event.type == "DELETED" else self._services.add)(service)
         self.version += 1
 
     def selector(self, pod: Pod) -> Selector:
         """Return the selector for a pod's siblings. It is empty if the pod is not spread."""
         meta, owner = pod.metadata, None
         shared: dict[str, str] = {}
-        for key, value in meta.labels.items():
-            for labels in self._selectors.get((meta.namespace, key, value), {}).values():
-                if labels.items() <= meta.labels.items():
-                    shared.update(labels)
+        for key in services_of(pod, self._services):
+            shared.update(self._services.items[key].spec.selector)
         if (ref := controller_of(pod)) and (kind := OWNERS.get((ref.api_version, ref.kind))):
             with suppress(NotFound):
                 owner = self.server.get(kind, meta.namespace, ref.name)

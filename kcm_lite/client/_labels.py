@@ -1,0 +1,123 @@
+"""Index an informer cache by label, so that matching a selector does not scan its namespace.
+
+With a Service for each workload, scanning takes quadratic time. Each lookup here returns
+*candidates*, which include every match, in the order of the cache. The caller still applies the
+selector.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import accumulate
+from typing import Any, TypeVar
+
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.meta import LabelSelector, Object
+from kcm_lite.api.selectors import (
+    DOUBLE_EQUALS,
+    EQUALS,
+    IN,
+    Labels,
+    Selector,
+    SelectorError,
+    label_selector_as_selector,
+)
+from kcm_lite.client._feed import Feed, group_of, ranks_of
+from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+
+T = TypeVar("T", bound=Object)
+
+_LABEL_INDEX, _SELECTOR_INDEX = "labels", "selector"
+_END = "\n"  # follows the last label of a selector
+
+
+def required_labels(selector: Selector | LabelSelector | Labels | None) -> Labels:
+    """Return the labels that every match of a selector has; none if the selector is invalid."""
+    if selector is None or isinstance(selector, LabelSelector):
+        try:
+            selector = label_selector_as_selector(selector)
+        except SelectorError:
+            return {}
+    if not isinstance(selector, Selector):
+        return selector
+    return {
+        r.key: r.values[0]
+        for r in selector.requirements or ()
+        if r.operator in (EQUALS, DOUBLE_EQUALS, IN) and len(r.values) == 1
+    }
+
+
+def _index_values(labels: Labels, namespace: str) -> tuple[str, ...]:
+    return tuple(sorted([f"{namespace}/{key}={value}," for key, value in labels.items()]))
+
+
+_shared_index_values = by_identity(_index_values)  # pods from one template share a label map
+
+
+def _in_cache_order(indexer: Indexer[T], namespace: str, keys: Iterable[str]) -> list[str]:
+    """Sort keys like their namespace, which an object does not reenter when its labels change."""
+    return sorted(keys, key=ranks_of(indexer, NAMESPACE_INDEX, namespace).__getitem__)
+
+
+# ---- from a selector to the objects that it may match
+
+
+def _index_by_labels(obj: Object) -> tuple[str, ...]:
+    return _shared_index_values(obj.metadata.labels, obj.metadata.namespace)
+
+
+def _smallest_group(indexer: Indexer[T], namespace: str, labels: Labels) -> tuple[str, str]:
+    """Return the index and the value of the rarest of these labels, or else of the namespace."""
+    if not labels:
+        return NAMESPACE_INDEX, namespace
+    indexer.add_indexer(_LABEL_INDEX, _index_by_labels)
+    values = _index_values(labels, namespace)
+    return _LABEL_INDEX, min(values, key=lambda v: len(group_of(indexer, _LABEL_INDEX, v)))
+
+
+def count_candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> int:
+    """Return the number of `candidates`."""
+    return len(group_of(indexer, *_smallest_group(indexer, namespace, labels)))
+
+
+def candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> list[T]:
+    """Return the objects in a namespace that may have all of these labels."""
+    group = group_of(indexer, *_smallest_group(indexer, namespace, labels))
+    return [group[key] for key in _in_cache_order(indexer, namespace, group)]
+
+
+class CandidateFeed(Feed[T]):
+    """A feed of the objects in a namespace that may have all of these labels."""
+
+    __slots__ = ("_namespace",)
+
+    def __init__(self, indexer: Indexer[T], namespace: str, labels: Labels) -> None:
+        super().__init__(indexer, *_smallest_group(indexer, namespace, labels))
+        self._namespace = namespace
+
+    def ranks(self) -> Mapping[str, int]:
+        """Return the ranks in the namespace, to agree with the order of `candidates`."""
+        return ranks_of(self._indexer, NAMESPACE_INDEX, self._namespace)
+
+
+# ---- from an object to the selectors that may match it
+
+
+def _index_by_selector(obj: Any) -> tuple[str, ...]:
+    """Index an object by each prefix of its selector's sorted labels, which forms a trie."""
+    namespace = obj.metadata.namespace
+    values = _index_values(required_labels(obj.spec.selector), namespace)
+    return tuple(accumulate((*values, _END), initial=namespace))[1:]
+
+
+def candidate_selectors(indexer: Indexer[T], obj: Object) -> dict[str, T]:
+    """Return the cached objects, such as Services, whose ``spec.selector`` may match ``obj``."""
+    if not indexer.items:
+        return {}
+    indexer.add_indexer(_SELECTOR_INDEX, _index_by_selector)
+    namespace = obj.metadata.namespace
+    prefixes = [namespace]
+    for value in _index_by_labels(obj):
+        prefixes += [p + value for p in prefixes if group_of(indexer, _SELECTOR_INDEX, p + value)]
+    keys = [key for p in prefixes for key in group_of(indexer, _SELECTOR_INDEX, p + _END)]
+    return {key: indexer.items[key] for key in _in_cache_order(indexer, namespace, keys)}
