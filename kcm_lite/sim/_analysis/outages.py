@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,6 +11,8 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, MANAGER, SERVICE_NAME
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.reconcile.servicepods import pods_of
+from kcm_lite.sim._analysis.services import index_pods, pod_from_template
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes
@@ -98,7 +101,12 @@ def service_outages(cluster: Cluster) -> list[Outage]:
                 slices.remove(obj.metadata.uid)
                 if not slices:
                     down[key] = w.t
-    never = {k: t for k, t in starting.items() if k in reconciled and _should_serve(cluster, k)}
+    pods = index_pods(_expected_pods(cluster) if starting else ())
+    never = {
+        key: t
+        for key, t in starting.items()
+        if key in reconciled and pods_of(cluster.server.get(Service, *key), pods)
+    }
     for key, start in (down | never).items():
         periods.setdefault(key, []).append((start, None))
     return [
@@ -120,15 +128,13 @@ def _serves(endpoints: EndpointSlice, agent: str) -> bool:
     return not exported and any(e.conditions.ready is not False for e in endpoints.endpoints)
 
 
-def _should_serve(cluster: Cluster, key: ServiceKey) -> bool:
-    """Whether a Service selects an active pod, or a pod that a workload fails to create."""
-    namespace, name = key
-    selector = cluster.server.get(Service, namespace, name).spec.selector
-    pods = cluster.objects(Pod, namespace=namespace)
-    labels = [pod.metadata.labels for pod in pods if is_pod_active(pod)]
+def _expected_pods(cluster: Cluster) -> Iterator[Pod]:
+    """Yield the active pods, and one for each workload, which may fail to create its own."""
+    yield from filter(is_pod_active, cluster.objects(Pod, namespace=""))
     workloads: list[ReplicaSet | StatefulSet] = [
-        *cluster.objects(ReplicaSet, namespace=namespace),
-        *cluster.objects(StatefulSet, namespace=namespace),
+        *cluster.objects(ReplicaSet, namespace=""),
+        *cluster.objects(StatefulSet, namespace=""),
     ]
-    labels += [w.spec.template.metadata.labels for w in workloads if w.spec.replicas]
-    return bool(selector) and any(selector.items() <= own.items() for own in labels)
+    for workload in workloads:
+        if workload.spec.replicas:
+            yield pod_from_template(workload.spec.template, workload.metadata.namespace)

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.fieldtable import kinds, normalize
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.services import Service
-from kcm_lite.reconcile.servicepods import find_port
+from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.client.informer import Cache
+from kcm_lite.reconcile.servicepods import find_port, pods_of
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
@@ -24,33 +26,46 @@ def service_warnings(cluster: Cluster) -> list[str]:
     A Service is skipped if its pods might be defined elsewhere, because its namespace has no known
     pods or contains a custom resource that could create them.
     """
-    pods_in: dict[str, list[Pod]] = {}
-    for pod in _representative_pods(cluster):
-        pods_in.setdefault(pod.metadata.namespace, []).append(pod)
+    pods = index_pods(_representative_pods(cluster))
+    namespaces = {pod.metadata.namespace for pod in pods.list()}
+    services: dict[str, dict[str, Service]] = {}  # by namespace and name
     custom = {i.namespace for i in cluster.inert if (i.api_version, i.kind) not in kinds()}
     out: list[str] = []
     for service in cluster.objects(Service, namespace=""):
         namespace, selector = service.metadata.namespace, service.spec.selector
-        if namespace not in pods_in or not selector or service.spec.type == "ExternalName":
+        services.setdefault(namespace, {})[service.metadata.name] = service
+        if namespace not in namespaces or not selector or service.spec.type == "ExternalName":
             continue
-        found = [p for p in pods_in[namespace] if selector.items() <= p.metadata.labels.items()]
-        if found:
+        if found := pods_of(service, pods):
             out += _port_warnings(service, found)
         elif namespace not in custom:
             selected = ", ".join(f"{key}={value}" for key, value in sorted(selector.items()))
-            labels = (p.metadata.labels.items() for p in pods_in[namespace])
+            labels = (p.metadata.labels.items() for p in pods.by_index(NAMESPACE_INDEX, namespace))
             hint = nearest(selected, {f"{key}={value}" for pairs in labels for key, value in pairs})
             out.append(
                 f"Service/{service.metadata.name} has no endpoints: no pod has {selected}{hint}"
             )
     ingresses = cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace="")
-    return out + [line for ingress in ingresses for line in _ingress_warnings(ingress, cluster)]
+    for ingress in ingresses:
+        out += _ingress_warnings(ingress, services.get(ingress.metadata.namespace, {}))
+    return out
 
 
-def _ingress_warnings(obj: Object, cluster: Cluster) -> Iterator[str]:
+def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
+    """Index pods for `pods_of`. Unlike those of an informer, they need no unique names."""
+    indexer = Cache(Pod).indexer
+    for number, pod in enumerate(pods):
+        indexer.put(str(number), pod)
+    return indexer
+
+
+def pod_from_template(template: PodTemplateSpec, namespace: str) -> Pod:
+    """Return a pod like those that a workload in this namespace creates."""
+    return Pod(metadata=replace(template.metadata, namespace=namespace), spec=template.spec)
+
+
+def _ingress_warnings(obj: Object, by_name: Mapping[str, Service]) -> Iterator[str]:
     """Yield a warning for each backend with a misspelled Service name or an unknown port."""
-    services = cluster.objects(Service, namespace=obj.metadata.namespace)
-    by_name = {service.metadata.name: service for service in services}
     ingress = f"Ingress/{obj.metadata.name}"
     spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
     for name, port in dict.fromkeys(_backends(spec)):
@@ -100,5 +115,4 @@ def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
     for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController):
         for obj in cluster.objects(kind, namespace=""):
             if (template := obj.spec.template) is not None:  # type: ignore[attr-defined]
-                meta = replace(template.metadata, namespace=obj.metadata.namespace)
-                yield Pod(metadata=meta, spec=template.spec)
+                yield pod_from_template(template, obj.metadata.namespace)
