@@ -50,6 +50,41 @@ def test_a_run_shows_what_a_cron_job_does(
     assert "NAME      SCHEDULE" in out
 
 
+MONTHLY = cron_job("invoice", schedule="0 0 1 * *")
+
+
+@pytest.mark.parametrize("apply", [False, True])
+@pytest.mark.parametrize("other", [web(), cron_job(schedule="@daily")], ids=["web", "daily"])
+def test_a_rare_cron_job_does_not_prolong_the_run(tmp_path, capsys, other, apply):
+    words = ("--apply", str(tmp_path / "all.yaml")) if apply else ()
+    out = " ".join(simulate(tmp_path, capsys, other, MONTHLY, words=words).split())
+    assert "CronJob/invoice created no Jobs" in out
+    assert out.count("does not wait for it") == 1
+    assert "cronjob/invoice is not due until 744:00:00.0" in out
+    assert "to see it run, simulate it alone, or set --until 745h" in out
+
+
+@pytest.mark.parametrize(
+    ("others", "words"),
+    [
+        ([], ()),
+        ([cron_job(schedule="0 0 20 * *")], ()),
+        ([web()], ("--until", "745h")),
+        ([web()], ("--duration", "5s")),
+    ],
+    ids=["alone", "with another rare one", "until", "as the target"],
+)
+def test_the_ways_to_see_a_rare_cron_job_run(tmp_path, capsys, others, words):
+    out = " ".join(simulate(tmp_path, capsys, *others, MONTHLY, words=words).split())
+    assert "CronJob/invoice created 1 Job (1 complete)" in out
+    assert "does not wait" not in out
+
+
+def test_a_yearly_cron_job_needs_until_even_if_it_is_alone(tmp_path, capsys):
+    out = " ".join(simulate(tmp_path, capsys, cron_job(schedule="@yearly")).split())
+    assert "to see it run, set --until 8761h" in out
+
+
 def test_a_suspended_one_and_why_the_other_made_a_job(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -6,7 +6,8 @@ default, Job pods without a trivial command succeed after `JOB_DURATION` seconds
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import math
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from dataclasses import replace as with_fields
 from fractions import Fraction
@@ -26,7 +27,7 @@ from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
-from kcm_lite.sim.input.durations import LONGEST_SPAN, START
+from kcm_lite.sim.input.durations import LONGEST_SPAN, START, stamp
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
 from kcm_lite.sim.scenario._actions.newpods import ROLLING, pod_template
 from kcm_lite.sim.scenario._actions.release import Release
@@ -175,7 +176,7 @@ def apply_what_if(
         objects: The manifests.
         questions: The options, already validated by `validate_what_if`.
         ends: Whether the user set the duration. If not, the run continues until the cluster
-            settles, and one with CronJobs also covers their first runs.
+            settles, and one with CronJobs also covers their first runs, unless they are rare.
         upgrade: The manifests of ``--apply``.
 
     Raises:
@@ -197,6 +198,7 @@ def apply_what_if(
                 "to change this, set kubelet.exits in a scenario"
             )
     steps: list[Step] = []
+    target = None
     if names or upgrade:
         problems: list[Problem] = []
         steps = _do_steps(objects, questions, scenario.namespace, problems)
@@ -235,9 +237,15 @@ def apply_what_if(
         return scenario
     limit, last = _time_limit(objects, questions), max((step.at for step in steps), default=0.0)
     if cron_jobs:  # a cluster with CronJobs never becomes idle
-        until = max(cron_run_length(cron_jobs) + _upper_bound(questions.duration), last)
+        # Other workloads can keep the cluster busy for weeks, such as with a crash loop or an HPA.
+        alone = not any(isinstance(obj, (*LONG_RUNNING, Job, Pod)) for obj in objects)
+        length = cron_run_length(cron_jobs, wait=alone)
+        if isinstance(target, CronJob):  # otherwise, the options would have no effect
+            length = max(length, cron_run_length([target]))
+        until = max(length + _upper_bound(questions.duration), last)
         until += ACTION_TIME if steps and until < last + ACTION_TIME else 0.0
-        return with_fields(scenario, until=until, _limit=limit)
+        later = dict.fromkeys(_rare_run_notes(cron_jobs, until, scenario.namespace))
+        return with_fields(scenario, until=until, notes=(*scenario.notes, *later), _limit=limit)
     if upgrade and any(isinstance(obj, HorizontalPodAutoscaler) for obj in objects):
         return with_fields(scenario, until=last + AUTOSCALER_TIME, _limit=last + limit)
     if names or jobs or upgrade:
@@ -517,18 +525,32 @@ CRON_WINDOW, CRON_MAX_WAIT, CRON_MARGIN = 3600.0, 40 * 86400.0, 60.0
 CRON_RUNS = 3
 
 
-def cron_run_length(cron_jobs: Iterable[CronJob]) -> float:
+def cron_run_length(cron_jobs: Iterable[CronJob], *, wait: bool = True) -> float:
     """Return how many seconds to simulate to cover each CronJob's first runs.
 
-    The simulation covers up to three runs in the first hour, plus one minute. If no run is due in
-    that hour, it covers the first run, provided that it is due within 40 days.
+    The simulation covers up to three runs in the first hour, plus one minute. With ``wait``, it
+    also covers a later first run, if that is due within 40 days and before any CronJob's fourth.
+    Idle time costs nothing, but a frequent CronJob would run thousands of times in the meantime.
     """
-    seconds = [CRON_MARGIN]
+    schedules = [_run_times(cron_job, CRON_RUNS + 1) for cron_job in cron_jobs]
+    latest = min([CRON_MAX_WAIT if wait else 0.0, *(t for s in schedules for t in s[CRON_RUNS:])])
+    covered = [t for times in schedules for t in times[:CRON_RUNS] if t <= CRON_WINDOW]
+    covered += [t for times in schedules for t in times[:1] if t <= latest]
+    return max(covered, default=0.0) + CRON_MARGIN
+
+
+def _rare_run_notes(cron_jobs: Iterable[CronJob], until: float, namespace: str) -> Iterator[str]:
+    """Yield a note for each CronJob whose first run is after ``until``."""
     for cron_job in cron_jobs:
-        runs = next_runs(cron_job, START, CRON_RUNS)
-        times = [(run - START).total_seconds() for run in runs]
-        near = [t for t in times if t <= CRON_WINDOW] or [
-            t for t in times[:1] if t <= CRON_MAX_WAIT
-        ]
-        seconds += [t + CRON_MARGIN for t in near]
-    return max(seconds)
+        for due in _run_times(cron_job, 1):
+            if due > until:
+                alone = "simulate it alone, or " if due <= CRON_MAX_WAIT else ""
+                yield (
+                    f"{name_of(cron_job, namespace)} is not due until {stamp(round(due))}, "
+                    f"so the simulation does not wait for it; to see it run, {alone}set --until "
+                    f"{math.ceil((due + CRON_MARGIN) / 3600)}h"
+                )
+
+
+def _run_times(cron_job: CronJob, count: int) -> list[float]:
+    return [(run - START).total_seconds() for run in next_runs(cron_job, START, count)]
