@@ -1044,7 +1044,9 @@ assertion:
     atLeast: The field or count must be greater than or equal to this number.
     atMost: The field or count must be less than or equal to this number.
     contains: The field must contain this substring, list item or map key.
-    matches: The field must be a string that contains a match for this Python regular expression.
+    matches: >-
+      The field must be a string that contains a match for this Python regular expression.
+      A match that takes more than 3 seconds is an error.
   example: |
     expect:
     - within: 30s

@@ -19,7 +19,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
-from kcm_lite.cli._terminal import escape, print_error, print_line
+from kcm_lite.cli._terminal import escape_lines, print_error, print_line
 from kcm_lite.manager.command import ParsedCommand, answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -319,7 +319,7 @@ def main(words: list[str]) -> int:
     except Refused as error:
         return print_error(*map(str, error.lines), code=1)
     for line in lines:
-        print(escape(line))
+        print(escape_lines(line))
     return 0 if ok else 1
 
 

@@ -20,7 +20,8 @@ def main(args: argparse.Namespace) -> int:
         written = copy_examples(Path(args.write))
     except OSError as error:
         return print_error(f"--write: {error.filename}: {error.strerror}")
-    print_line("\n".join(map(str, written)))
+    for path in written:
+        print_line(str(path))
     return 0
 
 

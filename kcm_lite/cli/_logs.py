@@ -64,7 +64,7 @@ class TextFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         severity = record.levelname[0] if record.levelno > logging.INFO else "I"
         time = f"{self.formatTime(record, '%m%d %H:%M:%S')}.{int(record.created % 1 * 1e6):06}"
-        return f"{severity}{time} " + escape(record.getMessage()).replace("\n", "\\n")
+        return f"{severity}{time} " + escape(record.getMessage())
 
 
 class JsonFormatter(logging.Formatter):

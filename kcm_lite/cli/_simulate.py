@@ -8,7 +8,7 @@ import os
 import sys
 import warnings
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from io import TextIOWrapper
 from pathlib import Path
 from typing import Any, TextIO
@@ -18,6 +18,7 @@ from kcm_lite._files import check_overwrite, check_writable, is_stdout, same_tar
 from kcm_lite._progress import ProgressLine
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._custom.patterns import PatternSkippedWarning
+from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._report import detect_style, report
 from kcm_lite.cli._terminal import escape_json, escape_page, print_error
@@ -51,9 +52,9 @@ def main(args: argparse.Namespace) -> int:
     try:
         targets = check_outputs(args.json, args.html)
         page = _html_renderer() if args.html is not None else None
-        # The report has a note about the patterns and rules that need a missing extra.
-        with warnings.catch_warnings(action="ignore", category=PatternSkippedWarning):
-            warnings.filterwarnings("ignore", "kcm-lite skipped the CEL validation rules")
+        # The report has a note about the patterns that need a missing extra.
+        ignore = warnings.catch_warnings(action="ignore", category=PatternSkippedWarning)
+        with ignore, collect() as notices:
             run = simulate(read_input(options))
     except BadInput as error:
         return print_error(*error.lines())
@@ -61,6 +62,8 @@ def main(args: argparse.Namespace) -> int:
         return print_error(str(error))
     except OSError as error:
         return print_error(f"{error.filename}: {error.strerror}")
+    notes = (*run.scenario.notes, *notices.skipped)
+    run = replace(run, scenario=replace(run.scenario, notes=notes))
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)
     print("\n".join(report(run, every_line=args.all, look=style)), file=out)
@@ -69,7 +72,7 @@ def main(args: argparse.Namespace) -> int:
         explanation = run.cluster.explain(ref, namespace=namespace)
         if explanation.home and not namespace:
             explanation = run.cluster.explain(ref, namespace=explanation.home)
-        lines = str(explanation).splitlines() if args.all else in_short(explanation, MAX_LINES)
+        lines = explanation._lines() if args.all else in_short(explanation, MAX_LINES)
         print("", *(part for line in lines for part in style.wrapped(line, 12)), sep="\n", file=out)
     try:
         write_outputs(run, targets, page)

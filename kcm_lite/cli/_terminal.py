@@ -9,7 +9,9 @@ import logging
 import re
 import sys
 
-_CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")  # all except tab and newline
+# Control characters except tab and newline, Unicode line breaks, and text direction controls.
+_CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
+_CI_COMMAND = re.compile(r"^(\s*):(?=:.*::)")  # as in ::error::, which GitHub Actions obeys
 _KUBECTL = {"\x1b": "^[", "\r": "\\r"}
 
 
@@ -18,28 +20,37 @@ class Styled(str):
 
 
 def escape(text: str) -> str:
-    """Return text with its control characters made visible."""
+    """Return text as one line, with its line breaks and control characters made visible."""
     if isinstance(text, Styled):
         return text
-    return _CONTROL.sub(lambda match: _KUBECTL.get(match[0], f"\\x{ord(match[0]):02x}"), text)
+    text = _CONTROL.sub(lambda match: _KUBECTL.get(match[0], ascii(match[0])[1:-1]), text)
+    return _CI_COMMAND.sub(r"\1\\x3a", text.replace("\n", "\\n"))
+
+
+def escape_lines(text: str) -> str:
+    """Escape each line of a text whose line breaks are our own."""
+    return "\n".join(map(escape, text.split("\n")))
 
 
 def escape_json(text: str) -> str:
-    """Return equivalent JSON without DEL and the C1 controls, which `json.dumps` leaves in."""
+    """Return equivalent JSON without the control characters that `json.dumps` leaves in."""
     return _CONTROL.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
 def escape_page(html: str) -> str:
     """Escape the visible part of an HTML report; the scripts after it must stay intact."""
     visible, end, scripts = html.partition("</main>")
-    return escape(visible) + end + scripts
+    return escape_lines(visible) + end + scripts
 
 
 class EscapingFormatter(logging.Formatter):
     """A log formatter that escapes messages and tracebacks."""
 
+    def formatMessage(self, record: logging.LogRecord) -> str:
+        return escape(super().formatMessage(record))
+
     def format(self, record: logging.LogRecord) -> str:
-        return escape(super().format(record))
+        return escape_lines(super().format(record))
 
 
 def print_line(line: str) -> None:
@@ -49,6 +60,8 @@ def print_line(line: str) -> None:
 
 def print_error(*lines: str, code: int = 2) -> int:
     """Print error messages, and return the exit code."""
+    from kcm_lite.api._codec.redaction import redact_patch  # --help must not load the API
+
     for line in lines:
-        print(f"kcm-lite: {escape(line)}", file=sys.stderr)
+        print(f"kcm-lite: {escape(redact_patch(line))}", file=sys.stderr)
     return code

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
+from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.api._codec.serial import format_time, to_wire
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
@@ -49,7 +50,7 @@ class CommandError(RuntimeError):
 def complaint(error: Exception) -> str:
     """Format a server-side or client-side error on one line, in the style of ``kubectl``.
 
-    The diff that follows some validation errors is omitted.
+    The diff that follows some validation errors is omitted, as is a patch with a Secret's values.
     """
     if not isinstance(error, StatusError):
         text = str(error.args[0]) if error.args else str(error)
@@ -61,7 +62,7 @@ def complaint(error: Exception) -> str:
     head = f"The {kind.partition('.')[0]} {name} is invalid" if error.causes and kind else ""
     causes = [f"{c.field}: {c.message}".partition("\n")[0] for c in error.causes]
     causes = causes or [error.message]
-    return f"{head or 'The request is invalid'}: {'; '.join(dict.fromkeys(causes))}"
+    return redact_patch(f"{head or 'The request is invalid'}: {'; '.join(dict.fromkeys(causes))}")
 
 
 def said(target: Target, operation: str) -> str:

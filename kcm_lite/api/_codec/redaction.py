@@ -15,6 +15,7 @@ _KEY_END = r"""\\*["']?\s*:"""  # in YAML, JSON, or JSON inside a string
 _KIND = re.compile(rf"\bkind{_KEY_END}[^,{{}}\n]{{0,40}}\bSecret", re.IGNORECASE)
 _DATA = re.compile(rf"\b(data|patch){_KEY_END}", re.IGNORECASE)
 _STRING_DATA = re.compile(rf"\bstringData{_KEY_END}")
+_PATCH = re.compile(r'patch: Invalid value: ("(?:\\.|[^"\\])*+"|\[?\{.*\}\]?)')
 
 
 def is_secret(raw: Mapping[str, Any]) -> bool:
@@ -54,3 +55,11 @@ def mask(value: Any) -> Any:
     if isinstance(value, Mapping):
         return {key: None if item is None else REDACTED for key, item in value.items()}
     return None if value is None else REDACTED
+
+
+def redact_patch(message: str) -> str:
+    """Hide the patch or object that the API server quotes in an error, if it has any data."""
+    found = _PATCH.search(message)
+    if found and re.search(r"\b(data|stringData)\b", found[1]):
+        return message.replace(found[1], REDACTED)
+    return message

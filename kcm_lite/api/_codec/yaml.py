@@ -367,7 +367,7 @@ TRIES = 10
 _TEMPLATE = re.compile(r"\{\{[^\n]*?\}\}|\{%[^\n]*?%\}|\{\{[^\n]*")
 
 
-def explained(text: str, error: Unreadable, *, secret: bool) -> Unreadable:
+def explained(text: str, error: Unreadable, *, secret: bool = False) -> Unreadable:
     """If a template expression caused a parse error, return an error that points to it.
 
     Ordinary strings can also contain ``{{``, so an expression is reported only if removing it lets

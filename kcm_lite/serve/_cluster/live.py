@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
+from kcm_lite.api._codec.redaction import contains_secret
 from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
@@ -260,7 +261,12 @@ class ErrorLog:
         location = frame.filename, frame.lineno
         details = None if location in self._logged else error
         self._logged.add(location)
-        log.error("kcm-lite: internal error in %s: %.300r", during, error, exc_info=details)
+        if "/secrets" in during or contains_secret(repr(error)):  # the message can quote a value
+            stack = "".join(traceback.format_tb(error.__traceback__)) if details else ""
+            for line in f"internal error in {during}: {type(error).__name__}\n{stack}".splitlines():
+                log.error("kcm-lite: %s", line)
+        else:
+            log.error("kcm-lite: internal error in %s: %.300r", during, error, exc_info=details)
         return InternalError(
             f"Internal error occurred: {error!r:.300} (this is a bug in kcm-lite;"
             " the server's output has the traceback)"

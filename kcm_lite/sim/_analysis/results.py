@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from math import inf
 from typing import Any
 
+from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api.core import Namespace, Node
@@ -92,7 +93,8 @@ def notes(run: Run) -> list[Sequence[str]]:
     out = list[Sequence[str]]()
     if lines := not_simulated(cluster):
         out.append(lines)
-    if skipped := {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}:
+    skipped = {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}
+    if skipped := skipped.difference(scenario.notes):
         out.append(sorted(skipped))
     if assumptions := assumption_lines(cluster):
         out.append(assumptions)
@@ -246,6 +248,8 @@ def as_json(run: Run) -> dict[str, Any]:
         "nodeUpgrades": upgrade_reports(cluster),
         "failures": [failure._asdict() for failure in failures_of(run, found)],
         "warnings": [line.strip() for line in run.scenario._warnings],
+        "skipped": [{"path": item.path, "reason": item.reason} for item in run.scenario._skipped],
+        "notes": [line.strip() for paragraph in notes(run) for line in paragraph],
         "unplaced": [
             {"pods": list(group.pods), "message": group.why, "hints": list(group.hints)}
             for group in unschedulable_pods(cluster)
@@ -269,6 +273,6 @@ def as_json(run: Run) -> dict[str, Any]:
             for o in run.outcomes
         ],
         "objects": objects,
-        "not_simulated": [i.raw for i in cluster.inert],
+        "not_simulated": [redact(i.raw) for i in cluster.inert],
         "not_followed": [],  # always empty; kept for compatibility
     }

@@ -28,7 +28,7 @@ def command_result(container: Container, job_index: str = "") -> Result | None:
     if not (argv := _command_line(container)):
         return None
     variables = variables_of(container, job_index)
-    return interpret([expand_references(word, variables) for word in argv], variables)
+    return interpret(expand_references(argv, variables) or (), variables)
 
 
 def _command_line(container: Container) -> list[str]:

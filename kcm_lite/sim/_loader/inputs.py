@@ -16,10 +16,10 @@ from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_po
 from kcm_lite.sim._loader.upgrade import duplicate_warnings, read_upgrade
 from kcm_lite.sim._loader.whatif import NO_WHAT_IF, WhatIf, apply_what_if, validate_what_if
 from kcm_lite.sim._manifests.exported import adapted
-from kcm_lite.sim._manifests.files import read_files, without_test_hooks
+from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
-from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.check import BadInput, Problem, show
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.shape import NodeShape
 from kcm_lite.sim.scenario._actions.release import last_applied
@@ -81,10 +81,14 @@ def read_input(options: Options) -> Scenario:
     if options.apply.count("-") + ("-" in options.paths) > 1:
         text = "standard input (-) can be read only once; save one of the inputs to a file"
         raise BadInput([Problem("--apply", text)])
-    documents, skipped = read_files(tuple(map(_resolve_example, options.paths)))
+    documents, unread = read_files(tuple(map(_resolve_example, options.paths)))
+    skipped = skip_notes(unread)
     scenarios = [d for d in documents if is_scenario(d.raw)]
     if options.scenario is not None:
-        for document in read_path(_resolve_example(options.scenario)):
+        if not (written := options.scenario and read_path(_resolve_example(options.scenario))):
+            text = f"no scenario found in {show(options.scenario)}; pass a scenario file"
+            raise BadInput([Problem("--scenario", text)])
+        for document in written:
             if "kind" in document.raw:
                 text = "this file is a manifest, not a scenario; pass it without --scenario"
                 raise BadInput([Problem("kind", text)], document)
@@ -152,6 +156,7 @@ def read_input(options: Options) -> Scenario:
         objects=(*objects, *scenario.objects),
         load=(*scenario.load, *loads),
         notes=(*skipped, *lines, *scenario.notes, *assumed),
+        _skipped=(*unread, *(item for release in releases for item in release.skipped)),
         _last_applied=last_applied(manifests, plain) if releases else (),
         _warnings=() if options.apply else duplicate_warnings(manifests, plain),
         places=_locations(objects, manifests, plain),

@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
 from kcm_lite.sim._manifests.foreign import folder_to_render, foreign
@@ -20,62 +20,97 @@ def is_scenario(raw: Any) -> bool:
     )
 
 
-def read_files(paths: Iterable[str]) -> tuple[list[Document], list[str]]:
+class Skipped(NamedTuple):
+    """A file, folder or document that was not read.
+
+    Attributes:
+        routine: Whether nobody expects it to be read, so that only the JSON report lists it.
+    """
+
+    path: str
+    reason: str
+    routine: bool = False
+
+
+def skip_notes(skipped: Iterable[Skipped]) -> list[str]:
+    """Return the text report's lines about what was not read."""
+    return [f"skipped {item.path}: {item.reason}" for item in skipped if not item.routine]
+
+
+def read_files(paths: Iterable[str]) -> tuple[list[Document], list[Skipped]]:
     """Read files, directories (recursively) and standard input (``-``).
 
-    Helm charts, kustomizations and Compose files in a directory are skipped. A directory that
-    contains no manifests is an error.
+    A file with a manifest is read whole or rejected. In a directory, other files are skipped, as
+    are Helm charts and kustomizations. A directory that contains no manifests is an error.
 
     Returns:
-        The documents, and a note for each skipped item. Documents are sorted by file name, with a
-        directory's files before its subdirectories.
+        The documents, and what was skipped. Documents are sorted by file name, with a directory's
+        files before its subdirectories.
 
     Raises:
         ManifestError: A file cannot be read.
         BadInput: A file is not a manifest. The message identifies its type and suggests a fix.
     """
     documents: list[Document] = []
-    notes: list[str] = []
+    skipped: list[Skipped] = []
     for path in paths:
+        if not path:  # an unset shell variable, which would mean the current directory
+            raise BadInput([Problem("", "a path is empty; name a file or directory")])
         if path == "-" or not Path(path).is_dir():
-            found = load_documents(read_text(path), path)
-            texts = [_non_manifest_reason(document) for document in found]
-            if found and all(texts):  # a mixed file fails manifest validation later
-                raise BadInput([Problem("", texts[0])], found[0])
+            found, more = _read_file(path, named=True)
         else:
-            found, skipped = _read_directory(Path(path))
+            found, more = _read_directory(Path(path))
             if not found:
-                nothing = f"{path}: no file named *{', *'.join(SUFFIXES)} in this directory"
-                raise BadInput([Problem("", line) for line in skipped or [nothing]])
-            notes += [f"skipped {line}" for line in skipped]
+                problems = [Problem(item.path, item.reason) for item in more if not item.routine]
+                nothing = Problem(path, f"no file named {_PATTERNS} in this directory")
+                raise BadInput(problems or [nothing])
         documents += found
-    return documents, notes
+        skipped += more
+    return documents, skipped
 
 
-def _read_directory(folder: Path) -> tuple[list[Document], list[str]]:
-    """Return the documents below a folder, and a line about every file that is not a manifest."""
+_PATTERNS = f"*{', *'.join(SUFFIXES)}"
+
+
+def _read_file(path: str, *, named: bool) -> tuple[list[Document], list[Skipped]]:
+    """Read a file. Without any manifest, it is an error if the user named it, else skipped."""
+    strays: list[NoMap] = []
+    found = load_documents(read_text(path), path, strays=strays)
+    # Helm prints these lines to standard output when it pulls a chart from an OCI registry.
+    documents = [d for d in found if not (d.raw and d.raw.keys() <= {"Pulled", "Digest"})]
+    reasons = [*map(_non_manifest_reason, documents)]
+    if strays and (named or not all(reasons)):
+        raise strays[0]
+    if not all(reasons):  # any other document in the file fails validation later
+        pulled = Skipped(path, 'the "Pulled:" and "Digest:" lines that Helm printed')
+        return documents, [pulled] if len(documents) < len(found) else []
+    if named and documents:
+        raise BadInput([Problem("", reasons[0])], documents[0])
+    reasons += [str(stray).removeprefix(f"{path}: ") for stray in strays]
+    return [], [Skipped(path, text) for text in dict.fromkeys(reasons or ["it has no objects"])]
+
+
+def _read_directory(folder: Path) -> tuple[list[Document], list[Skipped]]:
     if what := folder_to_render(folder):
-        return [], [f"{folder}: {what}"]
+        return [], [Skipped(str(folder), what)]
     documents: list[Document] = []
-    skipped: list[str] = []
-    inside = sorted(folder.iterdir())
-    for file in inside:
-        if file.suffix not in SUFFIXES or not file.is_file():
-            continue
-        if is_report(file):  # without a note, so that a repeated run prints the same
-            continue
-        try:
-            found = load_documents(read_text(str(file)), str(file))
-        except NoMap as error:
-            skipped.append(str(error))
-            continue
-        texts = [_non_manifest_reason(document) for document in found]
-        documents += [d for d, text in zip(found, texts, strict=True) if not text]
-        skipped += [f"{file}: {text}" for text in dict.fromkeys(texts) if text]
-    for inner in inside:
-        if inner.is_dir() and not inner.name.startswith("."):
-            found, more = _read_directory(inner)
-            documents, skipped = documents + found, skipped + more
+    skipped: list[Skipped] = []
+    for path in sorted(folder.iterdir(), key=lambda path: (path.is_dir(), path)):
+        found: list[Document] = []
+        if path.is_dir() and path.name.startswith("."):
+            more = [Skipped(str(path), "a hidden directory", routine=True)]
+        elif path.is_dir():
+            found, more = _read_directory(path)
+        elif path.is_file() and is_report(path):
+            more = []  # so that a repeated run gives the same output
+        elif path.suffix not in SUFFIXES:
+            more = [Skipped(str(path), f"not named {_PATTERNS}", routine=True)]
+        elif path.exists() and not path.is_file():
+            more = [Skipped(str(path), "not a regular file")]
+        else:
+            found, more = _read_file(str(path), named=False)
+        documents += found
+        skipped += more
     return documents, skipped
 
 

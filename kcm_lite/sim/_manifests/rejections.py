@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import Reading, check_fields
+from kcm_lite.api._codec.redaction import REDACTED, is_secret
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.yaml import RENDER
 from kcm_lite.api._rules.untyped import validate_stored
@@ -16,17 +17,17 @@ from kcm_lite.sim.input.check import Problem, nearest, show
 
 def wrong_fields(raw: Mapping[str, Any], release: str) -> list[Problem]:
     """Return the fields that are unknown or have the wrong type in a Kubernetes version."""
-    return _problems(check_fields(raw, Reading(parse_release(release))))
+    return _problems(check_fields(raw, Reading(parse_release(release))), raw)
 
 
 def refused(raw: Mapping[str, Any], release: str) -> list[Problem]:
     """Validate an object whose kind is stored but not simulated."""
     if wrong := check_fields(raw, Reading(parse_release(release), complete=True)):
-        return _problems(wrong)
+        return _problems(wrong, raw)
     try:
-        return [Problem(cause.field, cause.message) for cause in validate_stored(raw)]
+        return [_problem(cause.field, cause.message, raw) for cause in validate_stored(raw)]
     except DecodeError as error:  # a custom resource, of which only the metadata is known
-        return _problems([error])
+        return _problems([error], raw)
 
 
 REMEDIES = {
@@ -50,13 +51,26 @@ def with_remedy(problem: str) -> str:
     return f"{problem}; {found[1]} is a placeholder: {REMEDIES[found[1][0]]}"
 
 
-def _problems(errors: Iterable[DecodeError]) -> list[Problem]:
-    return [Problem(error.path, described(error)) for error in errors]
+def _problems(errors: Iterable[DecodeError], raw: Mapping[str, Any]) -> list[Problem]:
+    return [_problem(error.path, described(error, secret=is_secret(raw)), raw) for error in errors]
 
 
-def described(error: DecodeError) -> str:
-    """Format a decoding error with the invalid value and, where possible, a suggested fix."""
+def _problem(path: str, message: str, raw: Mapping[str, Any]) -> Problem:
+    if is_secret(raw) and (found := re.match(r"[^:=]*[:=]", path)):  # the key holds the value too
+        return Problem(f"{found[0]}{REDACTED}{']' * ('[' in found[0])}", _NO_VALUE)
+    return Problem(path, message)
+
+
+_NO_VALUE = 'the key is invalid; separate it from its value with ": "'
+
+
+def described(error: DecodeError, *, secret: bool = False) -> str:
+    """Format a decoding error with any suggested fix, and the value unless it is a Secret's."""
     text, value = error.problem, show(error.value)
+    if secret and error.value is not None:
+        if error.expected == "[]byte":
+            return f"{text}: encode the value in base64, or move it to stringData"
+        return text + ": put the value in quotes" * (error.expected == "string")
     if error.value is not None and not text.endswith(value):
         text += f" ({value})"
     if error.expected == "string" and isinstance(error.value, bool):

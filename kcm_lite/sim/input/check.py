@@ -13,6 +13,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._codec.yamlscalars import resolve_key
 
@@ -55,8 +56,8 @@ class BadInput(ValueError):
 
 
 def show(value: Any) -> str:
-    """Format a value as inline YAML, truncated to 60 characters."""
-    text = json.dumps(value, default=str, ensure_ascii=False)
+    """Format a value as inline YAML, truncated to 60 characters and without Secret values."""
+    text = json.dumps(redact(value), default=str, ensure_ascii=False)
     return text if len(text) <= 60 else text[:57] + "..."
 
 

@@ -65,4 +65,4 @@ def holds(word: str, wanted: Any, found: Any) -> bool:
         case "contains":
             return isinstance(found, list | Mapping) and wanted in list(found)
         case _:
-            return isinstance(found, str) and wanted.search(found) is not None
+            return isinstance(found, str) and bool(wanted.search(found))

@@ -108,9 +108,12 @@ class Explanation:
     home: str = ""
 
     def __str__(self) -> str:
+        return "\n".join(self._lines())
+
+    def _lines(self) -> list[str]:
         if not self.reasons:
-            return f"{self.subject}: not found in the trace{self.hint}"
-        return "\n".join([self.subject, *(f"  {stamp(t)}  {text}" for t, text in self.reasons)])
+            return [f"{self.subject}: not found in the trace{self.hint}"]
+        return [self.subject, *(f"  {stamp(t)}  {text}" for t, text in self.reasons)]
 
     def __repr__(self) -> str:
         return str(self)
@@ -130,7 +133,7 @@ def in_short(explanation: Explanation, most: int) -> list[str]:
     """Truncate an explanation to about ``most`` lines, dropping routine messages first."""
     reasons = [*explanation.reasons]
     if len(reasons) <= most:
-        return str(explanation).splitlines()
+        return explanation._lines()
     for words in ROUTINE:
         if len(reasons) > most:
             reasons = _merge_repeats([r for r in reasons if not r[1].startswith(words)])

@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api._objects.storage import (
@@ -26,7 +27,7 @@ from kcm_lite.api._objects.storage import (
 )
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, controller_of, replace
+from kcm_lite.api.meta import Object, OpenObject, controller_of, replace
 from kcm_lite.api.names import ALPHABET
 from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
@@ -341,13 +342,15 @@ NOISE = ("metadata.resourceVersion", "metadata.generation", "status.")
 
 def _changes(old: Object, new: Object) -> str:
     """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
-    found = (
-        d for d in _differences(_comparable(old), _comparable(new)) if not d[0].startswith(NOISE)
-    )
-    secret = new.KIND == "Secret"  # reports end up in CI logs
+    before, after = _comparable(old), _comparable(new)
+    found = [d for d in _differences(before, after) if not d[0].startswith(NOISE)]
+    secret = new.KIND == "Secret"
+    if isinstance(new, OpenObject):  # a custom resource can contain a Secret, too
+        before, after = redact(before), redact(after)
+    public = {path: (a, b) for path, a, b in _differences(before, after)}
     parts = [
         path
-        if secret and not path.startswith("metadata.")
+        if (secret and not path.startswith("metadata.")) or public.get(path) != (a, b)
         else f"{path} to {_short(b)}"
         if a is None
         else f"{path} {_short(a)} -> {_short(b)}"

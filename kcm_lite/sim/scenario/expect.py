@@ -32,10 +32,12 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api._codec.fieldcheck import type_at
+from kcm_lite.api._codec.redaction import REDACTED, mask, redact
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim.input._pattern import Pattern
 from kcm_lite.sim.input.check import (
     Check,
     Problem,
@@ -50,7 +52,7 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.input.fields import COMPARISONS, holds, steps_of, walk
+from kcm_lite.sim.input.fields import COMPARISONS, Step, holds, steps_of, walk
 from kcm_lite.sim.report.verdicts import VERDICTS, verdict_of
 from kcm_lite.sim.scenario import filters
 from kcm_lite.sim.scenario.filters import Key, filter_of, object_key
@@ -87,6 +89,7 @@ class Expectation(msgspec.Struct, frozen=True):
     test: Test
     compares: bool = False
     _node: str = ""  # the node that a pods filter names
+    _secret: bool = False  # whether the field can hold a Secret's values
 
 
 class Outcome(msgspec.Struct, frozen=True):
@@ -143,12 +146,13 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
         )
     if len(problems) > before:
         return None
-    subject, key = subjects[0], None
+    subject, key, secret = subjects[0], None, False
     if subject == OBJECT:
         key = object_key(raw["object"], f"{path}.object", problems, namespace)
         extract, test = _object(raw, path, problems)
         if len(problems) == before and "path" in raw:
-            _check_field(key[0], raw, path, problems)
+            secret = _reads_secret(key[0], steps_of(raw["path"], path, problems))
+            _check_field(key[0], raw, path, problems, secret=secret)
     else:
         for word in ("path", "verdict", "exists"):
             if word in raw:
@@ -159,11 +163,18 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
         extract = filter_of(subject, raw[subject], f"{path}.{subject}", problems, namespace)
     if len(problems) > before:
         return None
-    text = ", ".join(f"{k}: {_inline(v)}" for k, v in value.items())
+    shown = {k: mask(v) if secret and k in COMPARISONS else v for k, v in value.items()}
+    text = ", ".join(f"{k}: {_inline(v)}" for k, v in shown.items())
     node = raw.get("pods", {}).get("node", "")
     return Expectation(
-        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node
+        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node, secret
     )
+
+
+def _reads_secret(kind: str, steps: list[Step]) -> bool:
+    if kind == "Secret" and steps[:1] == ["metadata"]:
+        return steps[1:2] in ([], ["annotations"])
+    return "stringData" in steps or (kind == "Secret" and steps[:1] == ["data"])
 
 
 def _inline(value: Any) -> str:
@@ -229,7 +240,9 @@ SCALARS: Mapping[str, tuple[type[Any], ...]] = {
 WORDS = {"string": "a string", "bool": "true or false"}
 
 
-def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Problem]) -> None:
+def _check_field(
+    kind: str, raw: Mapping[str, Any], path: str, problems: list[Problem], *, secret: bool
+) -> None:
     """Check that the field exists in the schema and that the expected value has its type.
 
     Otherwise, ``equals: 0`` would always pass for a misspelled field.
@@ -249,7 +262,8 @@ def _check_field(kind: str, raw: Mapping[str, Any], path: str, problems: list[Pr
         if types is None or expected is None or type(expected) in types:
             continue
         want = WORDS.get("string" if str in types else found, "a number")
-        problems.append(Problem(f"{path}.{word}", f"got {show(expected)}, want {want}"))
+        got = REDACTED if secret else show(expected)
+        problems.append(Problem(f"{path}.{word}", f"got {got}, want {want}"))
 
 
 def _only(raw: dict[str, Any], words: Iterable[str], path: str, problems: list[Problem]) -> None:
@@ -280,8 +294,8 @@ def _comparison(
             problems.append(Problem(f"{path}.{word}", f"got {show(bound)}, want a number"))
     if "matches" in given:
         try:
-            given["matches"] = re.compile(given["matches"])
-        except (re.error, TypeError) as error:
+            given["matches"] = Pattern(given["matches"], f"{path}.matches")
+        except (re.error, TypeError, OverflowError, RecursionError) as error:
             problems.append(
                 Problem(f"{path}.matches", f"the value is not a regular expression: {error}")
             )
@@ -362,7 +376,12 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
             watcher.observe(entry)
     for watcher in watchers:
         watcher.decide(now, inf)
-    return [_without_object(w.outcome) if w.missing else w.outcome for w in watchers if w.outcome]
+    return [(_without_object if w.missing else _redacted)(w.outcome) for w in watchers if w.outcome]
+
+
+def _redacted(outcome: Outcome) -> Outcome:
+    hide = mask if outcome.expectation._secret else redact
+    return msgspec.structs.replace(outcome, found=hide(outcome.found))
 
 
 def _without_object(outcome: Outcome) -> Outcome:

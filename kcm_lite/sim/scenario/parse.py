@@ -46,6 +46,7 @@ from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.sim._manifests.files import Skipped
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
 from kcm_lite.sim._manifests.reading import SCENARIO_VERSION, Inert, Loaded, check_manifest
@@ -145,6 +146,7 @@ class Scenario:
     # The last applied manifest of each exported object; see `restore_last_applied`.
     _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
     _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
+    _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
 
     @property
     def namespace(self) -> str:

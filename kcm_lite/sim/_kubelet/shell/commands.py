@@ -2,6 +2,7 @@
 
 A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
 ``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
+A command of more than `MAX_LENGTH` characters is never trivial.
 """
 
 from __future__ import annotations
@@ -13,13 +14,19 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kcm_lite.sim._kubelet.shell.expansion import PLAIN, Variables, expand_word
+from kcm_lite.sim._kubelet.shell.expansion import (
+    MAX_LENGTH,
+    PLAIN,
+    Variables,
+    expand_word,
+    expanded_length,
+)
 from kcm_lite.sim._kubelet.shell.script import If, Script, parse
 from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
 
 SHELLS = frozenset({"sh", "bash", "ash", "dash"})
 SHELL_OPTIONS = re.compile(r"-[ceuxl]+")
-INTERVAL = re.compile(r"([0-9]+\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
+INTERVAL = re.compile(r"([0-9]++\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
 
 NUMBER = re.compile(r"-?(0|[1-9][0-9]{0,17})")
 COMPARISONS = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
@@ -34,6 +41,8 @@ class Result(NamedTuple):
 
 def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result | None:
     """Return the result of a command line, or None if it is not trivial."""
+    if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
+        return None
     if not argv or _program(argv) not in SHELLS:
         result = _simple(argv, 0)
     else:
@@ -101,11 +110,12 @@ class _Shell:
     """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
 
     def __init__(self, variables: Variables, *, errexit: bool) -> None:
-        self._variables, self._errexit = variables, errexit
+        self._variables = {name: v for name, v in variables.items() if PLAIN.fullmatch(v)}
+        self._errexit = errexit
         self._seconds, self._status = 0.0, 0
 
     def run(self, text: str) -> Result | None:
-        if (script := parse(text)) is None:
+        if expanded_length(text, self._variables) > MAX_LENGTH or (script := parse(text)) is None:
             return None
         try:
             with suppress(_Exited):

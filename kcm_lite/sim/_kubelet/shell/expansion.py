@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from kcm_lite.api._objects.paths import value_at
@@ -22,10 +22,14 @@ INDEX_FIELDS = (
     f"metadata.annotations['{COMPLETION_INDEX}']",
 )
 
+MAX_LENGTH = 10_000
+"""The most characters of a trivial command, before and after its variables are expanded."""
+
 PLAIN = re.compile(r"[A-Za-z0-9_.,:/+=@%-]*")
 """A value that a shell neither splits nor treats as a pattern."""
 
 ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
+_REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
 _VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*"|[^'"]+""")
 _EXPR = re.compile(r" *[0-9]+( +[+/%-] +[0-9]+)* *")
@@ -47,16 +51,28 @@ def variables_of(container: Container, job_index: str) -> Variables:
     return found
 
 
-def expand_references(text: str, variables: Variables) -> str:
-    """Replace ``$(NAME)`` and ``$$``, as the kubelet does before it starts a container."""
-    return re.sub(
-        r"\$\$|\$\(([^()$]*+)\)", lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text
-    )
+def expand_references(argv: Sequence[str], variables: Variables) -> list[str] | None:
+    """Replace ``$(NAME)`` and ``$$``, as the kubelet does. Return None if that adds too much."""
+    names = (name for word in argv for name in _REFERENCE.findall(word))
+    if sum(len(variables.get(name, "")) for name in names) > MAX_LENGTH:
+        return None
+    return [
+        _REFERENCE.sub(lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), word)
+        for word in argv
+    ]
 
 
-def expand_word(word: str, variables: Variables) -> list[str] | None:
-    """Return the arguments that a shell word becomes, or None if its arithmetic has no value."""
-    plain = {name: value for name, value in variables.items() if PLAIN.fullmatch(value)}
+def expanded_length(script: str, variables: Variables) -> int:
+    """Return an upper bound for a script's length after expansion, without expanding it."""
+    names = (m[1] or m[2] for m in _VARIABLE.finditer(script))
+    return len(script) + sum(len(variables.get(name, "")) for name in names)
+
+
+def expand_word(word: str, plain: Variables) -> list[str] | None:
+    """Return the arguments that a shell word becomes, or None if its arithmetic has no value.
+
+    All values in ``plain`` must match `PLAIN`.
+    """
 
     def expand(part: re.Match[str]) -> str:
         if part[0].startswith("'"):
@@ -73,8 +89,12 @@ def _calculate(found: re.Match[str], variables: Variables) -> int:
     text = found[2] if found[1] is None else found[1]
     if found[1] is None and not _EXPR.fullmatch(text):
         raise ValueError(text)
-    numbers = {name: value for name, value in variables.items() if value.isdigit()}
-    text = re.sub(r"\b[A-Za-z_]\w*", lambda name: numbers.get(name[0], "?"), text)
+
+    def number(name: re.Match[str]) -> str:
+        value = variables.get(name[0], "")
+        return value if len(value) <= len(str(_MAX_INTEGER)) and value.isdigit() else "?"
+
+    text = re.sub(r"\b[A-Za-z_]\w*", number, text)
     if not _EXPRESSION.fullmatch(text):
         raise ValueError(text)
     return _evaluate(ast.parse(text.strip(), mode="eval").body)

@@ -14,7 +14,13 @@ from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.files import is_scenario, read_files, without_test_hooks
+from kcm_lite.sim._manifests.files import (
+    Skipped,
+    is_scenario,
+    read_files,
+    skip_notes,
+    without_test_hooks,
+)
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
@@ -35,6 +41,7 @@ class Release:
         items: Each object and the document that defines it, in the order of application.
         notes: Messages for the report about what was left out.
         omitted: The objects of the previous release that this one no longer contains.
+        skipped: The files and folders that were not read.
     """
 
     source: str
@@ -42,6 +49,7 @@ class Release:
     items: tuple[tuple[Loaded, Document], ...]
     notes: tuple[str, ...] = ()
     omitted: tuple[Key, ...] = ()
+    skipped: tuple[Skipped, ...] = ()
 
     @property
     def objects(self) -> list[Loaded]:
@@ -85,7 +93,8 @@ def read_release(paths: Sequence[str], where: str, *, namespace: str, release: s
         ManifestError: A file cannot be read.
         BadInput: A manifest is invalid, or there is none.
     """
-    documents, notes = read_files(paths)
+    documents, unread = read_files(paths)
+    notes = skip_notes(unread)
     source = ", ".join(paths)
     if scenario := next((d for d in documents if is_scenario(d.raw)), None):
         text = "this document is a scenario, but only manifests can be applied; remove it"
@@ -104,7 +113,7 @@ def read_release(paths: Sequence[str], where: str, *, namespace: str, release: s
     if any(_is_export(d.raw) for d in documents):
         objects = read_documents(written, namespace, release=release)
     items = sorted(zip(objects, written, strict=True), key=lambda item: _rank(item[1]))
-    return Release(source, where, tuple(items), (*notes, *hooks))
+    return Release(source, where, tuple(items), (*notes, *hooks), skipped=tuple(unread))
 
 
 def _rank(document: Document) -> int:

@@ -7,11 +7,13 @@ run continues.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.api._codec.redaction import REDACTED, is_secret
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
@@ -82,6 +84,8 @@ def check_action(
         return None
     fields = {"at": duration, "do": string, **action.fields}
     args = record(fields, required=("at", *action.required))(raw, path, problems)
+    if is_secret(raw):
+        problems[before:] = [_without_patch(problem, path) for problem in problems[before:]]
     if isinstance(kind := args.get("kind"), str) and kind:
         try:
             resource_named(kind)
@@ -100,6 +104,14 @@ def check_action(
         return None
     at = args.pop("at")
     return Step(at, args.pop("do"), args, path)
+
+
+def _without_patch(problem: Problem, path: str) -> Problem:
+    if not problem.path.startswith(f"{path}.patch"):
+        return problem
+    return problem._replace(
+        message=re.sub("^got .*, want", f"got {REDACTED}, want", problem.message)
+    )
 
 
 def _read_files(
