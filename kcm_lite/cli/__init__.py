@@ -15,7 +15,7 @@ from io import TextIOWrapper
 
 from kcm_lite.cli._parser import parser as parser
 from kcm_lite.cli._parser import run_command
-from kcm_lite.cli._terminal import EscapingFormatter, print_error
+from kcm_lite.cli._terminal import EscapingFormatter, escape, print_error
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -25,6 +25,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         sys.stdout.reconfigure(errors="replace")  # a title may not be encodable
     if logging.lastResort is not None:
         logging.lastResort.setFormatter(EscapingFormatter())
+    # A user needs the message of a warning, such as a skipped check, but not our source line.
+    python_format = warnings.formatwarning
+    warnings.formatwarning = lambda message, *_, **__: f"kcm-lite: {escape(str(message))}\n"
     try:
         code = _run(words)
         if sys.stdout is not None:  # it is None if the caller closed it
@@ -44,6 +47,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         warnings.filterwarnings("ignore", "coroutine .* was never awaited", RuntimeWarning)
         sys.unraisablehook = lambda _: None
         return 130
+    finally:
+        warnings.formatwarning = python_format
 
 
 def _run(words: list[str]) -> int:

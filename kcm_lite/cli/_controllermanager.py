@@ -209,7 +209,7 @@ def command(
         raise Refused(
             *(_with_flag_value(problem, parsed.config) for problem in error.problems)
         ) from None
-    except (CommandError, StatusError) as error:
+    except (BadInput, CommandError, StatusError) as error:
         raise Refused(f"{location_of(error) or f'--cluster={own.cluster}'}: {error}") from None
     lines = report(done, every_line=own.all)
     done.cluster.close()

@@ -3,6 +3,8 @@
 import json
 import random
 import re
+import subprocess
+import sys
 import warnings
 from pathlib import Path
 
@@ -207,3 +209,6 @@ def test_a_skipped_cel_rule_is_a_note():
         report = simulate([crd, MAP | {"apiVersion": "example.com/v1", "kind": "Box"}])
     assert "kcm-lite skipped the CEL" in report.out
     assert any("kcm-lite skipped the CEL" in note for note in report.data["notes"])
+    command = [sys.executable, "-m", "kcm_lite.cli", "controller-manager", "--cluster=in.yaml"]
+    err = subprocess.run(command, capture_output=True, text=True, check=True).stderr
+    assert "skipped the CEL" in err and ".py" not in err

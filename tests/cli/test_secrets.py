@@ -136,7 +136,7 @@ INVALID = [
 def test_errors(run, body):
     text = HEAD + body
     code, shown = run(text)
-    assert code == 2 and "in.yaml: document " in shown
+    assert code == 2 and "in.yaml: document " in shown and "placeholder" not in shown
     assert run(WEB, new=text)[0] == 2
     item = "- " + text.replace("\n", "\n  ")
     assert run(f"apiVersion: v1\nkind: List\nitems:\n{item}")[0] == 2

@@ -12,7 +12,7 @@ from typing import Any
 REDACTED = "<redacted>"
 
 _KEY_END = r"""\\*["']?\s*:"""  # in YAML, JSON, or JSON inside a string
-_KIND = re.compile(rf"\bkind{_KEY_END}[^,{{}}\n]{{0,40}}\bSecret", re.IGNORECASE)
+_KIND = re.compile(rf"\bkind{_KEY_END}[^,:]{{0,40}}\bSecret(s|List)?\b", re.IGNORECASE)
 _DATA = re.compile(rf"\b(data|patch){_KEY_END}", re.IGNORECASE)
 _STRING_DATA = re.compile(rf"\bstringData{_KEY_END}")
 _PATCH = re.compile(r'patch: Invalid value: ("(?:\\.|[^"\\])*+"|\[?\{.*\}\]?)')

@@ -46,7 +46,7 @@ PLACEHOLDER = re.compile(
 def with_remedy(problem: str) -> str:
     """Append a suggested fix if an error message quotes an unexpanded placeholder."""
     found = PLACEHOLDER.search(problem)
-    if found is None:
+    if found is None or found[1].endswith("redacted>"):
         return problem
     return f"{problem}; {found[1]} is a placeholder: {REMEDIES[found[1][0]]}"
 

@@ -12,6 +12,7 @@ import operator
 import re
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import lru_cache
 from typing import NamedTuple
 
 from kcm_lite.sim._kubelet.shell.expansion import (
@@ -54,9 +55,14 @@ def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result
         else:
             return None  # an interactive shell
         result = (
-            _Shell(variables or {}, errexit="e" in options).run(word) if "c" in options else None
+            _run(word, tuple((variables or {}).items()), "e" in options) if "c" in options else None
         )
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
+
+
+@lru_cache(maxsize=128)  # every pod of a template has the same probes and hooks
+def _run(script: str, variables: tuple[tuple[str, str], ...], errexit: bool) -> Result | None:
+    return _Shell(dict(variables), errexit=errexit).run(script)
 
 
 def _program(argv: Sequence[str]) -> str:
