@@ -1,13 +1,13 @@
 """Index an informer cache by label, so that matching a selector does not scan its namespace.
 
-With a Service for each workload, scanning takes quadratic time. Each lookup here returns
-*candidates*, which include every match, in the order of the cache. The caller still applies the
-selector.
+With a Service for each workload, scanning takes quadratic time. The index narrows the search to
+*candidates*, which include every match and are in the order of the cache.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import math
+from collections.abc import Collection, Mapping
 from itertools import accumulate
 from typing import Any, TypeVar
 
@@ -23,7 +23,7 @@ from kcm_lite.api.selectors import (
     label_selector_as_selector,
 )
 from kcm_lite.client._feed import Feed, group_of, ranks_of
-from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
+from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, IndexFunc
 
 T = TypeVar("T", bound=Object)
 
@@ -47,15 +47,27 @@ def required_labels(selector: Selector | LabelSelector | Labels | None) -> Label
     }
 
 
+def _index_value(namespace: str, key: str, value: str) -> str:
+    return f"{namespace}/{key}={value},"
+
+
+@by_identity  # pods from one template share a label map
 def _index_values(labels: Labels, namespace: str) -> tuple[str, ...]:
-    return tuple(sorted([f"{namespace}/{key}={value}," for key, value in labels.items()]))
+    return tuple(sorted([_index_value(namespace, *label) for label in labels.items()]))
 
 
-_shared_index_values = by_identity(_index_values)  # pods from one template share a label map
+def _groups(indexer: Indexer[T], name: str, function: IndexFunc) -> Mapping[str, Mapping[str, T]]:
+    """Return the groups of an index, which is added on first use."""
+    if name not in indexer.indices:
+        indexer.add_indexer(name, function)
+        indexer.by_index(name, "")
+    return indexer.indices[name].groups
 
 
-def _in_cache_order(indexer: Indexer[T], namespace: str, keys: Iterable[str]) -> list[str]:
+def _in_cache_order(indexer: Indexer[T], namespace: str, keys: Collection[str]) -> Collection[str]:
     """Sort keys like their namespace, which an object does not reenter when its labels change."""
+    if len(keys) < 2:
+        return keys
     return sorted(keys, key=ranks_of(indexer, NAMESPACE_INDEX, namespace).__getitem__)
 
 
@@ -63,16 +75,19 @@ def _in_cache_order(indexer: Indexer[T], namespace: str, keys: Iterable[str]) ->
 
 
 def _index_by_labels(obj: Object) -> tuple[str, ...]:
-    return _shared_index_values(obj.metadata.labels, obj.metadata.namespace)
+    return _index_values(obj.metadata.labels, obj.metadata.namespace)
 
 
 def _smallest_group(indexer: Indexer[T], namespace: str, labels: Labels) -> tuple[str, str]:
     """Return the index and the value of the rarest of these labels, or else of the namespace."""
     if not labels:
         return NAMESPACE_INDEX, namespace
-    indexer.add_indexer(_LABEL_INDEX, _index_by_labels)
-    values = _index_values(labels, namespace)
-    return _LABEL_INDEX, min(values, key=lambda v: len(group_of(indexer, _LABEL_INDEX, v)))
+    groups, rarest, least = _groups(indexer, _LABEL_INDEX, _index_by_labels), "", math.inf
+    for label in labels.items():
+        value = _index_value(namespace, *label)
+        if (size := len(groups.get(value, ()))) < least:
+            rarest, least = value, size
+    return _LABEL_INDEX, rarest
 
 
 def count_candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> int:
@@ -84,6 +99,18 @@ def candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> list[T]:
     """Return the objects in a namespace that may have all of these labels."""
     group = group_of(indexer, *_smallest_group(indexer, namespace, labels))
     return [group[key] for key in _in_cache_order(indexer, namespace, group)]
+
+
+def select(indexer: Indexer[T], namespace: str, selector: Selector) -> list[T]:
+    """Return the objects in a namespace that match a selector."""
+    found, labels, matches = [], None, False
+    for obj in candidates(indexer, namespace, required_labels(selector)):
+        if obj.metadata.labels is not labels:  # pods from one template share a label map
+            labels = obj.metadata.labels
+            matches = selector.matches(labels)
+        if matches:
+            found.append(obj)
+    return found
 
 
 class CandidateFeed(Feed[T]):
@@ -114,10 +141,12 @@ def candidate_selectors(indexer: Indexer[T], obj: Object) -> dict[str, T]:
     """Return the cached objects, such as Services, whose ``spec.selector`` may match ``obj``."""
     if not indexer.items:
         return {}
-    indexer.add_indexer(_SELECTOR_INDEX, _index_by_selector)
+    groups = _groups(indexer, _SELECTOR_INDEX, _index_by_selector)
     namespace = obj.metadata.namespace
     prefixes = [namespace]
     for value in _index_by_labels(obj):
-        prefixes += [p + value for p in prefixes if group_of(indexer, _SELECTOR_INDEX, p + value)]
-    keys = [key for p in prefixes for key in group_of(indexer, _SELECTOR_INDEX, p + _END)]
+        for prefix in prefixes[:]:
+            if prefix + value in groups:
+                prefixes.append(prefix + value)
+    keys = [key for prefix in prefixes for key in groups.get(prefix + _END, ())]
     return {key: indexer.items[key] for key in _in_cache_order(indexer, namespace, keys)}

@@ -28,7 +28,7 @@ from kcm_lite.api.policy import (
     with_condition,
 )
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
-from kcm_lite.client._labels import CandidateFeed, candidate_selectors, candidates, required_labels
+from kcm_lite.client._labels import CandidateFeed, candidate_selectors, required_labels, select
 from kcm_lite.client.cache import Indexer, key_of, last_state
 from kcm_lite.client.clientset import Client, get_scale
 from kcm_lite.client.events import EventRecorder
@@ -162,8 +162,7 @@ async def try_sync(dc: DisruptionController, pdb: PodDisruptionBudget) -> None:
 def get_pods_for_budget(dc: DisruptionController, pdb: PodDisruptionBudget) -> list[Pod]:
     """Return the pods that a PDB selects."""
     selector = label_selector_as_selector(pdb.spec.selector)
-    pods = candidates(dc.pods.indexer, pdb.metadata.namespace, required_labels(selector))
-    return [pod for pod in pods if selector.matches(pod.metadata.labels)]
+    return select(dc.pods.indexer, pdb.metadata.namespace, selector)
 
 
 async def get_expected_pod_count(

@@ -9,7 +9,13 @@ from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement, ObjectMet
 from kcm_lite.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kcm_lite.api.selectors import label_selector_as_selector
 from kcm_lite.api.services import Service, ServiceSpec
-from kcm_lite.client._labels import CandidateFeed, candidate_selectors, candidates, required_labels
+from kcm_lite.client._labels import (
+    CandidateFeed,
+    candidate_selectors,
+    candidates,
+    required_labels,
+    select,
+)
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.disruption import matches
 from kcm_lite.reconcile._incremental import Projection
@@ -69,7 +75,7 @@ def test_lookups_find_what_a_scan_finds(seed):
         change(rng, pods, random_pod)
         change(rng, services, random_service)
         change(rng, budgets, random_budget)
-        pod, service, pdb = random_pod(rng), random_service(rng), random_budget(rng)
+        pod, service = random_pod(rng), random_service(rng)
 
         scanned = in_namespace(pods, service.metadata.namespace)
         assert pods_of(service, pods) == [p for p in scanned if selects(service, p)]
@@ -77,9 +83,9 @@ def test_lookups_find_what_a_scan_finds(seed):
         scanned = in_namespace(services, pod.metadata.namespace)
         assert [*services_of(pod, services)] == [object_key(s) for s in scanned if selects(s, pod)]
 
-        found = candidates(pods, pdb.metadata.namespace, required_labels(pdb.spec.selector))
-        scanned = in_namespace(pods, pdb.metadata.namespace)
-        assert [p for p in found if matches(pdb, p)] == [p for p in scanned if matches(pdb, p)]
+        selector = label_selector_as_selector(rng.choice([None, *[random_selector(rng)] * 9]))
+        scanned = [p for p in in_namespace(pods, "a") if selector.matches(p.metadata.labels)]
+        assert select(pods, "a", selector) == scanned
 
         found = candidate_selectors(budgets, pod).values()
         scanned = in_namespace(budgets, pod.metadata.namespace)

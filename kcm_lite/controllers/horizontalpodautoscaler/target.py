@@ -9,13 +9,12 @@ from collections.abc import Iterable
 from functools import lru_cache
 
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
-from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import RESOURCES, Resource
-from kcm_lite.api.selectors import Selector, SelectorError, parse_selector
-from kcm_lite.client._labels import candidates, required_labels
+from kcm_lite.api.selectors import SelectorError, parse_selector
+from kcm_lite.client._labels import select
 from kcm_lite.client.clientset import get_scale
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import Tolerances
 from kcm_lite.controllers.horizontalpodautoscaler.status import (
@@ -86,7 +85,7 @@ def find_pods(hc: HorizontalController, view: SyncState) -> None:
         raise _unusable(hc, view, "SelectorRequired", "selector is required")
     key = object_key(view.hpa)
     hc.memory.setdefault(key, Memory()).selector = selector
-    pods = _selected(hc, meta.namespace, selector)
+    pods = select(hc.pods.indexer, meta.namespace, selector)
     overlapping = [
         other
         for other, memory in hc.memory.items()
@@ -111,11 +110,6 @@ def _unusable(hc: HorizontalController, state: SyncState, reason: str, message: 
         )
     set_condition(hc, state, SCALING_ACTIVE, False, reason, condition_message)
     return ValueError(message)
-
-
-def _selected(hc: HorizontalController, namespace: str, selector: Selector) -> list[Pod]:
-    pods = candidates(hc.pods.indexer, namespace, required_labels(selector))
-    return [pod for pod in pods if selector.matches(pod.metadata.labels)]
 
 
 def tolerances_of(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> Tolerances:

@@ -14,8 +14,9 @@ from contextlib import suppress
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import controller_of, object_key
-from kcm_lite.api.selectors import Selector, SelectorError
-from kcm_lite.client.cache import CONTROLLER_UID_INDEX, NAMESPACE_INDEX
+from kcm_lite.api.selectors import SelectorError
+from kcm_lite.client._labels import select
+from kcm_lite.client.cache import CONTROLLER_UID_INDEX
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController, W, decide
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
 from kcm_lite.reconcile.podtally import ACTIVE
@@ -115,21 +116,13 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
     ref = controller_of(rs)
     if ref is None:
         return []
-    selectors: dict[str, list[Selector]] = {}
+    related: dict[str, Pod] = {}  # by UID, because selectors can overlap
     for sibling in rsc.sets.indexer.by_index(CONTROLLER_UID_INDEX, ref.uid):
         with suppress(SelectorError):
-            mine = selectors.setdefault(sibling.metadata.namespace, [])
-            mine.append(rsc.kind.selector(sibling))
-    related = []
-    for namespace, candidates in selectors.items():
-        known: dict[int, bool] = {}  # pods from one template share a labels object
-        for pod in rsc.pods.indexer.by_index(NAMESPACE_INDEX, namespace):
-            labels = pod.metadata.labels
-            if (match := known.get(id(labels))) is None:
-                match = known[id(labels)] = any(s.matches(labels) for s in candidates)
-            if match:
-                related.append(pod)
-    return related
+            selector = rsc.kind.selector(sibling)
+            for pod in select(rsc.pods.indexer, sibling.metadata.namespace, selector):
+                related[pod.metadata.uid] = pod
+    return [*related.values()]
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#d31eb2d6
