@@ -139,10 +139,10 @@ OTHER_EDITS = {
         ("controllers.horizontalpodautoscaler.calculator", "used * 100", "used * 50")
     ],
     "kubernetes/24_when_a_node_dies": [
-        ("controllers.nodelifecycle.health", "+ grace:", "+ 2 * grace:")
+        ("controllers.nodelifecycle.health", "probe + grace\n", "probe + 2 * grace\n")
     ],
     "kubernetes/25_endpoints": [
-        ("controllers.endpointslice.packing", "if candidates and", "if False and")
+        ("controllers.endpointslice._slices", "if candidates and", "if False and")
     ],
 }
 
