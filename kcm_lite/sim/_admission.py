@@ -8,9 +8,9 @@ from contextlib import suppress
 
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
-from kcm_lite.api.core import Node, Pod, Taint
+from kcm_lite.api.core import Namespace, Node, Pod, Taint
 from kcm_lite.api.errors import AlreadyExists
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.chain import (
     CREATE,
@@ -18,6 +18,7 @@ from kcm_lite.apiserver._plugins.chain import (
     WRITE,
     enable,
 )
+from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.priority import (
     PRIORITY_CLASS_TYPE,
     SINGLE_DEFAULT,
@@ -78,6 +79,25 @@ class AssumedPriorityClasses:
                 policy = obj.spec.preemption_policy or DEFAULT_POLICY
                 return replace(obj, spec=with_priority(obj.spec, name, 0, policy))
         return priority(reg, request, obj, old)
+
+
+def enforce_pod_security(reg: Registry) -> None:
+    """Enable Pod Security admission, except for the exported pods that exist at t=0.
+
+    Those may have been admitted before their namespace got its level.
+    """
+
+    def check(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
+        assert POD_SECURITY.check is not None
+        sent = request.body  # in the admitted pod, the priority is always set
+        if reg.clock.time() > 0 or not (isinstance(sent, Pod) and _is_exported(sent)):
+            POD_SECURITY.check(reg, request, obj, old)
+
+    enable(reg, dataclasses.replace(POD_SECURITY, types=PODS | {Namespace}, check=check))
+
+
+def _is_exported(pod: Pod) -> bool:
+    return pod.spec.priority is not None or bool(pod.spec.node_name and controller_of(pod))
 
 
 def taint_joining_nodes(reg: Registry) -> None:

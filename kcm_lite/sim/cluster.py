@@ -40,8 +40,13 @@ from kcm_lite.controllers.context import TODAY, Gates
 from kcm_lite.manager._context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle, Sign
-from kcm_lite.sim._admission import AssumedPriorityClasses, taint_joining_nodes
+from kcm_lite.sim._admission import (
+    AssumedPriorityClasses,
+    enforce_pod_security,
+    taint_joining_nodes,
+)
 from kcm_lite.sim._kubelet.kubelet import Kubelets
+from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
 from kcm_lite.sim._manifests.kinds import controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,
@@ -167,6 +172,8 @@ class Cluster:
         self.release = LATEST if api is None else text_of(api.release)
         self.server = new_server(self.clock, self.trace, seed, api)
         self._priority_classes = AssumedPriorityClasses(self.server)
+        if profile.version > 1:
+            enforce_pod_security(self.server.registry)
         self.extensions = Extensions(self.server)
         self.machines = Machines()
         self._storage = Storage(self.server, strict=self._strict)
@@ -381,6 +388,8 @@ class Cluster:
         """Decode an object if necessary, prepare its namespace and owners, and send it."""
         if not isinstance(obj, Inert):
             self.ensure_namespace(obj.metadata.namespace)
+            if self.now <= 0 and not self._strict:  # the nodes suit the workloads that run already
+                self.kubelets.allowed_sysctls.update(allowable_sysctls(obj))
             return send(self.server, live_owners(obj, self.server), manifest)
         if decoded := decode_inert(obj, self.server.kinds):
             # Adding a Secret or a Role to the input must not change the generated names of pods.

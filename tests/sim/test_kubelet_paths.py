@@ -9,7 +9,7 @@ from kcm_lite import Cluster
 from kcm_lite.api import Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.apiserver.subresources import with_condition
-from kcm_lite.sim._kubelet import containers, kubelet, podstatus, runtime, startplan
+from kcm_lite.sim._kubelet import containers, kubelet, podstatus, runtime, startchecks, startplan
 from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Exit
 from kcm_lite.trace import ApiWrite
@@ -22,6 +22,7 @@ PROBES = [
     HTTP | {"periodSeconds": 2},
     {"exec": {"command": ["true"]}},
     {"exec": {"command": ["false"]}},
+    {"httpGet": {"port": "unknown"}},
 ]
 CONDITION = {"type": "DisruptionTarget", "status": "True"}
 CONTAINER = {
@@ -29,7 +30,8 @@ CONTAINER = {
     "readinessProbe": PROBES,
     "livenessProbe": PROBES,
     "startupProbe": PROBES,
-    "lifecycle": [{"preStop": {"sleep": {"seconds": 4}}}],
+    "lifecycle": [{"preStop": {"sleep": {"seconds": 4}}}] * 3 + [{"postStart": PROBES[-1]}],
+    "securityContext": [{"runAsUser": 0}, {"runAsUser": 1}],
 }
 PROFILE = {
     "startAfter": [0, 0.7],
@@ -54,6 +56,8 @@ def random_pod(rng):
     ]
     init = [{"name": "init", "image": "init:1", **some(rng, {"restartPolicy": ["Always"]}, 0.5)}]
     optional = some(rng, {"initContainers": [init], "activeDeadlineSeconds": [17]}, 0.1)
+    contexts = [{"runAsNonRoot": True}, {"sysctls": [{"name": "vm.swappiness", "value": "1"}]}]
+    optional |= some(rng, {"securityContext": contexts, "setHostnameAsFQDN": [True]}, 0.1)
     policy = rng.choice(["Always", "OnFailure", "OnFailure", "Never"])
     return pod_with(containers=specs, restartPolicy=policy, **optional)
 
@@ -157,7 +161,7 @@ def test_pods_of_one_template_report_the_same_without_caches(seed, monkeypatch):
     monkeypatch.setattr(StartPlan, "is_for", lambda *_: False)
     ignored = property(lambda _: None, lambda *_: None)
     monkeypatch.setattr(kubelet.Kubelets, "_reporting", ignored, raising=False)
-    for module in (containers, kubelet, podstatus, runtime, startplan):
+    for module in (containers, kubelet, podstatus, runtime, startchecks, startplan):
         for name, value in vars(module).items():
             if hasattr(value, "__wrapped__"):
                 monkeypatch.setattr(module, name, value.__wrapped__)

@@ -32,7 +32,7 @@ _SELINUX_TYPES = {
     "container_kvm_t": 0,
     "container_engine_t": 31,
 }
-_SAFE_SYSCTLS = {
+SAFE_SYSCTLS = {
     "kernel.shm_rmid_forced": 0,
     "net.ipv4.ip_local_port_range": 0,
     "net.ipv4.ip_unprivileged_port_start": 0,
@@ -266,7 +266,7 @@ def _unconfined_seccomp(pod: _Pod) -> Iterator[Violation]:
 
 
 def _sysctls(pod: _Pod) -> Iterator[Violation]:
-    allowed = [name for name, since in _SAFE_SYSCTLS.items() if pod.minor >= since]
+    allowed = [name for name, since in SAFE_SYSCTLS.items() if pod.minor >= since]
     names = [sysctl.get("name", "") for sysctl in _at(pod.spec, "securityContext.sysctls") or ()]
     if bad := [name for name in names if name not in allowed]:
         yield Violation("forbidden sysctls", ", ".join(bad))

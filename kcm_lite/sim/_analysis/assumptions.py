@@ -15,12 +15,13 @@ from kcm_lite.api._scheduling.interpodaffinity import pod_terms
 from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
 from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
-from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod
+from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
+from kcm_lite.sim._kubelet.startchecks import defect_of, run_as, unsafe_sysctls
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
@@ -28,10 +29,17 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report._common.wording import first_names
 
+LOCAL_PROFILES = "the nodes have the Localhost security profiles"
+
 ASSUMED = {
     "containers[].readinessProbe": "probes succeed",
     "containers[].livenessProbe": "probes succeed",
     "containers[].startupProbe": "probes succeed",
+    "readinessGates[]": "a controller sets the conditions of readiness gates",
+    "securityContext.seccompProfile.localhostProfile": LOCAL_PROFILES,
+    "securityContext.appArmorProfile.localhostProfile": LOCAL_PROFILES,
+    "containers[].securityContext.seccompProfile.localhostProfile": LOCAL_PROFILES,
+    "containers[].securityContext.appArmorProfile.localhostProfile": LOCAL_PROFILES,
     "resourceClaims[]": "resource claims are allocated",
     "runtimeClassName": "runtime classes exist",
 }
@@ -74,11 +82,14 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         ns.metadata.name: level
         for ns in cluster.objects(Namespace)
         if (level := ns.metadata.labels.get(ENFORCE_LABEL, "privileged")) != "privileged"
+        and cluster.kubelets.profile.version == 1
     }
     storage = cluster._storage
     for pod in _one_pod_per_owner(cluster):
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
+        granted |= dict.fromkeys(_start_assumptions(cluster, pod.spec))
+        ignored |= dict.fromkeys(_ignored_probes(cluster, pod.spec))
         for name, source in pod_claims(pod):
             assumed = storage.assumption(f"{namespace}/{name}", ephemeral="ephemeral" in source)
             if assumed:
@@ -100,6 +111,25 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     if cluster._driver.zonal:
         granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
+
+
+def _start_assumptions(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
+    """Yield what the images and the nodes must provide for a pod to start."""
+    for container in (*spec.init_containers, *spec.containers):
+        if run_as(container, spec.security_context) == (True, None):
+            yield "images with runAsNonRoot have a numeric non-root user"
+        if container.image_pull_policy == "Never":
+            yield "the nodes have the images that are never pulled"
+    for name in unsafe_sysctls(spec):
+        if name in cluster.kubelets.allowed_sysctls:
+            yield f"the kubelets allow the unsafe sysctl {name}"
+
+
+def _ignored_probes(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
+    """Yield the liveness probes that cannot run, which the kubelet ignores."""
+    for container in spec.containers if cluster.kubelets.profile.version > 1 else ():
+        if (defect := defect_of(container, spec)) and defect.kind == "liveness":
+            yield f"a probe that cannot run ({defect.cause})"
 
 
 def _one_pod_per_owner(cluster: Cluster) -> Iterable[Pod]:

@@ -32,6 +32,7 @@ from kcm_lite.sim._analysis.volumes import (
     volume_hints,
 )
 from kcm_lite.sim._kubelet.probes import fatal_probe
+from kcm_lite.sim._kubelet.startchecks import HOOK_FAILED
 from kcm_lite.sim._scheduler.binder import other_scheduler
 from kcm_lite.sim._scheduler.filters import (
     ANTI_AFFINITY_MISMATCH,
@@ -118,7 +119,11 @@ def blockers_of(scene: FinalState, obj: Object) -> list[str]:
     if isinstance(obj, Job):
         pods = [p for p in scene.pods.get(obj.metadata.uid, []) if not is_pod_terminal(p)]
         short = (obj.spec.parallelism or 0) > len(pods)
-        return [*_create_error(scene, obj, short=short), *describe_pods(scene, pods)]
+        return [
+            *_create_error(scene, obj, short=short),
+            *describe_pods(scene, pods),
+            *start_failures(scene, obj),
+        ]
     if isinstance(obj, DaemonSet):
         return _replica_blockers(scene, obj, obj.status.desired_number_scheduled)
     replicas = getattr(obj.spec, "replicas", None)  # type: ignore[attr-defined]
@@ -192,10 +197,18 @@ def stuck_pods(
     stuck = [
         pod
         for pod in bare
-        if pod.status.phase == "Pending" or pod.metadata.uid in looping
+        if pod.status.phase == "Pending"
+        or pod.metadata.uid in looping
+        or _start_problem(final.cluster, pod)
         if include((pod.metadata.namespace, pod.metadata.name))
     ]
     return describe_pods(final, stuck, "standalone ")
+
+
+def start_failures(final: FinalState, job: Job) -> list[str]:
+    """Describe the pods of a Job that have failed because of a mistake in their spec."""
+    pods = filter(is_pod_terminal, final.pods.get(job.metadata.uid, []))
+    return describe_pods(final, (pod for pod in pods if _start_problem(final.cluster, pod)))
 
 
 def _lost_node(final: FinalState, pod: Pod) -> str:
@@ -217,6 +230,8 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     if not pod.spec.node_name:
         why = _scheduler_message(final.cluster, pod)
         return f"not scheduled: {why}" if why else "not scheduled"
+    if problem := _start_problem(final.cluster, pod):
+        return problem
     if pod.status.phase == "Pending":
         return _pending_state(final.cluster, pod)
     if pod.status.phase != "Running":
@@ -233,6 +248,26 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     if is_ready(pod):
         return "ready but waiting for minReadySeconds"
     return f"running but not ready{more}"
+
+
+def _start_problem(cluster: Cluster, pod: Pod) -> str:
+    """Describe a mistake in a pod's spec that the statuses of its containers do not show."""
+    state = cluster.kubelets.pods.get(pod.metadata.uid)
+    if state is not None and state.rejection:
+        return f"rejected by the kubelet: {': '.join(state.rejection)}"
+    if state is None or state.runtime is None:
+        return ""
+    if error := state.runtime.error:
+        # Without the name, the pods of a workload share one line.
+        return f"not started: {error.replace(f'FQDN {pod.metadata.name}.', 'FQDN <pod>.')}"
+    for run in state.runtime.runs:
+        if run.defect and run.has(HOOK_FAILED):
+            return f"killed at startup: {run.defect.cause}"
+        # A pod that runs to completion need not be ready, but its sidecars must start.
+        matters = pod.spec.restart_policy == "Always" or (run.init and run.has("startup"))
+        if run.defect and run.has("startup", "readiness") and matters:
+            return f"never ready: {run.defect.cause}"
+    return ""
 
 
 def _scheduler_message(cluster: Cluster, pod: Pod) -> str:

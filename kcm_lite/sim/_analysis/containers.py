@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container
 from dataclasses import dataclass, field
 
@@ -44,6 +45,7 @@ def container_problem(pod: Pod) -> str:
     expected = "PodInitializing" if "/" in shown else shown.removeprefix("Init:")
     message = next((text for reason, text in details if reason == expected and text), "")
     message = message.partition(f" pod={pod.metadata.name}_")[0]  # the report names the pods
+    message = re.sub(r'(?<=\()pod: "[^"]*", ', "", message)
     return f"{shown}: {message}" if message else shown
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+from collections import Counter
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from datetime import datetime
@@ -19,7 +20,7 @@ from datetime import datetime
 from kcm_lite.api._scheduling.hostports import collide
 from kcm_lite.api.core import Container, Pod, PodIP, PodStatus
 from kcm_lite.api.errors import Conflict, NotFound
-from kcm_lite.api.meta import Condition, DeleteOptions, Preconditions, replace
+from kcm_lite.api.meta import Condition, DeleteOptions, Preconditions, controller_of, replace
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
@@ -37,6 +38,7 @@ from kcm_lite.sim._kubelet.podstatus import (
 )
 from kcm_lite.sim._kubelet.probes import probe_of
 from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
+from kcm_lite.sim._kubelet.startchecks import OS_LABEL, rejection, setup_error
 from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim._kubelet.transitions import GRIDDED, TransitionQueue
 from kcm_lite.sim._scheduler.binder import Binder
@@ -58,9 +60,11 @@ _IGNORES_GRACE = (
     "period ends; add version: 2 to the scenario to simulate that"
 )
 _PORT_TAKEN = (
-    "Pod was rejected: Predicate NodePorts failed: "
-    "node(s) didn't have free ports for the requested pod ports"
+    "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports"
 )
+
+MAX_REJECTIONS = 10
+"""A controller replaces rejected pods forever. After this many, its pods stay Pending instead."""
 
 
 class Kubelets:
@@ -80,6 +84,7 @@ class Kubelets:
         strict: Whether pods wait for ConfigMaps and Secrets that the input never mentions.
 
     Attributes:
+        allowed_sysctls: The unsafe sysctls that all kubelets allow.
         config: The ConfigMaps and Secrets that pods refer to.
         events: Records the pods' events.
         hints: A note for each behavior of format version 1 that was unrealistic in this run.
@@ -115,12 +120,14 @@ class Kubelets:
         self.config = ConfigSources(server, self._on_config, strict=strict)
         self.events = PodEvents(server, clock, machines, schedules=self.binder.enabled)
         self.hints: dict[str, None] = {}
+        self.allowed_sysctls: set[str] = set()
+        self._rejections = Counter[str]()  # by the uid of the controller
         storage = self.binder.storage
         self._mounts = Mounts(server, clock, machines, storage, self._on_volumes)
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
-            clock, self.config, self.events.record, profile.version, self._mount
+            clock, self.config, self.events.record, profile.version, self._mount, storage.claims
         )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
@@ -275,10 +282,30 @@ class Kubelets:
 
     def _reject(self, state: PodState, due: float) -> None:
         """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
+        self._fail_admission(state, "NodePorts", _PORT_TAKEN)
+
+    def _fail_admission(self, state: PodState, reason: str, message: str) -> None:
         state.done = True
-        status = replace(state.pod.status, phase="Failed", reason="NodePorts", message=_PORT_TAKEN)
-        self.events.record(state.pod, "NodePorts", _PORT_TAKEN.partition(": ")[2], None, "Warning")
+        status = replace(
+            state.pod.status, phase="Failed", reason=reason, message=f"Pod was rejected: {message}"
+        )
+        self.events.record(state.pod, reason, message, None, "Warning")
         self._report(state, replace(status, start_time=self.clock.timestamp()))
+
+    def _admit(self, state: PodState) -> bool:
+        """Return whether the kubelet admits a pod, and otherwise reject it."""
+        pod = state.pod
+        node = self.machines.by_name[pod.spec.node_name]
+        if self.profile.version > 1:
+            state.rejection = rejection(pod, node.labels, self.allowed_sysctls)
+        if state.rejection is None:
+            return True
+        if pod.spec.restart_policy == "Always" and (owner := controller_of(pod)):
+            self._rejections[owner.uid] += 1
+            if self._rejections[owner.uid] > MAX_REJECTIONS:
+                return False
+        self._fail_admission(state, *state.rejection)
+        return False
 
     def _start(self, state: PodState, due: float) -> None:
         behaviour, now, spec = state.behaviour, self.clock.timestamp(), state.pod.spec
@@ -287,13 +314,17 @@ class Kubelets:
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):
             plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
+        if (plan.needs_admission or OS_LABEL in state.pod.metadata.labels) and not self._admit(
+            state
+        ):
+            return
         if (
             plan.needs_runtime
             or (
                 plan.references
                 and self.config.problem(state.pod.metadata.namespace, plan.references)
             )
-            or (state.demands.claims and self._mounts.obstacle(state.pod))
+            or (state.demands.claims and not self._can_mount(state.pod))
         ):
             state.runtime = PodRuntime(state.pod, behaviour, self._environment)
             self._sync(state, due)
@@ -416,6 +447,10 @@ class Kubelets:
         self._blocked.pop(state.pod.metadata.uid, None)
         self._syncs.pop(state.pod.metadata.uid, None)
         self._mounts.forget(state.pod.metadata.uid)
+
+    def _can_mount(self, pod: Pod) -> bool:
+        invalid = self.profile.version > 1 and setup_error(pod, self._environment.claims)
+        return not (invalid or self._mounts.obstacle(pod))
 
     def _mount(self, pod: Pod) -> bool:
         """Return whether a pod's PVCs can be mounted, and otherwise wait until they can."""

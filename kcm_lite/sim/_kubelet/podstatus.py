@@ -63,6 +63,7 @@ class PodState(msgspec.Struct, eq=False):
     runtime: PodRuntime | None = None  # set if the containers run individually
     plan: StartPlan | None = None  # set if the pod started as a whole
     since: float = 0.0  # ``started`` in seconds, for such a pod
+    rejection: tuple[str, str] | None = None  # the reason and message of the kubelet
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)

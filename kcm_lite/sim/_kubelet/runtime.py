@@ -8,7 +8,7 @@ See: upstream ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
@@ -20,6 +20,7 @@ from kcm_lite.api.core import (
     ContainerState,
     ContainerStateRunning,
     ContainerStateTerminated,
+    PersistentVolumeClaim,
     Pod,
 )
 from kcm_lite.api.golang import format_duration
@@ -34,6 +35,15 @@ from kcm_lite.sim._kubelet.containers import (
     is_scripted,
     is_sidecar,
     stop_of,
+)
+from kcm_lite.sim._kubelet.startchecks import (
+    CONFIG_ERROR,
+    HOOK_FAILED,
+    INVALID_IMAGE,
+    POD,
+    Defect,
+    defect_of,
+    setup_error,
 )
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
@@ -66,6 +76,7 @@ class Environment(NamedTuple):
         record: Records an event from its pod, reason, message, container and type.
         version: The version of the scenario format.
         mount: Returns whether a pod's PVCs are ready. If not, the pod is synced when they may be.
+        claims: The PVCs, by namespace and name.
     """
 
     clock: Clock
@@ -73,6 +84,7 @@ class Environment(NamedTuple):
     record: Callable[[Pod, str, str, Container | None, str], None]
     version: int
     mount: Callable[[Pod], bool]
+    claims: Mapping[str, PersistentVolumeClaim]
 
 
 def waiting(reason: str, message: str = "") -> ContainerState:
@@ -104,6 +116,7 @@ class ContainerRun:
         since: When it last started, in seconds.
         failures: The number of consecutive exits, which determines the restart backoff.
         exit: How the current run ends.
+        defect: The mistake in its spec, as of the last attempt to start it.
         killed_by: Why the kubelet kills the current run, if it does.
         pending: The time of each pending step.
     """
@@ -120,8 +133,13 @@ class ContainerRun:
     failures: int = 0
     failed_pulls: int = 0
     exit: Exit | None = None
+    defect: Defect | None = None
     killed_by: str = ""
     pending: dict[Step, float] = field(default_factory=dict)
+
+    def has(self, *kinds: str) -> bool:
+        """Return whether the container has a defect of one of these kinds."""
+        return self.defect is not None and self.defect.kind in kinds
 
     @property
     def initialized(self) -> bool:
@@ -141,7 +159,8 @@ class PodRuntime:
 
     Attributes:
         pod: The latest version of the pod.
-        mounted: Whether its volumes are set up.
+        mounted: Whether its volumes and its sandbox are set up.
+        error: Why they can never be set up.
         initialized: Whether its init containers have completed.
         conditions: The conditions to add when the pod finishes.
     """
@@ -154,6 +173,7 @@ class PodRuntime:
         self.main = [ContainerRun(c, False, state) for c in spec.containers]
         self.runs = [*self.init, *self.main]
         self.mounted = self.initialized = False
+        self.error = ""
         self.conditions: tuple[Condition, ...] = ()
         self._unpullable = {run.spec.image for run in self.runs if cannot_pull(run.spec, behaviour)}
         self._launched = 0  # how many of the containers have had their turn to start
@@ -171,6 +191,10 @@ class PodRuntime:
                 self._record(None, "FailedMount", problem)
                 return
             if not self.env.mount(self.pod):
+                return
+            if self.env.version > 1 and (error := setup_error(self.pod, self.env.claims)):
+                self._record(None, *error)
+                self.error = error[1]
                 return
             self.mounted = True
         while True:
@@ -297,8 +321,8 @@ class PodRuntime:
 
     def _loops(self, run: ContainerRun, failures: int) -> bool:
         """Return whether a container has reached the maximum backoff and will never recover."""
-        fails = self._exit_of(run) or probes.startup_kill(run.spec, self.behaviour.ready_after)
-        forever = fails is not None and self.behaviour.restarts <= 0
+        fails = self._exit_of(run) or self._startup_kill(run)
+        forever = run.has(HOOK_FAILED) or (fails is not None and self.behaviour.restarts <= 0)
         return forever and backoff(failures - 1) == MAX_BACKOFF
 
     def _launch(self) -> None:
@@ -313,18 +337,31 @@ class PodRuntime:
             self._start(run)
 
     def _start(self, run: ContainerRun) -> None:
-        if run.spec.image in self._unpullable:
+        run.defect = defect_of(run.spec, self.pod.spec) if self.env.version > 1 else None
+        message = run.defect.message.replace(POD, _format_pod(self.pod)) if run.defect else ""
+        if run.has(INVALID_IMAGE):
+            self._wait(run, INVALID_IMAGE, message)
+            self._record(run, "InspectFailed", message)
+            self._record(run, "Failed", f"Error: {INVALID_IMAGE}")
+        elif run.spec.image in self._unpullable:
             self._fail_pull(run)
         elif problem := self.env.config.problem(
             self.pod.metadata.namespace, env_references(run.spec)
-        ):
-            self._wait(run, "CreateContainerConfigError", problem)
+        ) or (message if run.has(CONFIG_ERROR) else ""):
+            self._wait(run, CONFIG_ERROR, problem)
             self._record(run, "Failed", f"Error: {problem}")
         else:
             if run.state.terminated:
                 run.last_state = run.state
             run.restarts += run.last_state.terminated is not None
             self._run(run, self.env.clock.timestamp())
+            if message:
+                self._record(run, HOOK_FAILED if run.has(HOOK_FAILED) else "Unhealthy", message)
+
+    def _startup_kill(self, run: ContainerRun) -> probes.ProbeKill | None:
+        """Return the probe that kills a starting container. One that cannot run has no result."""
+        kill = probes.startup_kill(run.spec, self.behaviour.ready_after)
+        return None if kill is None or run.has("startup", kill.probe) else kill
 
     def _run(self, run: ContainerRun, stamp: datetime) -> None:
         """Put a container into the running state, and plan the steps of this run."""
@@ -333,7 +370,11 @@ class PodRuntime:
         run.since, run.failed_pulls, run.killed_by, run.exit = now, 0, "", self._exit_of(run)
         # Of simultaneous steps, the first in this order runs first.
         run.pending = {PodRuntime._exit: now + run.exit.after} if run.exit else {}
-        if kill := probes.startup_kill(spec, behaviour.ready_after):
+        if run.has(HOOK_FAILED):
+            run.killed_by, run.pending = HOOK_FAILED, {PodRuntime._kill: now}
+        if run.has(HOOK_FAILED, "startup"):
+            return
+        if kill := self._startup_kill(run):
             run.killed_by = f"failed {kill.probe} probe"
             run.pending[PodRuntime._kill] = now + kill.after
         if not kill or kill.probe != "startup":
@@ -343,7 +384,7 @@ class PodRuntime:
             run.pending[PodRuntime._pass_startup] = now + startup
             serves = is_sidecar(spec) if run.init else not behaviour.never_ready
             # An application that is killed before it responds cannot pass a readiness probe.
-            if serves and ready < (kill.after if kill else inf):
+            if serves and not run.has("readiness") and ready < (kill.after if kill else inf):
                 run.pending[PodRuntime._become_ready] = now + ready
         self._plan_outages(run)
 
@@ -363,6 +404,8 @@ class PodRuntime:
         startup = probes.startup_time(run.spec, self.behaviour.ready_after)
         for kind, (start, end) in self._outages.items():
             if (probe := probes.probe_of(run.spec, kind)) is None or end <= self._now:
+                continue
+            if run.has(kind, "startup", HOOK_FAILED):
                 continue
             start, end = max(start - run.since, startup), end - run.since
             failure = run.since + probes.failure_time(probe, start, end)
@@ -397,7 +440,9 @@ class PodRuntime:
             self._record(run, "Unhealthy", f"{kind.capitalize()} probe failed")
         text = f"Container {run.spec.name} {run.killed_by}"
         again = "" if self._policy(run) == "Never" else ", will be restarted"
-        self._record(run, "Killing", text + again, "Normal")
+        self._record(
+            run, "Killing", HOOK_FAILED if run.has(HOOK_FAILED) else text + again, "Normal"
+        )
         run.exit = stop_of((run.spec,), self.behaviour, grace, self.env.version)
         run.pending = {PodRuntime._exit_killed: self._now + run.exit.after}
 
@@ -412,7 +457,7 @@ class PodRuntime:
             self._exited(run, restart=again)
 
     def _exit_killed(self, run: ContainerRun) -> None:
-        updated = not run.killed_by.startswith("failed")
+        updated = run.killed_by == "definition changed"
         self._exited(run, restart=updated or self._policy(run) != "Never")
 
     def _exited(self, run: ContainerRun, *, restart: bool) -> None:
@@ -492,4 +537,4 @@ def _restarts(policy: str, code: int) -> bool:
 
 
 def _lacks_config(run: ContainerRun) -> bool:
-    return (run.state.waiting or {}).get("reason") == "CreateContainerConfigError"
+    return (run.state.waiting or {}).get("reason") == CONFIG_ERROR

@@ -9,6 +9,7 @@ from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import Reference, references
 from kcm_lite.sim._kubelet.containers import exit_of, is_scripted
+from kcm_lite.sim._kubelet.startchecks import defect_of, unsafe_sysctls
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 
@@ -17,11 +18,13 @@ class StartPlan(NamedTuple):
 
     Attributes:
         needs_runtime: Whether the pod cannot run as a whole, so that the times do not apply.
+        needs_admission: Whether the spec has something for which a kubelet may reject the pod.
     """
 
     spec: PodSpec
     behaviour: Behaviour
     needs_runtime: bool
+    needs_admission: bool
     references: tuple[Reference, ...]
     ready_after: float
     exit: Exit | None
@@ -36,8 +39,10 @@ class StartPlan(NamedTuple):
             bool(spec.init_containers or behaviour.never_pull)
             or any(other != first for other in others)
             or not all(_is_simple(c, spec, behaviour, version) for c in spec.containers)
+            or (version > 1 and _may_not_start(spec))
         )
-        return cls(spec, behaviour, needs_runtime, references(spec), *first)
+        needs_admission = bool(spec.extra.get("os") or unsafe_sysctls(spec))
+        return cls(spec, behaviour, needs_runtime, needs_admission, references(spec), *first)
 
     def is_for(self, spec: PodSpec, behaviour: Behaviour) -> bool:
         """Return whether another pod has the same plan. Pods of one template share these parts."""
@@ -47,8 +52,15 @@ class StartPlan(NamedTuple):
             and spec.init_containers is own.init_containers
             and spec.volumes is own.volumes
             and spec.restart_policy == own.restart_policy
+            and spec.security_context == own.security_context
+            and spec.extra == own.extra
             and (behaviour is self.behaviour or behaviour == self.behaviour)
         )
+
+
+def _may_not_start(spec: PodSpec) -> bool:
+    has_defect = any(defect_of(container, spec) for container in spec.containers)
+    return has_defect or bool(spec.extra.get("setHostnameAsFQDN"))  # which depends on the name
 
 
 def _ready_time(container: Container, behaviour: Behaviour) -> float:

@@ -29,7 +29,7 @@ PLAIN = re.compile(r"[A-Za-z0-9_.,:/+=@%-]*")
 """A value that a shell neither splits nor treats as a pattern."""
 
 ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
-_REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
+REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
 _VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*"|[^'"]+""")
 _EXPR = re.compile(r" *[0-9]+( +[+/%-] +[0-9]+)* *")
@@ -53,11 +53,11 @@ def variables_of(container: Container, job_index: str) -> Variables:
 
 def expand_references(argv: Sequence[str], variables: Variables) -> list[str] | None:
     """Replace ``$(NAME)`` and ``$$``, as the kubelet does. Return None if that adds too much."""
-    names = (name for word in argv for name in _REFERENCE.findall(word))
+    names = (name for word in argv for name in REFERENCE.findall(word))
     if sum(len(variables.get(name, "")) for name in names) > MAX_LENGTH:
         return None
     return [
-        _REFERENCE.sub(lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), word)
+        REFERENCE.sub(lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), word)
         for word in argv
     ]
 
