@@ -138,6 +138,17 @@ def test_a_block_volume_cannot_be_mounted(mode, code):
     assert ("not started: volume v has volumeMode Block" in report.out) == bool(code)
 
 
+@pytest.mark.parametrize("scheduled", [False, True])
+def test_a_failed_job_names_the_cause(scheduled):
+    workload = changed(job(), {}, {"os": {"name": "windows"}})
+    if scheduled:
+        spec = {"schedule": "*/5 * * * *", "jobTemplate": {"spec": workload["spec"]}}
+        workload = manifest("batch/v1", "CronJob", "c", spec=spec)
+    report = simulate([workload], "--fail-on", "stuck")
+    assert report.code == 1
+    assert "rejected by the kubelet: PodOSNotSupported" in report.out
+
+
 def test_a_job_does_not_need_its_readiness_probe():
     assert simulate([container(job(), readinessProbe=NAMED)], "--fail-on", "any").code == 0
 

@@ -26,7 +26,13 @@ from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
-from kcm_lite.sim._analysis.blockers import FinalState, blockers_of, describe_pods, unavailable_pods
+from kcm_lite.sim._analysis.blockers import (
+    FinalState,
+    blockers_of,
+    describe_pods,
+    start_failures,
+    unavailable_pods,
+)
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
@@ -397,6 +403,7 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         state = verdict.type
         line = f"{subject} is {state} after {_format_seconds(seconds)}, at {stamp(stop)}"
         line = ": ".join(filter(None, (line, verdict.reason, verdict.message)))
+        line = "; ".join((line, *start_failures(final, job)))
     elif course.gone is not None:
         state, line = "deleted", f"{subject} was deleted before it finished"
     elif job.spec.suspend:
@@ -504,6 +511,7 @@ def _cron_job_outcome(
     line = f"{subject} created {created}{f' ({parts})' if parts else ''}; {then}"
     reason = "its most recently finished Job failed" if state == "Failed" else ""
     facts, blockers = _missed_runs(final, cron_job, runs)
+    facts += [text for job in runs.jobs.values() for text in start_failures(final, job)][:1]
     data: dict[str, Any] = {"subject": subject, "namespace": cron_job.metadata.namespace}
     data |= {"state": state, "jobs": len(results)} | {names[key]: counts[key] for key in names}
     data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
