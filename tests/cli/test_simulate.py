@@ -514,7 +514,7 @@ def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys,
         "kind": "Namespace",
         "metadata": {"name": "default", "labels": labels},
     }
-    scenario = {"id": "v1", "until": 10, "objects": [namespace, deployment()]}
+    scenario = {"id": "default", "until": 10, "objects": [namespace, deployment()]}
     _, out, _ = call(capsys, write(tmp_path / "all.yaml", scenario), "--fail-on=any")
     note = f"ignored: the Pod Security level {level} that namespace default enforces"
     assert (note in out) == (level == "restricted")
