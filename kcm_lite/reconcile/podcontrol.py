@@ -121,27 +121,11 @@ class RealPodControl:
         pod = get_pod_from_template(namespace, template, owner, ref, generate_name)
         if not pod.metadata.labels:
             raise ValueError("unable to create pods, no labels")
-        try:
-            created = await self.client.create(pod)
-        except (StatusError, OSError) as error:
-            if not is_namespace_terminating(error):
-                self.recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error}")
-            raise
-        if self.on_write is not None:
-            self.on_write(created, ref)
-        name = created.metadata.name
-        self.recorder.event(owner, "Normal", "SuccessfulCreate", f"Created pod: {name}")
+        await _create(self, pod, owner, ref)
 
     async def delete_pod(self, namespace: str, name: str, owner: Object) -> None:
         """Delete one pod. Errors other than ``NotFound`` are wrapped in upstream's message."""
-        try:
-            await self.client.delete(Pod, namespace, name)
-        except NotFound:
-            raise
-        except (StatusError, OSError) as error:
-            self.recorder.event(owner, "Warning", "FailedDelete", f"Error deleting: {error}")
-            raise RuntimeError(f"unable to delete pods: {error}") from error
-        self.recorder.event(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name}")
+        await _delete(self, namespace, name, owner)
 
     async def patch_pod(self, namespace: str, name: str, patch: dict[str, Any]) -> None:
         """Apply a strategic merge patch to a pod."""
@@ -158,3 +142,29 @@ def is_namespace_terminating(error: Exception) -> bool:
     """Return whether a create request was rejected because its namespace is being deleted."""
     causes = error.causes if isinstance(error, StatusError) else ()
     return any(cause.reason == NAMESPACE_TERMINATING for cause in causes)
+
+
+async def _create(control: RealPodControl, pod: Pod, owner: Object, ref: OwnerReference) -> None:
+    """Create a pod and record the result in an event, unless the namespace is terminating."""
+    try:
+        created = await control.client.create(pod)
+    except (StatusError, OSError) as error:
+        if not is_namespace_terminating(error):
+            control.recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error}")
+        raise
+    if control.on_write is not None:
+        control.on_write(created, ref)
+    name = created.metadata.name
+    control.recorder.event(owner, "Normal", "SuccessfulCreate", f"Created pod: {name}")
+
+
+async def _delete(control: RealPodControl, namespace: str, name: str, owner: Object) -> None:
+    """Delete a pod and record the result in an event, unless the pod no longer exists."""
+    try:
+        await control.client.delete(Pod, namespace, name)
+    except NotFound:
+        raise
+    except (StatusError, OSError) as error:
+        control.recorder.event(owner, "Warning", "FailedDelete", f"Error deleting: {error}")
+        raise RuntimeError(f"unable to delete pods: {error}") from error
+    control.recorder.event(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name}")
