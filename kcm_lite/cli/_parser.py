@@ -317,11 +317,17 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         default=[],
     )
     add(
+        "--apply-with TOOL",
+        "tool whose rules --apply follows: kubectl, or helm, which also runs hooks and deletes "
+        "removed objects (default: kubectl)",
+        choices=("kubectl", "helm"),
+    )
+    add(
         "--fail-on CHECK[,CHECK...]",
         "exit with status 1 if a check fails: stuck (a workload, drain or node upgrade does not "
-        "finish, a Job fails, or pods are in a crash loop), rejected (the API server rejects a "
-        "change), outage (a Service loses all ready endpoints or never gets one, or a workload "
-        "loses all available pods), or any",
+        "finish, a Job or hook fails, or pods are in a crash loop), rejected (the API server "
+        "rejects a change), outage (a Service loses all ready endpoints or never gets one, or a "
+        "workload loses all available pods), or any",
         _checks,
         action="extend",
         default=[],

@@ -166,6 +166,7 @@ def test_the_json_reference_matches_real_output(tmp_path, capsys):
         ["example:deployment", "--until=1"],
         ["example:web", "--fail-ready=100%"],
         upgrade,
+        [*upgrade, "--apply-with=helm"],
     ):
         assert cli.main(["simulate", *arguments, "--json", "-"]) == 0
         compare(json.loads(capsys.readouterr().out), "Top-level keys")

@@ -137,3 +137,13 @@ def pod_with(container=None, **spec):
     """Return the pod ``p`` with more fields in its container and its spec."""
     containers = [{"name": "c", "image": "app:1", **(container or {})}]
     return manifest("v1", "Pod", "p", spec={"containers": containers, **spec})
+
+
+def annotated(raw: dict[str, Any], annotations: dict[str, str]) -> dict[str, Any]:
+    meta = raw["metadata"]
+    return raw | {"metadata": meta | {"annotations": meta.get("annotations", {}) | annotations}}
+
+
+def helm_hook(raw: dict[str, Any], events: str, policy: str = "", weight: str = "") -> dict:
+    values = {"hook": events, "hook-delete-policy": policy, "hook-weight": weight}
+    return annotated(raw, {f"helm.sh/{key}": value for key, value in values.items() if value})

@@ -18,10 +18,12 @@ from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._manifests.files import HELM_HOOK
+from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.scenario._actions.helm import Hook, Operation, is_hook
 from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
 from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result
 
@@ -52,13 +54,21 @@ def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
     """Return a report for each set of files that was applied during the run."""
     releases = noted(cluster.trace, AppliedRelease)
     users = _configuration_users(cluster) if releases else {}
-    return [_change(applied, users, every_line) for applied in releases]
+    operations = noted(cluster.trace, Operation) if releases else []
+    return [_change(applied, operations, users, every_line) for applied in releases]
 
 
-def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line: bool) -> Change:
+def _change(
+    applied: AppliedRelease,
+    operations: Sequence[Operation],
+    users: Mapping[Ref, list[Ref]],
+    every_line: bool,
+) -> Change:
     release, results = applied.release, applied.results
     omitted = [key[1:] for key in release.omitted]
-    namespaces = Counter((kind, name) for kind, _, name in {*map(ref_of, results), *omitted})
+    removed = [key[1:] for key in release.helm.removed] if release.helm else []
+    refs = {*map(ref_of, results), *omitted, *removed}
+    namespaces = Counter((kind, name) for kind, _, name in refs)
 
     def label(ref: Ref) -> str:
         kind, namespace, name = ref
@@ -74,6 +84,8 @@ def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line:
     for result, entry in zip(results, entries, strict=True):
         fields = f" ({listed(entry['fields'])})" if entry["fields"] else ""
         groups[entry["result"]].append(label(ref_of(result)) + fields)
+    if release.helm:
+        groups["deleted"] = [label(key[1:]) for key in operations[-1].deleted]
     counts = ", ".join(f"{len(names)} {outcome}" for outcome, names in groups.items() if names)
     facts = [f"{o}: {listed(groups[o])}" for o in ("created", "changed", "unchanged") if groups[o]]
     facts += [
@@ -107,16 +119,93 @@ def _change(applied: AppliedRelease, users: Mapping[Ref, list[Ref]], every_line:
     facts += [f"warning: {text}" for text in warnings]
     if omitted:
         names = listed([*map(label, omitted)])
-        facts.append(f"not in the new manifests, and not deleted by kubectl apply: {names}")
-    data = {
+        why = "not a part of the release" if release.helm else "not deleted by kubectl apply"
+        facts.append(f"not in the new manifests, and {why}: {names}")
+    data: dict[str, Any] = {
         "source": release.source,
         "t": applied.t,
         "applied": entries,
-        "notDeleted": [{"subject": f"{k}/{name}", "namespace": ns} for k, ns, name in omitted],
+        "notDeleted": [*map(_subject, release.omitted)],
         "warnings": warnings,
     }
     source = "standard input" if release.source == "-" else release.source
+    if release.helm:
+        install, upgrade = operations
+        keys, hooks = _helm_keys(applied, upgrade), [*install.hooks, *upgrade.hooks]
+        facts.insert(0, helm_status(upgrade))
+        for name, heading in HELM_HEADINGS.items():
+            if keys[name]:
+                facts.append(f"{heading}: {listed([label(key[1:]) for key in keys[name]])}")
+        for event in dict.fromkeys(hook.event for hook in hooks):
+            names = listed([_hook_text(hook) for hook in hooks if hook.event == event])
+            facts.append(f"{event} hooks: {names}")
+        if install.error:
+            text = f"the old manifests were installed although their {abridged(install.error)}"
+            warnings.append(text)
+            facts.append(f"warning: {text}")
+        data["notDeleted"] += map(_subject, keys.pop("notDeleted"))
+        data["helm"] = {
+            "status": upgrade.status,
+            "message": upgrade.error,
+            "hooks": [*map(_hook_entry, hooks)],
+            **{name: [*map(_subject, found)] for name, found in keys.items()},
+        }
+        source += " with Helm"
     return Change(f"applied {source} at {stamp(applied.t)}: {counts or 'no objects'}", facts, data)
+
+
+def _helm_keys(applied: AppliedRelease, upgrade: Operation) -> dict[str, list[Key]]:
+    """Return the objects that belong under each of `HELM_HEADINGS`."""
+    release = applied.release
+    assert release.helm is not None
+    done = {*(result.key for result in applied.results), *upgrade.deleted, *upgrade.kept}
+    new = (key_of(obj) for obj, document in release.items if not is_hook(document))
+    return {
+        "deleted": upgrade.deleted,
+        "kept": upgrade.kept,
+        "notApplied": [key for key in new if key not in done],
+        "notDeleted": [key for key in release.helm.removed if key not in done],
+    }
+
+
+HELM_HEADINGS = {
+    "deleted": "deleted",
+    "kept": "not in the new manifests, but kept by helm.sh/resource-policy",
+    "notApplied": "not applied, because the upgrade did not get that far",
+    "notDeleted": "not deleted, because the upgrade did not get that far",
+}
+
+
+def helm_status(operation: Operation) -> str:
+    """Describe how an installation or an upgrade ended."""
+    command = f"helm {operation.verb}"
+    if operation.ended is None:
+        return f"{command} is still waiting for a hook at the end of the run"
+    if operation.error:
+        return f"{command} failed at {stamp(operation.ended)}: {abridged(operation.error)}"
+    return f"{command} returned at {stamp(operation.ended)}, without waiting for rollouts"
+
+
+def unfinished_installation(cluster: Cluster) -> list[str]:
+    """Say so if the run ended before Helm had installed the old release."""
+    return [
+        f"{helm_status(operation)}, so the upgrade has not started"
+        for operation in noted(cluster.trace, Operation)
+        if operation.verb == "install" and operation.ended is None
+    ]
+
+
+def _subject(key: Key) -> dict[str, Any]:
+    return {"subject": f"{key[1]}/{key[3]}", "namespace": key[2]}
+
+
+def _hook_text(hook: Hook) -> str:
+    return f"{_subject(hook.key)['subject']} ({hook.state}{', deleted' * hook.deleted})"
+
+
+def _hook_entry(hook: Hook) -> dict[str, Any]:
+    names = "event", "state", "started", "ended", "deleted"
+    return _subject(hook.key) | {name: getattr(hook, name) for name in names}
 
 
 def ref_of(result: Result) -> Ref:

@@ -12,14 +12,16 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import Ref, abridged, changes_of
+from kcm_lite.sim._analysis.changes import Ref, abridged, changes_of, helm_status
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.history import accepted_writes, noted
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._actions.helm import Operation
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.trace import Refusal
 
 BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
 
@@ -37,7 +39,7 @@ def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
     outages = [*_service_outages(cluster)]
     outages += filter(None, (_unavailable(outcome, cluster.now) for outcome in found))
     messages = {
-        "stuck": [*_stuck(cluster, found)],
+        "stuck": [*_stuck_hooks(cluster), *_stuck(cluster, found)],
         "rejected": [f"{r.action} at {stamp(r.t)}: {abridged(r.text)}" for r in run.refused],
         "outage": outages,
     }
@@ -50,6 +52,16 @@ def _service_outages(cluster: Cluster) -> Iterator[str]:
     for outage in service_outages(cluster):
         if outage.served or outage.periods[0][0] >= since:
             yield outage.line()
+
+
+def _stuck_hooks(cluster: Cluster) -> Iterator[str]:
+    """Yield why a Helm upgrade failed or did not end, unless the cause is a rejection."""
+    for operation in noted(cluster.trace, Operation):
+        rejected = any(r.where == "--apply" for r in cluster.trace.of(Refusal))
+        if operation.ended is None or (
+            operation.verb == "upgrade" and operation.error and not rejected
+        ):
+            yield helm_status(operation)
 
 
 def _stuck(cluster: Cluster, found: Sequence[WorkloadOutcome]) -> Iterator[str]:

@@ -26,7 +26,7 @@ from kcm_lite.sim._analysis.blockers import (
     unschedulable_pods,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
 from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
@@ -78,6 +78,7 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     lines += stuck_pods(FinalState(cluster), lambda pod: pod[1] not in unplaced)
     lines += attachment_lines(cluster)
     lines += terminating_namespaces(cluster)
+    lines += unfinished_installation(cluster)
     lines += service_warnings(cluster)
     return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
 

@@ -7,14 +7,26 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from kcm_lite.api._codec.yaml import Document, read_path
-from kcm_lite.api.core import Node
+from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.sim._loader import examples
 from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
-from kcm_lite.sim._loader.upgrade import duplicate_warnings, read_upgrade
-from kcm_lite.sim._loader.whatif import NO_WHAT_IF, WhatIf, apply_what_if, validate_what_if
+from kcm_lite.sim._loader.upgrade import (
+    duplicate_warnings,
+    is_rendered_hook,
+    read_upgrade,
+    tool_warnings,
+    with_helm,
+)
+from kcm_lite.sim._loader.whatif import (
+    NO_WHAT_IF,
+    ONE_OFF_PODS_SUCCEED,
+    WhatIf,
+    apply_what_if,
+    validate_what_if,
+)
 from kcm_lite.sim._manifests.exported import adapted
 from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -22,6 +34,12 @@ from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.input.check import BadInput, Problem, show
 from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.scenario._actions.helm import (
+    RELEASE_NAME,
+    annotations_of,
+    is_hook,
+    previous_manifest,
+)
 from kcm_lite.sim.scenario._actions.release import last_applied
 from kcm_lite.sim.scenario.parse import (
     DEFAULT,
@@ -46,6 +64,7 @@ class Options:
         node_pods: Maximum number of pods per node.
         node_label: Node label keys, each with values to assign round-robin.
         apply: The paths of the manifests to apply once those in ``paths`` have settled.
+        apply_with: The tool that applies them: ``kubectl``, which is the default, or ``helm``.
     """
 
     paths: tuple[str, ...]
@@ -62,6 +81,7 @@ class Options:
     node_pods: str | None = None
     node_label: tuple[tuple[str, tuple[str, ...]], ...] = ()
     apply: tuple[str, ...] = ()
+    apply_with: str | None = None
 
 
 def _resolve_example(path: str) -> str:
@@ -81,6 +101,8 @@ def read_input(options: Options) -> Scenario:
     if options.apply.count("-") + ("-" in options.paths) > 1:
         text = "standard input (-) can be read only once; save one of the inputs to a file"
         raise BadInput([Problem("--apply", text)])
+    if options.apply_with and not options.apply:
+        raise BadInput([Problem("--apply-with", "this option requires --apply")])
     documents, unread = read_files(tuple(map(_resolve_example, options.paths)))
     skipped = skip_notes(unread)
     scenarios = [d for d in documents if is_scenario(d.raw)]
@@ -116,6 +138,10 @@ def read_input(options: Options) -> Scenario:
     if late := expected_too_late(scenario.expect, scenario.until):
         raise BadInput(late)
     manifests = read_documents(plain, scenario.namespace, release=scenario.release)
+    running = [*zip(manifests, plain, strict=True)]
+    if helm := options.apply_with == "helm":  # it creates each hook at its event, if at all
+        manifests = [obj for obj, d in running if not is_rendered_hook(d)]
+        plain = [d for d in plain if not is_rendered_hook(d)]
     typed = [obj for obj in manifests if isinstance(obj, Object)]
     described = [obj for obj in typed if isinstance(obj, Node)]
     named: list[Node] = []
@@ -128,12 +154,25 @@ def read_input(options: Options) -> Scenario:
     machines = {obj.metadata.name for obj in (*described, *named)}
     nodes = machines | {node_name(n) for n in range(1, scenario.nodes + 1)}
     objects, lines = adapted([*named, *manifests], nodes)
+    upgrade = None
+    previous = dict(last_applied(manifests, plain))
     if not scenarios:
         fixed_end = options.until is not None
         paths = tuple(map(_resolve_example, options.apply))
         upgrade = read_upgrade(paths, manifests, scenario) if paths else None
+        targets = [obj for obj in objects if isinstance(obj, Object)]
+        if upgrade and helm:
+            upgrade = with_helm(upgrade, running)
+            targets += [o for o, d in running if is_rendered_hook(d) and isinstance(o, Object)]
+            if any(isinstance(o, Pod) and is_hook(d) for o, d in (*running, *upgrade.items)):
+                overrides = (*scenario.profile.overrides, ONE_OFF_PODS_SUCCEED)
+                scenario = replace(scenario, profile=changed(scenario.profile, overrides=overrides))
+            previous |= {
+                key_of(obj): previous_manifest(obj, d)
+                for obj, d in running
+                if key_of(obj) in previous and RELEASE_NAME in annotations_of(d)
+            }
         with custom_kinds(d.raw for d in (*plain, *(upgrade.documents if upgrade else ()))):
-            targets = [obj for obj in objects if isinstance(obj, Object)]
             scenario = apply_what_if(
                 scenario, targets, options.questions, ends=fixed_end, upgrade=upgrade
             )
@@ -157,8 +196,11 @@ def read_input(options: Options) -> Scenario:
         load=(*scenario.load, *loads),
         notes=(*skipped, *lines, *scenario.notes, *assumed),
         _skipped=(*unread, *(item for release in releases for item in release.skipped)),
-        _last_applied=last_applied(manifests, plain) if releases else (),
-        _warnings=() if options.apply else duplicate_warnings(manifests, plain),
+        _last_applied=tuple(previous.items()) if releases else (),
+        _warnings=(
+            *(() if options.apply else duplicate_warnings(manifests, plain)),
+            *tool_warnings([d for _, d in running], upgrade),
+        ),
         places=_locations(objects, manifests, plain),
         live=any(obj.metadata.uid for obj in typed),
     )

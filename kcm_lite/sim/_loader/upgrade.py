@@ -2,19 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._manifests.exported import owners_of
+from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import Inert, Key, Loaded, key_of
-from kcm_lite.sim.scenario._actions.release import Release, read_release
+from kcm_lite.sim.scenario._actions.helm import (
+    RELEASE_NAME,
+    annotations_of,
+    install_rank,
+    is_hook,
+    runs_at,
+)
+from kcm_lite.sim.scenario._actions.release import HelmPlan, Item, Release, is_export, read_release
 from kcm_lite.sim.scenario.parse import Scenario
 
 NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""
+
+ARGO_CD = {"argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"}
 
 
 def read_upgrade(paths: Sequence[str], running: Sequence[Loaded], scenario: Scenario) -> Release:
@@ -41,6 +51,78 @@ def read_upgrade(paths: Sequence[str], running: Sequence[Loaded], scenario: Scen
     old = dict.fromkeys(_identity(obj) for obj in running if not owners_of(obj))
     omitted = [key for key in old if key not in new and key[3] and key[1] not in NOT_RELEASED]
     return replace(release, notes=notes, omitted=tuple(omitted))
+
+
+def with_helm(release: Release, running: Sequence[Item]) -> Release:
+    """Return a release that Helm applies, given the old objects and hooks.
+
+    An export can contain other releases, and objects that Helm does not manage. Its objects belong
+    to this release if they have the only release name, or that of an object in the new manifests.
+    """
+    new = {_identity(obj): obj for obj, document in release.items if not is_hook(document)}
+    old = {_identity(obj): (obj, d) for obj, d in running if not is_hook(d) and not owners_of(obj)}
+    names = {annotations_of(d).get(RELEASE_NAME) for key, (_, d) in old.items() if key in new}
+    everywhere = {annotations_of(d).get(RELEASE_NAME) for _, d in old.values()} - {None}
+    names = everywhere if len(everywhere) == 1 else names - {None}
+    members = {
+        key: obj
+        for key, (obj, d) in old.items()
+        if not is_export(d.raw) or annotations_of(d).get(RELEASE_NAME) in names
+    }
+    removed = [key for key in members if key not in new and key[3] and key[1] not in NOT_RELEASED]
+    # An export such as that of "kubectl get all" says nothing about the kinds that it leaves out.
+    exported = {d.raw["kind"] for _, d in running if is_export(d.raw)}
+    plan = HelmPlan(
+        install_hooks=tuple(item for item in running if is_rendered_hook(item[1])),
+        added=tuple(key_of(obj) for key, obj in new.items() if key not in members),
+        removed=tuple(map(key_of, sorted((members[key] for key in removed), key=install_rank))),
+        absent=tuple(o for o in release.objects if not exported or key_of(o)[1] in exported),
+    )
+    notes = release.notes
+    if idle := [
+        f"{key_of(obj)[1]}/{key_of(obj)[3]} ({annotations_of(d)[HELM_HOOK]})"
+        for obj, d in release.items
+        if is_hook(d) and not runs_at(d, "pre-upgrade", "post-upgrade")
+    ]:
+        notes += (f"hooks that helm upgrade does not run: {', '.join(idle)}",)
+    if exported:
+        notes += (
+            "an export does not contain Helm's previous manifests, so they are assumed to be the "
+            "exported objects without the fields that the cluster usually sets, such as replicas",
+        )
+    others = tuple(key for key in release.omitted if key in old and key not in members)
+    return replace(release, notes=notes, omitted=others, helm=plan)
+
+
+def is_rendered_hook(document: Document) -> bool:
+    """Return whether a document defines a hook. An exported hook, in contrast, has already run."""
+    return is_hook(document) and not is_export(document.raw)
+
+
+def tool_warnings(documents: Sequence[Document], upgrade: Release | None) -> Iterator[str]:
+    """Say so if the manifests are meant for a tool whose rules the simulation does not follow."""
+    documents = [*documents, *(upgrade.documents if upgrade else ())]
+    if upgrade and not upgrade.helm and any(map(_is_from_helm, documents)):
+        yield (
+            "note: these manifests come from Helm, but were applied as by kubectl; "
+            "to run hooks and delete removed objects, add --apply-with helm"
+        )
+    if names := dict.fromkeys(
+        f"{d.raw['kind']}/{d.raw['metadata'].get('name') or d.raw['metadata'].get('generateName')}"
+        for d in documents
+        if not ARGO_CD.isdisjoint(annotations_of(d)) and not is_export(d.raw)
+    ):
+        more = f" and {len(names) - 1} more" if len(names) > 1 else ""
+        yield f"warning: Argo CD's hooks and sync waves are ignored: {next(iter(names))}{more}"
+
+
+def _is_from_helm(document: Document) -> bool:
+    labels = document.raw["metadata"].get("labels") or {}
+    return (
+        "Helm" in (labels.get("app.kubernetes.io/managed-by"), labels.get("heritage"))
+        or "helm.sh/chart" in labels
+        or any(key.startswith(("helm.sh/", "meta.helm.sh/")) for key in annotations_of(document))
+    )
 
 
 def _identity(obj: Loaded) -> Key:

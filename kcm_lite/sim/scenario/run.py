@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
@@ -22,6 +22,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.report._common.history import is_owned_by, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._actions import helm
 from kcm_lite.sim.scenario._actions.release import restore_last_applied
 from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
 from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
@@ -143,8 +144,25 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     cluster._priority_classes.expect([*scenario.objects, *planned])
     cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
     cluster._storage.expect(planned)
+    objects, order = scenario.objects, after_their_crds(scenario.objects)
+    plans = (step.args["release"].helm for step in scenario.actions if "release" in step.args)
+    if (plan := next(filter(None, plans), None)) is None:
+        _create(cluster, scenario, order)
+        return
+    # An export, the nodes and the CRDs of a chart's crds directory precede the install hooks.
+    early = {i for i in order if scenario.live or key_of(objects[i])[1] in _BEFORE_HOOKS}
+    rest = sorted((i for i in order if i not in early), key=lambda i: helm.install_rank(objects[i]))
+    _create(cluster, scenario, [i for i in order if i in early])
+    create = partial(_create, cluster, replace(scenario, live=False), rest)
+    helm.install(cluster, plan.install_hooks, [objects[i] for i in rest], create)
+
+
+_BEFORE_HOOKS = ("Node", "CustomResourceDefinition")
+
+
+def _create(cluster: Cluster, scenario: Scenario, order: Sequence[int]) -> None:
+    """Create the scenario's objects that have the given indexes."""
     locations = {i: location for i, (_, location) in enumerate(scenario.places)}
-    order = after_their_crds(scenario.objects)
     if scenario.live:
         restore(cluster, [scenario.objects[i] for i in order], [*map(locations.get, order)])
     else:
@@ -218,6 +236,8 @@ def _moved(step: Step, at: float) -> Step:
 
 def _has_rolled_out(cluster: Cluster, *, jobs: bool) -> bool:
     """Return whether every workload is complete, or has failed to become so."""
+    if cluster in helm.BUSY:
+        return False
     for kind in _REPLICATED:
         for obj in cluster.objects(kind, namespace=""):
             if not is_owned_by(obj, Deployment) and verdict_of(obj) == "progressing":
@@ -299,7 +319,7 @@ def has_converged(
     cluster: Cluster, *, _scheduled: bool = True, _except: Container[str] = ()
 ) -> bool:
     """Return whether all workloads have reached their desired state, ignoring pending faults."""
-    if cluster.draining or cluster._upgrading:
+    if cluster.draining or cluster._upgrading or cluster in helm.BUSY:
         return False
     if any(ns.metadata.deletion_timestamp is not None for ns in cluster.objects(Namespace)):
         return False

@@ -30,6 +30,24 @@ from kcm_lite.trace import Note, Refusal
 FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
 """The kinds that other objects depend on, in the order in which they are applied."""
 
+Item = tuple[Loaded, Document]
+
+
+class HelmPlan(NamedTuple):
+    """How the manifests of a Helm upgrade relate to the old release.
+
+    Attributes:
+        install_hooks: The hooks of the old manifests.
+        added: The objects, other than hooks, that the old release does not contain.
+        removed: The objects that only the old release contains.
+        absent: The new objects and hooks that cannot exist unless the simulation has created them.
+    """
+
+    install_hooks: tuple[Item, ...]
+    added: tuple[Key, ...]
+    removed: tuple[Key, ...]
+    absent: tuple[Loaded, ...]
+
 
 @dataclass(frozen=True)
 class Release:
@@ -42,14 +60,16 @@ class Release:
         notes: Messages for the report about what was left out.
         omitted: The objects of the previous release that this one no longer contains.
         skipped: The files and folders that were not read.
+        helm: Set if Helm applies the manifests, and not kubectl.
     """
 
     source: str
     where: str
-    items: tuple[tuple[Loaded, Document], ...]
+    items: tuple[Item, ...]
     notes: tuple[str, ...] = ()
     omitted: tuple[Key, ...] = ()
     skipped: tuple[Skipped, ...] = ()
+    helm: HelmPlan | None = None
 
     @property
     def objects(self) -> list[Loaded]:
@@ -110,7 +130,7 @@ def read_release(paths: Sequence[str], where: str, *, namespace: str, release: s
     ]
     if skipped := len(documents) - len(written):
         notes.append(f"{source}: skipped exported objects that controllers manage: {skipped}")
-    if any(_is_export(d.raw) for d in documents):
+    if any(is_export(d.raw) for d in documents):
         objects = read_documents(written, namespace, release=release)
     items = sorted(zip(objects, written, strict=True), key=lambda item: _rank(item[1]))
     return Release(source, where, tuple(items), (*notes, *hooks), skipped=tuple(unread))
@@ -124,13 +144,14 @@ def _rank(document: Document) -> int:
 # ---- exported manifests
 
 
-def _is_export(raw: Mapping[str, Any]) -> bool:
+def is_export(raw: Mapping[str, Any]) -> bool:
+    """Return whether a manifest was exported from a cluster."""
     return bool(raw["metadata"].get("uid"))
 
 
 def _is_generated(raw: Mapping[str, Any]) -> bool:
     """Return whether a built-in controller created an exported object, as it does a pod."""
-    return _is_export(raw) and any(
+    return is_export(raw) and any(
         ref.get("controller") and ref["apiVersion"].rpartition("/")[0] in BUILT_IN_GROUPS
         for ref in raw["metadata"].get("ownerReferences") or ()
     )
@@ -138,7 +159,7 @@ def _is_generated(raw: Mapping[str, Any]) -> bool:
 
 def _portable(obj: Loaded, document: Document) -> Document:
     """Drop another cluster's UIDs from an export: its owners, and the selector of a Job."""
-    if not _is_export(document.raw):
+    if not is_export(document.raw):
         return document
     raw = encode(obj) if isinstance(obj, Job) else document.raw  # decoding removed the selector
     meta = {k: v for k, v in raw["metadata"].items() if k != "ownerReferences"}
@@ -152,7 +173,7 @@ def last_applied(
     return tuple(
         (key_of(obj), (d.raw["metadata"].get("annotations") or {}).get(LAST_APPLIED))
         for obj, d in zip(objects, documents, strict=True)
-        if _is_export(d.raw) and not _is_generated(d.raw)
+        if is_export(d.raw) and not _is_generated(d.raw)
     )
 
 
@@ -163,7 +184,7 @@ def restore_last_applied(cluster: Cluster, manifests: Iterable[tuple[Key, str | 
     other clients had set, such as the replica count of an autoscaled Deployment.
     """
     for key, text in manifests:
-        if (obj := _stored(cluster, key)) is not None:
+        if (obj := stored(cluster, key)) is not None:
             meta, patch = obj.metadata, {"metadata": {"annotations": {LAST_APPLIED: text}}}
             cluster.server.patch(type(obj), meta.namespace, meta.name, patch, agent=CLUSTER)
 
@@ -176,16 +197,22 @@ def apply_release(cluster: Cluster, release: Release) -> list[Result]:
     results: list[Result] = []
     applied = AppliedRelease(release, cluster.now, results)
     cluster.trace.write(Note(cluster.now, "kubectl apply", release.source, applied))
-    for obj, document in release.items:
-        key, text = key_of(obj), ""
-        before, after = _stored(cluster, key), None
-        try:
-            after = cluster.put(obj, document.raw)
-        except (StatusError, CommandError) as error:
-            text = complaint(error)
-            cluster.trace.write(refusal_of(error, cluster.now, release.where, "apply"))
-        results.append(Result(key, document, before, after or _stored(cluster, key), text))
+    results += (apply_item(cluster, item, release.where) for item in release.items)
     return results
+
+
+def apply_item(cluster: Cluster, item: Item, where: str) -> Result:
+    """Apply one object. If ``where`` names an option or action, trace a rejection under it."""
+    obj, document = item
+    key, text = key_of(obj), ""
+    before, after = stored(cluster, key), None
+    try:
+        after = cluster.put(obj, document.raw)
+    except (StatusError, CommandError) as error:
+        text = complaint(error)
+        if where:
+            cluster.trace.write(refusal_of(error, cluster.now, where, "apply"))
+    return Result(key, document, before, after or stored(cluster, key), text)
 
 
 def refusal_of(error: Exception, t: float, where: str, action: str) -> Refusal:
@@ -194,7 +221,8 @@ def refusal_of(error: Exception, t: float, where: str, action: str) -> Refusal:
     return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error))
 
 
-def _stored(cluster: Cluster, key: Key) -> Object | None:
+def stored(cluster: Cluster, key: Key) -> Object | None:
+    """Return the live object with a key, if there is one."""
     api_version, kind, namespace, name = key
     resource = cluster.server.kinds.find(api_version, kind)
     if resource is None or not name:

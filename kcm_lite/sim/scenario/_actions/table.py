@@ -38,6 +38,7 @@ from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
 from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
+from kcm_lite.sim.scenario._actions import helm
 from kcm_lite.sim.scenario._actions.drain import cordon, drain
 from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
 from kcm_lite.sim.scenario._actions.nodeupgrade import DOWNTIME, TIMEOUT, NodeUpgrade, begin_upgrade
@@ -66,6 +67,9 @@ def _create(cluster: Cluster, args: Args) -> None:
 def _apply(cluster: Cluster, args: Args) -> None:
     if "release" not in args:
         cluster.put(args["object"], args.get("manifest"))
+        return
+    if args["release"].helm:
+        helm.upgrade(cluster, args["release"], args["overrides"])
         return
     results = apply_release(cluster, args["release"])
     if overrides := args.get("overrides"):

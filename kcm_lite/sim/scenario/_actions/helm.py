@@ -1,0 +1,412 @@
+"""Install and upgrade a release as Helm does, without ``--wait``.
+
+See: helm ``pkg/action`` (install.go, upgrade.go, hooks.go) and ``pkg/kube/client.go``.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, field, replace
+from weakref import WeakSet
+
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.core import Pod
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import DeleteOptions, Object
+from kcm_lite.api.request import Request
+from kcm_lite.apiserver._plugins.chain import enable
+from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
+from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.apiserver.registry import Registry
+from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.sim._kubelet.config import references
+from kcm_lite.sim._manifests.files import HELM_HOOK
+from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
+from kcm_lite.sim.apply import configuration
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.nodes.profile import Override
+from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
+from kcm_lite.sim.scenario._actions.release import (
+    AppliedRelease,
+    Item,
+    Release,
+    Result,
+    apply_item,
+    refusal_of,
+    stored,
+)
+from kcm_lite.trace import Note
+
+RELEASE_NAME = "meta.helm.sh/release-name"
+TIMEOUT = 300.0  # the default of helm --timeout, which applies to each wait
+POLL_INTERVAL = 0.25
+
+INSTALL_ORDER = (
+    *("PriorityClass", "Namespace", "NetworkPolicy", "ResourceQuota", "LimitRange"),
+    *("PodSecurityPolicy", "PodDisruptionBudget", "ServiceAccount", "Secret", "ConfigMap"),
+    *("StorageClass", "PersistentVolume", "PersistentVolumeClaim", DEFINITIONS.kind),
+    *("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "Service"),
+    *("DaemonSet", "Pod", "ReplicationController", "ReplicaSet", "Deployment"),
+    *("HorizontalPodAutoscaler", "StatefulSet", "Job", "CronJob", "IngressClass", "Ingress"),
+    *("APIService", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
+EVENTS = {
+    *(f"{p}-{verb}" for p in ("pre", "post") for verb in ("install", "upgrade", "rollback")),
+    *("pre-delete", "post-delete", "test", "test-success"),
+}
+
+BUSY: WeakSet[Cluster] = WeakSet()
+"""The clusters in which an installation or an upgrade is in progress."""
+
+Steps = Generator[None, None, str]
+"""Yields whenever Helm waits, and returns an error message or an empty string."""
+
+
+@dataclass
+class Hook:
+    """One execution of a hook.
+
+    Attributes:
+        state: ``running``, ``succeeded``, ``failed``, ``rejected`` or ``timed out``.
+        deleted: Whether its delete policy removed the object afterward.
+    """
+
+    key: Key
+    event: str
+    started: float
+    ended: float | None = None
+    state: str = "running"
+    deleted: bool = False
+
+
+@dataclass
+class Operation:
+    """The progress of ``helm install`` or ``helm upgrade``.
+
+    Attributes:
+        ended: The end time, or None while the operation is in progress.
+        error: Why the operation failed, if it did.
+        kept: The removed objects that their resource policy protects.
+    """
+
+    verb: str
+    hooks: list[Hook] = field(default_factory=list)
+    deleted: list[Key] = field(default_factory=list)
+    kept: list[Key] = field(default_factory=list)
+    error: str = ""
+    ended: float | None = None
+
+    @property
+    def status(self) -> str:
+        """The status of the release, as ``helm status`` prints it."""
+        if self.ended is None:
+            return f"pending-{self.verb}"
+        return "failed" if self.error else "deployed"
+
+
+# ---- manifests
+
+
+def annotations_of(document: Document) -> Mapping[str, str]:
+    """Return the annotations of a validated manifest."""
+    return document.raw["metadata"].get("annotations") or {}
+
+
+def is_hook(document: Document) -> bool:
+    """Return whether a manifest is a hook, and so not a part of the release."""
+    return HELM_HOOK in annotations_of(document)
+
+
+def _values(document: Document, annotation: str, default: str = "") -> set[str]:
+    text = annotations_of(document).get(annotation, default) or ""
+    return {value.strip().lower() for value in text.split(",")}
+
+
+def runs_at(document: Document, *events: str) -> bool:
+    """Return whether a hook has one of the events. Helm skips a hook with an unknown event."""
+    own = _values(document, HELM_HOOK)
+    return own <= EVENTS and not own.isdisjoint(events)
+
+
+def install_rank(obj: Loaded) -> tuple[int, str]:
+    """Return the sort key for Helm's install order, in which unknown kinds come last."""
+    kind = key_of(obj)[1]
+    return INSTALL_ORDER.index(kind) if kind in INSTALL_ORDER else len(INSTALL_ORDER), kind
+
+
+def _hook_rank(item: Item) -> tuple[int, str, tuple[int, str]]:
+    obj, document = item
+    weight = annotations_of(document).get("helm.sh/hook-weight") or ""
+    number = int(weight) if re.fullmatch(r"[+-]?[0-9]{1,18}", weight) else 0
+    return number, key_of(obj)[3], install_rank(obj)
+
+
+def previous_manifest(obj: Loaded, document: Document) -> str:
+    """Estimate the manifest of an exported object, which Helm keeps in its release record.
+
+    It is the object without the fields that controllers and kubectl usually set.
+    """
+    if key_of(obj)[1] in _COMPLETED_BY_THE_CLUSTER:
+        return "{}"
+    raw = configuration(obj, {}) if isinstance(obj, Object) else document.raw
+    manifest = deepcopy({key: value for key, value in raw.items() if key != "status"})
+    manifest["metadata"] = {"labels": manifest["metadata"].get("labels") or {}}
+    if isinstance(spec := manifest.get("spec"), dict) and isinstance(obj, Object):
+        for name in ("replicas", "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"):
+            spec.pop(name, None)
+        annotations = spec.get("template", {}).get("metadata", {}).get("annotations", {})
+        annotations.pop("kubectl.kubernetes.io/restartedAt", None)
+    return json.dumps(manifest)
+
+
+_COMPLETED_BY_THE_CLUSTER = {"Job", "Namespace", "PersistentVolume", "PersistentVolumeClaim", "Pod"}
+"""The kinds in which the cluster sets immutable fields, which must not be removed."""
+
+
+# ---- installing and upgrading
+
+
+def install(
+    cluster: Cluster, hooks: Sequence[Item], objects: Sequence[Loaded], create: Callable[[], None]
+) -> None:
+    """Start to install the old release: call ``create`` between its install hooks.
+
+    That release is known to be running, so a failed hook is recorded but does not stop it.
+    """
+    helm = _Helm(cluster, Operation("install"))
+
+    def steps() -> Steps:
+        before = yield from helm.run_hooks(hooks, "pre-install")
+        create()
+        after = yield from helm.run_hooks(hooks, "post-install")
+        return before or after
+
+    installed = [obj for obj, d in hooks if runs_at(d, "pre-install", "post-install")]
+    _require_service_accounts(cluster)
+    _expect(cluster, [*objects, *installed])
+    helm.start(steps())
+
+
+def upgrade(
+    cluster: Cluster, release: Release, overrides: Mapping[Key, Sequence[Override]]
+) -> None:
+    """Start an upgrade, which continues as the clock advances.
+
+    Args:
+        cluster: The cluster.
+        release: The new manifests.
+        overrides: The pod behavior of each new workload; see `describe_new_pods`.
+    """
+    if cluster in BUSY:  # --at is before the end of the installation
+        cluster.clock.call_later(POLL_INTERVAL, upgrade, cluster, release, overrides)
+        return
+    helm = _Helm(cluster, Operation("upgrade"), release.where, overrides)
+    helm.start(helm.upgrade(release))
+
+
+def _expect(cluster: Cluster, objects: Iterable[Loaded]) -> None:
+    """Stop assuming that objects exist before Helm creates them, unless a pod relies on that."""
+    used: set[tuple[str, str, str]] = set()
+    for pod in cluster.objects(Pod, namespace=""):
+        claims = (volume.get("persistentVolumeClaim") or {} for volume in pod.spec.volumes)
+        names = [
+            ("ServiceAccount", pod.spec.service_account_name),
+            *((ref.kind, ref.name) for ref in references(pod.spec)),
+            *(("PersistentVolumeClaim", claim.get("claimName", "")) for claim in claims),
+        ]
+        if not is_pod_terminal(pod):
+            used.update((kind, pod.metadata.namespace, name) for kind, name in names)
+    planned = [obj for obj in objects if key_of(obj)[1:] not in used]
+    cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
+    cluster._storage.expect(planned)
+
+
+def _require_service_accounts(cluster: Cluster) -> None:
+    """Reject a pod while its ServiceAccount is missing, if Helm manages that account."""
+    plugin = next(plugin for plugin in POD_REFERENCES if plugin.name == "ServiceAccount")
+
+    def admit(reg: Registry, request: Request, pod: Object, old: Object | None) -> Object:
+        assert isinstance(pod, Pod) and plugin.admit is not None
+        account = "ServiceAccount", pod.metadata.namespace, pod.spec.service_account_name
+        if account in cluster.kubelets.config.absent:
+            plugin.admit(reg, request, pod, old)  # only as a check: the pod gets no token volume
+        return pod
+
+    enable(cluster.server.registry, replace(plugin, admit=admit))
+
+
+def _name(key: Key) -> str:
+    return f"{key[1]}/{key[3]}"
+
+
+@dataclass
+class _Helm:
+    """Performs one operation. Rejections are recorded as such only if ``where`` is set."""
+
+    cluster: Cluster
+    operation: Operation
+    where: str = ""
+    overrides: Mapping[Key, Sequence[Override]] = field(default_factory=dict)
+
+    def start(self, steps: Steps) -> None:
+        BUSY.add(self.cluster)
+        self._note("started")
+        self._resume(steps)
+
+    def _resume(self, steps: Steps) -> None:
+        try:
+            next(steps)
+        except StopIteration as stop:
+            BUSY.discard(self.cluster)
+            self.operation.error, self.operation.ended = stop.value, self.cluster.now
+            self._note(f"failed: {stop.value}" if stop.value else "finished")
+        else:
+            self.cluster.clock.call_later(POLL_INTERVAL, self._resume, steps)
+
+    def _note(self, text: str, data: object = None) -> None:
+        source = f"helm {self.operation.verb}"
+        self.cluster.trace.write(Note(self.cluster.now, source, text, data or self.operation))
+
+    def _wait(self, done: Callable[[], bool]) -> Generator[None, None, bool]:
+        deadline = self.cluster.now + TIMEOUT
+        while not done() and self.cluster.now < deadline:
+            yield
+        return done()
+
+    def upgrade(self, release: Release) -> Steps:
+        assert release.helm is not None
+        applied = AppliedRelease(release, self.cluster.now, [])
+        self._note(f"read {release.source}", applied)
+        if conflicts := [*self._conflicts(release.helm.added)]:
+            text = "invalid ownership metadata: Helm does not adopt objects outside the release"
+            return self._reject(CommandError(f"{text}: {', '.join(conflicts)}"))
+        _expect(self.cluster, release.helm.absent)
+        hooks = [item for item in release.items if is_hook(item[1])]
+        return (
+            (yield from self.run_hooks(hooks, "pre-upgrade"))
+            or self._update(release, applied.results)
+            or self._prune(release.helm.removed)
+            or (yield from self.run_hooks(hooks, "post-upgrade"))
+        )
+
+    def _conflicts(self, added: Iterable[Key]) -> Iterator[str]:
+        for key in added:
+            # A simulation creates namespaces on demand, and a CRD may come from the crds directory.
+            obj = None if key[1] in ("Namespace", DEFINITIONS.kind) else stored(self.cluster, key)
+            if obj and RELEASE_NAME not in obj.metadata.annotations:
+                yield _name(key)
+
+    def _reject(self, error: Exception) -> str:
+        if self.where:
+            self.cluster.trace.write(refusal_of(error, self.cluster.now, self.where, "apply"))
+        return complaint(error).removeprefix("error: ")
+
+    def _describe_pods(self, results: Sequence[Result]) -> None:
+        if own := {r.key: self.overrides[r.key] for r in results if r.key in self.overrides}:
+            describe_new_pods(self.cluster, results, own)
+
+    def _update(self, release: Release, results: list[Result]) -> str:
+        """Apply the release. Helm continues after a rejected update, but not after a creation."""
+        for item in sorted(release.items, key=lambda item: install_rank(item[0])):
+            if not is_hook(item[1]):
+                results.append(result := apply_item(self.cluster, item, self.where))
+                if result.error and result.before is None:
+                    break
+        self._describe_pods(results)
+        rejected = ", ".join(_name(result.key) for result in results if result.error)
+        return rejected and f"the API server rejected {rejected}"
+
+    def _prune(self, removed: Iterable[Key]) -> str:
+        errors = []
+        for key in removed:
+            obj = stored(self.cluster, key)
+            if obj and obj.metadata.annotations.get("helm.sh/resource-policy") == "keep":
+                self.operation.kept.append(key)
+            elif error := self._delete(key):
+                errors.append(error)
+            else:
+                self.operation.deleted.append(key)
+        return "; ".join(errors)
+
+    def _delete(self, key: Key) -> str:
+        cluster = self.cluster
+        if (obj := stored(cluster, key)) is not None:
+            meta, options = obj.metadata, DeleteOptions(propagation_policy="Background")
+            try:
+                cluster.server.delete(type(obj), meta.namespace, meta.name, options)
+            except StatusError as error:
+                return self._reject(error)
+        cluster.kubelets.config.absent.add(key[1:])
+        cluster.inert[:] = [inert for inert in cluster.inert if key_of(inert) != key]
+        return ""
+
+    # ---- hooks
+
+    def run_hooks(self, hooks: Iterable[Item], event: str) -> Steps:
+        """Run an event's hooks in order, until one fails. They are cleaned up only at the end."""
+        succeeded: list[tuple[Hook, Document]] = []
+        error = ""
+        for item in sorted((item for item in hooks if runs_at(item[1], event)), key=_hook_rank):
+            hook = Hook(key_of(item[0]), event, self.cluster.now)
+            self.operation.hooks.append(hook)
+            error = yield from self._run_hook(hook, item)
+            hook.ended = self.cluster.now
+            if error:
+                error = f"{event} hook {_name(hook.key)} {error}"
+                if hook.state == "rejected":
+                    return error
+                yield from self._clean_up(hook, item[1], "hook-failed")
+                break
+            succeeded.append((hook, item[1]))
+        for hook, document in succeeded if error else reversed(succeeded):
+            problem = yield from self._clean_up(hook, document, "hook-succeeded")
+            error = error or (problem and f"{event} hook {_name(hook.key)} {problem}")
+        return error
+
+    def _run_hook(self, hook: Hook, item: Item) -> Steps:
+        if error := (yield from self._clean_up(hook, item[1], "before-hook-creation")):
+            hook.state = "rejected"
+            return error
+        result = apply_item(self.cluster, item, self.where)
+        hook.deleted = False
+        if result.error:
+            hook.state = "rejected"
+            return f"was rejected: {result.error}"
+        self._describe_pods([result])
+        if isinstance(obj := result.after, Job | Pod):
+            hook.key = key_of(obj)  # the name may be generated
+            if not (yield from self._wait(lambda: self._state(obj) != "running")):
+                hook.state = "timed out"
+                return f"did not finish within Helm's default timeout of {TIMEOUT / 60:g} minutes"
+        hook.state = self._state(obj) if isinstance(obj, Job | Pod) else "succeeded"
+        return "failed" if hook.state == "failed" else ""
+
+    def _state(self, created: Job | Pod) -> str:
+        obj = live = stored(self.cluster, key_of(created))
+        if obj is None:  # the TTL controller can delete a Job as soon as it has finished
+            uid = created.metadata.uid
+            obj = [o for _, o in accepted_writes(self.cluster.trace) if o.metadata.uid == uid][-1]
+        if isinstance(obj, Job) and is_job_finished(obj):
+            complete = any(
+                (c.type, c.status) == ("Complete", "True") for c in obj.status.conditions
+            )
+            return "succeeded" if complete else "failed"
+        if isinstance(obj, Pod) and is_pod_terminal(obj):
+            return obj.status.phase.lower()
+        return "running" if live else "failed"
+
+    def _clean_up(self, hook: Hook, document: Document, policy: str) -> Steps:
+        """Delete a hook's object if it has the policy, and wait for that. CRDs always remain."""
+        policies = _values(document, "helm.sh/hook-delete-policy", "before-hook-creation")
+        if policy not in policies or hook.key[1] == DEFINITIONS.kind:
+            return ""
+        if error := self._delete(hook.key):
+            return f"could not be deleted: {error}"
+        hook.deleted = yield from self._wait(lambda: stored(self.cluster, hook.key) is None)
+        return "" if hook.deleted else "could not be deleted: it is still terminating"

@@ -1,0 +1,169 @@
+"""``--apply-with helm`` makes the same writes, in the same order, as the real Helm 4."""
+
+import json
+import os
+import subprocess
+import time
+
+import pytest
+
+from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.trace import ApiWrite
+from tests.parity.conftest import prepared
+from tests.support.manifests import annotated, config_map, job, manifest, pod, secret, service
+from tests.support.manifests import helm_hook as hook
+from tests.support.programs import require
+from tests.support.serve import collection_of
+from tests.support.simulate import container, edited, save
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+
+def task(*command):
+    containers = [{"name": "c", "image": "app:1", "command": [*command]}]
+    return edited(pod("task"), "spec", restartPolicy="Never", containers=containers)
+
+
+def account(name):
+    return manifest("v1", "ServiceAccount", name)
+
+
+FROZEN = config_map("frozen", a="1") | {"immutable": True}
+KEEP = {"helm.sh/resource-policy": "keep"}
+BEFORE, AFTER = config_map("main", a="1"), config_map("main", a="2")
+POST = hook(config_map("post"), "post-upgrade")
+SETUP = hook(config_map("setup"), "pre-upgrade", "hook-succeeded", "-1")
+EVERY_TIME = hook(container(job(), command=["true"]), "pre-install, pre-upgrade")
+CASES = {
+    "order and deletion": (
+        "deployed",
+        [config_map("gone"), annotated(config_map("kept"), KEEP), BEFORE, account("gone")],
+        [service(), AFTER, secret("new"), account("new"), POST],
+    ),
+    "events, weights and policies": (
+        "deployed",
+        [BEFORE, EVERY_TIME, hook(secret("once"), "post-install"), POST],
+        [
+            hook(config_map("a"), "pre-upgrade", "hook-succeeded", "10"),
+            hook(config_map("c"), "pre-upgrade", "hook-succeeded", "9"),
+            hook(secret("c"), "Pre-Upgrade", "hook-failed", "9"),
+            hook(config_map("b"), "pre-upgrade,post-upgrade", "", "high"),
+            hook(config_map("never"), "pre-install,pre-rollback,pre-delete"),
+            hook(config_map("misspelled"), "pre-upgrade,post-upgarde"),
+            hook(task("true"), "post-upgrade", "hook-succeeded"),
+            EVERY_TIME,
+            AFTER,
+        ],
+    ),
+    "a hook that exists is updated": (
+        "deployed",
+        [hook(BEFORE, "pre-install", "hook-failed"), account("a")],
+        [hook(AFTER, "pre-upgrade", "hook-failed"), account("a")],
+    ),
+    "failed hook": (
+        "failed",
+        [BEFORE, config_map("gone")],
+        [AFTER, SETUP, hook(task("false"), "pre-upgrade", "hook-failed"), POST],
+    ),
+    "stuck hook": (
+        "failed",
+        [BEFORE, config_map("gone")],
+        [AFTER, hook(task("sleep", "1000"), "post-upgrade", "hook-succeeded")],
+    ),
+    "rejected update": (
+        "failed",
+        [FROZEN, BEFORE, config_map("gone")],
+        [FROZEN | {"data": {"a": "2"}}, AFTER, POST],
+    ),
+    "a hook becomes a part of the release": (
+        "failed",
+        [BEFORE, hook(account("a"), "pre-install")],
+        [AFTER, account("a"), SETUP],
+    ),
+    "a part of the release becomes a hook": (
+        "deployed",
+        [BEFORE, account("a")],
+        [AFTER, hook(account("a"), "pre-upgrade")],
+    ),
+}
+
+
+def finish_hooks(client, namespace):
+    """Stand in for the kubelet and the Job controller."""
+    now, merge = "2026-01-01T00:00:00Z", {"Content-Type": "application/merge-patch+json"}
+    conditions = [{"type": name, "status": "True"} for name in ("SuccessCriteriaMet", "Complete")]
+    complete = {"startTime": now, "completionTime": now, "succeeded": 1, "conditions": conditions}
+    path = f"{collection_of(job(), namespace)}/batch/status"
+    client.request("PATCH", path, {"status": complete}, merge)
+    path = f"{collection_of(pod(), namespace)}/task"
+    if (found := client.request("GET", path)).status == 200:
+        command = found.json()["spec"]["containers"][0]["command"][0]
+        phase = {"true": "Succeeded", "false": "Failed"}.get(command, "Running")
+        client.request("PATCH", f"{path}/status", {"status": {"phase": phase}}, merge)
+
+
+def helm(client, namespace, verb, documents, folder):
+    """Install or upgrade a chart, and return Helm's exit status."""
+    save("chart/Chart.yaml", [{"apiVersion": "v2", "name": "demo", "version": "1.0.0"}])
+    save("chart/templates/all.yaml", documents)
+    timeout = "5s" if "sleep" in json.dumps(documents) else "2m"
+    flags = [
+        f"--namespace={namespace}",
+        f"--kubeconfig={client.kubeconfig}",
+        f"--timeout={timeout}",
+    ]
+    env = {"PATH": os.environ["PATH"], "HOME": str(folder)}
+    with subprocess.Popen([require("helm"), verb, "demo", "chart", *flags], env=env) as process:
+        while process.poll() is None:
+            finish_hooks(client, namespace)
+            time.sleep(0.1)
+    return process.returncode
+
+
+def real_writes(client, namespace, documents, since):
+    events = []
+    for path in {collection_of(document, namespace) for document in documents}:
+        query = f"watch=1&resourceVersion={since}&timeoutSeconds=1"
+        events += map(json.loads, client.request("GET", f"{path}?{query}").text.splitlines())
+    # All kinds share one etcd, so their resource versions are comparable.
+    events.sort(key=lambda event: int(event["object"]["metadata"]["resourceVersion"]))
+    return [(e["type"], e["object"]["kind"], e["object"]["metadata"]["name"]) for e in events]
+
+
+def simulated_writes(cluster):
+    return [
+        (
+            "ADDED" if not w.old else "MODIFIED" if w.new else "DELETED",
+            (w.new or w.old).KIND,
+            w.name,
+        )
+        for w in cluster.trace.of(ApiWrite)
+        if w.code < 300 and w.old is not w.new
+    ]
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_the_writes_are_those_of_helm(case, control_plane, namespace, tmp_path):
+    status, old, new = CASES[case]
+    client = prepared(control_plane, namespace)
+    start = client.request("GET", f"/api/v1/namespaces/{namespace}/serviceaccounts/default")
+    assert helm(client, namespace, "install", old, tmp_path) == 0
+    assert helm(client, namespace, "upgrade", new, tmp_path) == (status == "failed")
+    real = real_writes(client, namespace, old + new, start.json()["metadata"]["resourceVersion"])
+
+    paths = (save("old.yaml", old),), (save("new.yaml", new),)
+    cluster = run_scenario(read_input(Options(paths[0], apply=paths[1], apply_with="helm"))).cluster
+    assert changes_of(cluster)[0].data["helm"]["status"] == status
+
+    def of_the_chart(writes):
+        """Controllers and Helm's own metadata modify the other objects, so compare just one."""
+        names = {(document["kind"], document["metadata"]["name"]) for document in old + new}
+        writes = [w for w in writes if w[1:] in names and (w[0] != "MODIFIED" or w[2] == "main")]
+        # An installation creates the objects of one kind concurrently.
+        unordered = [d["metadata"]["name"] for d in old if "helm.sh/hook" not in json.dumps(d)]
+        return [w[:2] if w[0] == "ADDED" and w[2] in unordered else w for w in writes]
+
+    assert of_the_chart(real)
+    assert of_the_chart(simulated_writes(cluster)) == of_the_chart(real)
