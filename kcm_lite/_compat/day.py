@@ -12,13 +12,7 @@ from kcm_lite.api.core import Node
 from kcm_lite.api.meta import controller_of
 from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.trace import ApiWrite, Note, Trace
-from kcm_lite.viz._plotting.parts import (
-    Json,
-    bars,
-    stacked_axes,
-    step_line,
-    until,
-)
+from kcm_lite.viz._plotting.parts import Json, bars, stacked_axes, step_line, until
 from kcm_lite.viz.figures import AGENTS
 
 if TYPE_CHECKING:

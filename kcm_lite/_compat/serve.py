@@ -19,10 +19,7 @@ from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, Manager
 from kcm_lite.apiserver._auth.escalation import EVERYTHING as _ALL_RULES
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR
-from kcm_lite.apiserver._plugins.chain import (
-    WRITE,
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver._requests.paging import check_resource_version, rewind
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer

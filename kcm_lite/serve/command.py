@@ -19,9 +19,7 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.apiserver._plugins.chain import (
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import enable
 from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
 from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.servicenetwork import create_service_network

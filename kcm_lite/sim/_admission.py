@@ -12,12 +12,7 @@ from kcm_lite.api.core import Namespace, Node, Pod, Taint
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import (
-    CREATE,
-    PODS,
-    WRITE,
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
 from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.priority import (
     PRIORITY_CLASS_TYPE,

@@ -14,10 +14,7 @@ from kcm_lite.sim.scenario.filters import ASIDE, controller_agents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite
-from kcm_lite.viz._plotting.parts import (
-    stacked_axes,
-    step_line,
-)
+from kcm_lite.viz._plotting.parts import stacked_axes, step_line
 from kcm_lite.viz.figures import COLOURS
 from kcm_lite.viz.rows import pod_states
 from kcm_lite.viz.show import WIDTH

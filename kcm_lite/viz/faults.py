@@ -21,12 +21,7 @@ from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite, Note, Trace
-from kcm_lite.viz._plotting.parts import (
-    Json,
-    axis_number,
-    step_line,
-    until,
-)
+from kcm_lite.viz._plotting.parts import Json, axis_number, step_line, until
 from kcm_lite.viz.cases import clipped
 from kcm_lite.viz.rows import pod_state
 

@@ -9,13 +9,7 @@ import plotly.graph_objects as go
 
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
-from kcm_lite.viz._plotting.parts import (
-    Json,
-    bars,
-    stacked_axes,
-    step_line,
-    until,
-)
+from kcm_lite.viz._plotting.parts import Json, bars, stacked_axes, step_line, until
 from kcm_lite.viz.figures import COLOURS, SETS
 from kcm_lite.viz.rows import pod_states
 

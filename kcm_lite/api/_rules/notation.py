@@ -27,13 +27,7 @@ from kcm_lite.api.validation.content import (
     is_qualified_name,
     range_message,
 )
-from kcm_lite.api.validation.field import (
-    Causes,
-    duplicate,
-    forbidden,
-    invalid,
-    required,
-)
+from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, required
 from kcm_lite.api.validation.meta import NameRule, immutable, validate_label_selector
 
 Raw = Mapping[str, Any]

@@ -11,9 +11,7 @@ from kcm_lite.api._rules.untyped import validate_values
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import Endpoints, EndpointSlice
-from kcm_lite.apiserver._plugins.chain import (
-    WRITE,
-)
+from kcm_lite.apiserver._plugins.chain import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 
 EXEMPT_AGENTS = ("endpoint-controller", "endpointslice-controller")

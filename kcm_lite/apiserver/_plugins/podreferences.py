@@ -20,11 +20,7 @@ from kcm_lite.api.names import generate_name
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import ServiceAccount
-from kcm_lite.apiserver._plugins.chain import (
-    CREATE,
-    PODS,
-    forbidden,
-)
+from kcm_lite.apiserver._plugins.chain import CREATE, PODS, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 
 _RUNTIME_CLASS = untyped("node.k8s.io/v1", "RuntimeClass")

@@ -20,10 +20,7 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.validation import field
-from kcm_lite.apiserver._plugins.chain import (
-    WRITE,
-    forbidden,
-)
+from kcm_lite.apiserver._plugins.chain import WRITE, forbidden
 from kcm_lite.apiserver._plugins.podsecuritystandards import LEVELS, Violation, violations
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.store import listing

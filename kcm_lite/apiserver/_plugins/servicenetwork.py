@@ -17,10 +17,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.services import HEADLESS, Endpoints, EndpointSlice, Service
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver._plugins.chain import (
-    WRITE,
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver._plugins.serviceaddresses import NETWORK
 from kcm_lite.apiserver._requests.quiet import separate_uids
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of

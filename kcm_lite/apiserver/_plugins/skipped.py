@@ -21,10 +21,7 @@ from kcm_lite.api.meta import LabelSelector, Object, OpenObject
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.apiserver._plugins.chain import (
-    WRITE,
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 from kcm_lite.apiserver.server import APIServer

@@ -16,12 +16,7 @@ from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
-from kcm_lite.apiserver._plugins.chain import (
-    CREATE,
-    PODS,
-    WRITE,
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
 from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer

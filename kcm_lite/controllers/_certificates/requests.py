@@ -12,9 +12,7 @@ from kcm_lite.api._certificates.csr import conditions_of, status_of
 from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.client.ratelimit import (
-    RateLimiter,
-)
+from kcm_lite.client.ratelimit import RateLimiter
 from kcm_lite.clock import Clock
 from kcm_lite.controllers._certificates import AGENT, QUEUE
 from kcm_lite.reconcile._sync.retry import backoff_limiter

@@ -28,11 +28,7 @@ from kcm_lite.controllers.daemonset.types import (
     decide,
 )
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
-from kcm_lite.reconcile.podutil import (
-    is_pod_active,
-    is_pod_available,
-    is_pod_ready,
-)
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 

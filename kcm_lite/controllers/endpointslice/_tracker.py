@@ -21,13 +21,7 @@ from kcm_lite.controllers.endpointslice.content import (
     new_slice,
     ports_of,
 )
-from kcm_lite.controllers.endpointslice.packing import (
-    Identity,
-    Plan,
-    Wanted,
-    identity,
-    reuse,
-)
+from kcm_lite.controllers.endpointslice.packing import Identity, Plan, Wanted, identity, reuse
 from kcm_lite.reconcile._incremental import Projection
 from kcm_lite.reconcile._sync.endpoints import per_template
 from kcm_lite.reconcile.servicepods import can_be_reached, selects

@@ -32,12 +32,7 @@ from kcm_lite.controllers.endpointslice.types import (
 from kcm_lite.reconcile._incremental import should_track_selector
 from kcm_lite.reconcile._sync.endpoints import record_slices, stamped
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.servicepods import (
-    annotated,
-    can_be_reached,
-    has_endpoints,
-    pods_of,
-)
+from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
 
 
 async def sync_service(ec: EndpointSliceController, key: str) -> None:

@@ -16,11 +16,7 @@ from kcm_lite.api.meta import object_key, replace
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import get_scale, update_scale
 from kcm_lite.controllers._setup.gates import AutoscalerGates
-from kcm_lite.controllers.horizontalpodautoscaler.behavior import (
-    Bounds,
-    normalize,
-    note_scaling,
-)
+from kcm_lite.controllers.horizontalpodautoscaler.behavior import Bounds, normalize, note_scaling
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import (
     MetricFailure,

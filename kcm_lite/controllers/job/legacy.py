@@ -13,12 +13,7 @@ from kcm_lite.api.errors import Conflict
 from kcm_lite.api.meta import Condition, object_key, replace
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.controllers.job.claims import claim_pods
-from kcm_lite.controllers.job.indexes import (
-    completion_index,
-    format_indexes,
-    total,
-    with_indexes,
-)
+from kcm_lite.controllers.job.indexes import completion_index, format_indexes, total, with_indexes
 from kcm_lite.controllers.job.manage import delete_active_pods, manage_job
 from kcm_lite.controllers.job.metrics import measured
 from kcm_lite.controllers.job.pods import (

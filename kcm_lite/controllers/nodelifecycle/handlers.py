@@ -21,12 +21,7 @@ from kcm_lite.controllers.nodelifecycle.taints import (
     process_node,
     stale_labels,
 )
-from kcm_lite.controllers.nodelifecycle.types import (
-    AGENT,
-    QUEUE,
-    NodeLifecycleController,
-    Settings,
-)
+from kcm_lite.controllers.nodelifecycle.types import AGENT, QUEUE, NodeLifecycleController, Settings
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, index_by_node_name
 from kcm_lite.reconcile.ticks import Ticks

@@ -34,11 +34,7 @@ from kcm_lite.controllers.statefulset.types import (
     decide,
     metric_labels,
 )
-from kcm_lite.reconcile._sync.owners import (
-    enqueue_adopters,
-    enqueue_affected,
-    enqueue_owners,
-)
+from kcm_lite.reconcile._sync.owners import enqueue_adopters, enqueue_affected, enqueue_owners
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import RealPodControl

@@ -21,9 +21,7 @@ from kcm_lite._files import os_error
 from kcm_lite.api._certificates.pem import base64url, der_blocks, jws_segment
 from kcm_lite.api.golang import quote
 from kcm_lite.manager.files import read, refuse
-from kcm_lite.manager.groups import (
-    SecureServingOptions,
-)
+from kcm_lite.manager.groups import SecureServingOptions
 from kcm_lite.reconcile.loop import Sign
 
 if TYPE_CHECKING:

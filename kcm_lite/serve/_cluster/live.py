@@ -20,9 +20,7 @@ from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._auth.writes import AUTHORIZATION
-from kcm_lite.apiserver._plugins.chain import (
-    enable,
-)
+from kcm_lite.apiserver._plugins.chain import enable
 from kcm_lite.apiserver._requests.external import (
     STRICT_EVENTS,
     current_bookmark,

@@ -17,12 +17,7 @@ from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api._custom.versions import deprecation_warning
 from kcm_lite.api._kinds.catalog import DEPRECATED, LATEST
 from kcm_lite.api._kinds.conversion import from_storage_version
-from kcm_lite.api.errors import (
-    InternalError,
-    MethodNotSupported,
-    NotFound,
-    StatusError,
-)
+from kcm_lite.api.errors import InternalError, MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.apiserver._auth.rbac import Denied

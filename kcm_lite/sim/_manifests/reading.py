@@ -14,13 +14,7 @@ from kcm_lite.api._kinds.conversion import from_old_version, to_storage_version
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._scheduling.priority import PRIORITY_CLASS
-from kcm_lite.api.batch import (
-    CONTROLLER_UID,
-    JOB_NAME,
-    LEGACY_CONTROLLER_UID,
-    LEGACY_JOB_NAME,
-    Job,
-)
+from kcm_lite.api.batch import CONTROLLER_UID, JOB_NAME, LEGACY_CONTROLLER_UID, LEGACY_JOB_NAME, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace

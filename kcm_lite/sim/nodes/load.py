@@ -34,15 +34,7 @@ from kcm_lite.client.resourcemetrics import MetricsClient, MetricsError, PodMetr
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
-from kcm_lite.sim.input.check import (
-    BadInput,
-    Problem,
-    integer,
-    mapping,
-    record,
-    show,
-    string,
-)
+from kcm_lite.sim.input.check import BadInput, Problem, integer, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
 
 RESOURCES = ("cpu", "memory")

@@ -27,12 +27,7 @@ from kcm_lite.api.meta import Object, replace
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.statefulset.history import HASH_LABEL
-from kcm_lite.reconcile.revisions import (
-    REVISION_LABEL,
-    new_revision,
-    template_data,
-    template_of,
-)
+from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
 from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.kubectl import CommandError
