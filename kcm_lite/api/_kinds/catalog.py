@@ -298,3 +298,17 @@ def no_match(api_version: str, kind: str, release: str = LATEST) -> str:
 
 def _minor(release: str) -> int:
     return int(release.rpartition(".")[2])
+
+
+TEMPLATE_PATHS: dict[str, str] = {
+    "CronJob": "spec.jobTemplate.spec.template",
+    "DaemonSet": "spec.template",
+    "Deployment": "spec.template",
+    "Job": "spec.template",
+    "Pod": "",
+    "PodTemplate": "template",
+    "ReplicaSet": "spec.template",
+    "ReplicationController": "spec.template",
+    "StatefulSet": "spec.template",
+}
+"""The path to the pod template in each kind."""

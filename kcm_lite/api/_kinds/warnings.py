@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._kinds.catalog import BUILT_IN, TEMPLATE_PATHS
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.placement import REQUIRED
 from kcm_lite.api._rules.core.security import APPARMOR, SECCOMP
@@ -24,18 +24,6 @@ from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
 
 JSON = Mapping[str, Any]
 
-TEMPLATE_PATHS: Mapping[str, str] = {
-    "CronJob": "spec.jobTemplate.spec.template",
-    "DaemonSet": "spec.template",
-    "Deployment": "spec.template",
-    "Job": "spec.template",
-    "Pod": "",
-    "PodTemplate": "template",
-    "ReplicaSet": "spec.template",
-    "ReplicationController": "spec.template",
-    "StatefulSet": "spec.template",
-}
-"""The path to the pod template in each kind."""
 
 NAMES_PODS = frozenset({"CronJob", "Deployment", "Job", "ReplicaSet", "ReplicationController"})
 

@@ -11,9 +11,8 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import normalize
 from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE
+from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE, TEMPLATE_PATHS
 from kcm_lite.api._kinds.notices import warn
-from kcm_lite.api._kinds.warnings import TEMPLATE_PATHS
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
