@@ -32,11 +32,12 @@ EXPORTING = [
 def results(cell):
     """Return what a cell printed and plotted. Widgets are left out, because their IDs differ."""
     bundles = [output.get("data", {}) for output in cell.get("outputs", ())]
-    return printed(cell), [bundle.get("application/vnd.plotly.v1+json") for bundle in bundles]
+    figures = (bundle.get("application/vnd.plotly.v1+json") for bundle in bundles)
+    return printed(cell), [*filter(None, figures)]  # a kernel splits printed text at random
 
 
 def plotted_lines(cell):
-    (figure,) = filter(None, results(cell)[1])
+    (figure,) = results(cell)[1]
     return {line["name"]: (line["x"], line["y"]) for line in figure["data"]}
 
 
