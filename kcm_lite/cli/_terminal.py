@@ -28,7 +28,7 @@ def escape(text: str) -> str:
 
 
 def escape_lines(text: str) -> str:
-    """Escape each line of a text whose line breaks are our own."""
+    """Escape each line of a string whose line breaks are our own."""
     return "\n".join(map(escape, text.split("\n")))
 
 

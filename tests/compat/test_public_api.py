@@ -25,19 +25,26 @@ def value_of(module, name):
     return getattr(import_module(module), name)
 
 
+def parts_of(description):
+    """Return the methods of a name, and the public arguments of the name and of its methods."""
+    methods = {f".{name}": own for name, own in description.get("methods", {}).items()}
+    signatures = {"": description.get("class") or description.get("function"), **methods}
+    return {*methods} | {
+        f"{method}({name}=)"
+        for method, parameters in signatures.items()
+        for name, kind, _ in parameters or ()
+        if "KEYWORD" in kind and not name.startswith("_")
+    }
+
+
 def accidental_names():
-    """Return the public modules, names and methods that are neither released nor documented."""
-    known_modules, known = {"kcm_lite"}, {("kcm_lite", "TYPE_CHECKING"): set()}
+    """Return the modules, names, methods and arguments that are neither released nor documented."""
+    known_modules, known = {"kcm_lite"}, {}
     for released in released_records().values():
         known_modules |= set(released)
         for module, names in released.items():
-            moved = MOVED.get(module)
             for name, description in names.items():
-                places = [(module, name)]
-                if moved:
-                    places += [moved.names.get(name), *((new, name) for new in moved.modules)]
-                for place in places:
-                    known.setdefault(place, set()).update(description.get("methods", ()))
+                known.setdefault((module, name), set()).update(parts_of(description))
     documented = [(name, value_of(module, name)) for module, name in DOCUMENTED]
     known_modules |= {getattr(value, "__module__", "") for _, value in documented}
     found = []
@@ -47,13 +54,16 @@ def accidental_names():
         if module not in known_modules:
             found.append(module)
         for name, description in names.items():
-            if any(n == name and v is value_of(module, name) for n, v in documented):
+            value = value_of(module, name)
+            if any(n == name and v is value for n, v in documented):
                 continue
             if (module, name) not in known:
                 found.append(f"{module}.{name}")
-            else:
-                added = set(description.get("methods", ())) - known[module, name]
-                found += [f"{module}.{name}.{method}" for method in added]
+                continue
+            added = parts_of(description) - known[module, name]
+            if module.startswith("kcm_lite.api.") and hasattr(value, "__struct_fields__"):
+                added = {part for part in added if part[0] == "."}  # Kubernetes names the fields
+            found += [f"{module}.{name}{part}" for part in added]
     return sorted(found)
 
 
@@ -61,12 +71,13 @@ def test_no_name_is_public_by_accident():
     assert accidental_names() == [], "add an underscore, or export the name in __init__.pyi"
 
 
-def test_a_new_public_name_or_method_is_noticed(monkeypatch):
+def test_a_new_public_name_method_or_argument_is_noticed(monkeypatch):
     monkeypatch.setattr("kcm_lite.client.cache.LIMIT", 1, raising=False)
     monkeypatch.setattr("kcm_lite.client.cache._LIMIT", 1, raising=False)
-    monkeypatch.setattr("kcm_lite.client.cache.Lister.peek", lambda self: None, raising=False)
+    monkeypatch.setattr("kcm_lite.client.cache.Lister.peek", lambda self, /: 0, raising=False)
+    monkeypatch.setattr("kcm_lite.client.cache.Lister.get", lambda self, stale, _copy: 0)
     found = [name.removeprefix("kcm_lite.client.cache.") for name in accidental_names()]
-    assert found == ["LIMIT", "Lister.peek"]
+    assert found == ["LIMIT", "Lister.get(stale=)", "Lister.peek"]
 
 
 def test_the_documented_api_is_small():
