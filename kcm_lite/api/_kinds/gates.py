@@ -1,0 +1,32 @@
+"""The feature gates of the current request, which defaulting and validation read.
+
+Upstream keeps them in a global. Here, one process can run API servers of different versions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+ENABLED_BY_DEFAULT = frozenset({"StrictIPCIDRValidation"})
+"""Of the gates that `is_enabled` is called with, those that the default release enables."""
+
+_LOOKUP: ContextVar[Callable[[str], bool]] = ContextVar(
+    "feature gates", default=ENABLED_BY_DEFAULT.__contains__
+)
+
+
+def is_enabled(gate: str) -> bool:
+    """Whether the API server that handles the current request enables a feature gate."""
+    return _LOOKUP.get()(gate)
+
+
+@contextmanager
+def feature_gates(enabled: Callable[[str], bool]) -> Iterator[None]:
+    """Make `is_enabled` use the given function in this block."""
+    token = _LOOKUP.set(enabled)
+    try:
+        yield
+    finally:
+        _LOOKUP.reset(token)
