@@ -2,7 +2,7 @@
 
 """Feature gates: their defaults in each release, and overrides from ``--feature-gates``.
 
-``feature_gates.json`` lists every gate of v1.36. Gates that were removed earlier are omitted.
+``feature_gates.json`` lists every gate of v1.36 and v1.37, but none that was removed earlier.
 
 See: chapter *Controller selection and feature gates*; upstream
 ``k8s.io/component-base/featuregate`` and ``pkg/features``.
@@ -18,7 +18,7 @@ from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
 from kcm_lite.api.golang import aggregate, parse_bool, quote
 
 # %% book/kubernetes/04_controller_selection.ipynb#782f697f
@@ -95,7 +95,7 @@ def read_gate(row: str) -> Gate:
 
 @cache
 def known_gates() -> Mapping[str, Gate]:
-    """Return the gates of v1.36 by name."""
+    """Return the gates of v1.36 and v1.37 by name."""
     rows = json.loads(files(__package__).joinpath("feature_gates.json").read_text("utf-8"))
     return {name: read_gate(row) for name, row in rows.items()}
 
@@ -121,10 +121,10 @@ class FeatureGates:
 
     @classmethod
     def for_release(cls, release: str, settings: Mapping[str, bool] | None = None) -> FeatureGates:
-        """Return the gates of a release up to v1.36, with optional overrides."""
+        """Return the gates of a release up to v1.37, with optional overrides."""
         major, minor = parse_release(release)
-        if not (1, 0) <= (major, minor) <= TODAY:
-            raise ValueError(f"release {release} is not between [1.0, {text_of(TODAY)}]")
+        if not (1, 0) <= (major, minor) <= NEWEST_RELEASE:
+            raise ValueError(f"release {release} is not between [1.0, {text_of(NEWEST_RELEASE)}]")
         return cls((major, minor), settings or {}, (major, max(minor - 1, 0)))
 
     def enabled(self, name: str) -> bool:
@@ -180,7 +180,7 @@ def find_refusals(gates: FeatureGates) -> list[str]:
     for name, value in gates.settings.items():
         spec = known[name].at(gates.release) if name in known else None
         what = f"cannot set feature gate {name} to {str(value).lower()}, feature is"
-        if spec is None:
+        if spec is None or spec.stage == "REMOVED":
             problems.append(f"unrecognized feature gate: {name}")
         elif spec.locked and value != spec.default:
             problems.append(f"{what} locked to {str(spec.default).lower()}")

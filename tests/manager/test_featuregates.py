@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.manager.featuregates import (
     PRE_ALPHA,
     TODAY,
@@ -27,7 +28,7 @@ from kcm_lite.manager.featuregates import (
 )
 from tests.support.tools import ROOT
 
-RELEASES = [f"1.{minor}" for minor in range(TODAY[1] + 1)]
+RELEASES = [f"1.{minor}" for minor in range(NEWEST_RELEASE[1] + 1)]
 
 
 def test_a_gate_says_what_holds_from_which_release_on() -> None:
@@ -41,11 +42,12 @@ def test_a_gate_says_what_holds_from_which_release_on() -> None:
 
 
 def test_the_table_is_sound() -> None:
-    assert len(known_gates()) == 242
+    assert len(known_gates()) == 279
     for name, gate in known_gates().items():
         releases = [spec.since for spec in gate.specs]
         assert releases == sorted(set(releases)), name
-        assert {spec.stage for spec in gate.specs} <= {"ALPHA", "BETA", "GA", "DEPRECATED"}, name
+        stages = {spec.stage for spec in gate.specs}
+        assert stages <= {"ALPHA", "BETA", "GA", "DEPRECATED", "REMOVED"}, name
         assert set(gate.needs) <= known_gates().keys() - {name}, name
         locked = [spec.locked for spec in gate.specs]
         assert locked == sorted(locked), f"{name} is unlocked again"
@@ -56,7 +58,7 @@ def test_the_defaults_of_a_release_hold_together(release: str) -> None:
     gates = FeatureGates.for_release(release)
     for name, gate in known_gates().items():
         assert gates.enabled(name) == gate.at(parse_release(release)).default
-    assert gates.since(release) and not gates.since("1.37")
+    assert gates.since(release) and not gates.since("1.38")
 
 
 def test_some_defaults_that_readers_know() -> None:
@@ -66,15 +68,18 @@ def test_some_defaults_that_readers_know() -> None:
         "JobBackoffLimitPerIndex": "1.29",
         "JobManagedBy": "1.32",
         "StaleControllerConsistencyReplicaSet": "1.36",
+        "HPAScaleToZero": "1.37",
+        "MaxUnavailableStatefulSet": "1.37",
+        "NodeControllerLeaseCircuitBreaker": "1.37",
     }
     for name, first in on.items():
         enabled = [r for r in RELEASES if FeatureGates.for_release(r).enabled(name)]
         assert enabled[0] == first, name
 
 
-@pytest.mark.parametrize("release", ["1.37", "2.0", "0.9"])
+@pytest.mark.parametrize("release", ["1.38", "2.0", "0.9"])
 def test_releases_that_are_not_there(release: str) -> None:
-    with pytest.raises(ValueError, match=r"is not between \[1.0, 1.36\]"):
+    with pytest.raises(ValueError, match=r"is not between \[1.0, 1.37\]"):
         FeatureGates.for_release(release)
 
 
@@ -142,6 +147,14 @@ def test_refusals() -> None:
     )
     with pytest.raises(KeyError):
         FeatureGates().enabled("NoSuch")
+
+
+def test_a_removed_gate_keeps_its_value_but_cannot_be_set() -> None:
+    assert FeatureGates.for_release("1.36").set("SidecarContainers=true")
+    newest = FeatureGates.for_release("1.37")
+    assert newest.enabled("SidecarContainers") and not newest.enabled("GangScheduling")
+    with pytest.raises(GateError, match=r"^unrecognized feature gate: SidecarContainers$"):
+        newest.set("SidecarContainers=true")
 
 
 def test_what_is_on_needs_what_it_depends_on() -> None:

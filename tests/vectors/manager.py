@@ -157,7 +157,8 @@ def _without_panic(want: dict[str, Any]) -> dict[str, Any]:
 
 def feature_gates(data: dict[str, Any]) -> Iterator[Part]:
     """Take the table of gates apart."""
-    today, known = FeatureGates(), dict(known_gates())
+    today = FeatureGates()
+    known = {n: gate for n, gate in known_gates().items() if gate.specs[0].since <= today.release}
     for name, row in (data["gates_used_by_controllers"] | data["all_gates"]).items():
         if row.get("openshift_only"):
             yield _refused([f"--feature-gates={name}=true"], f"unrecognized feature gate: {name}")
@@ -171,6 +172,7 @@ def feature_gates(data: dict[str, Any]) -> Iterator[Part]:
                 "locked_to_default": spec.locked,
             }
             for spec in gate.specs
+            if spec.since <= today.release
         ]
         got = {"specs": specs, "enabled_1_36": today.enabled(name), "depends_on": gate.needs}
         yield equal(name, {key: row[key] for key in got}, got)

@@ -12,7 +12,10 @@ from typing import Any, NamedTuple
 Release = tuple[int, int]
 
 CURRENT_RELEASE: Release = (1, 36)
-"""The Kubernetes release that the package implements."""
+"""The Kubernetes release that is emulated by default."""
+
+NEWEST_RELEASE: Release = (1, 37)
+"""The newest release that can be selected."""
 
 LATEST = "{}.{}".format(*CURRENT_RELEASE)
 """`CURRENT_RELEASE` as a string."""
