@@ -414,7 +414,7 @@ def _endpoint_counts(found: EndpointSlice) -> str:
 
 LEFT_OUT = "... {} lines omitted; use --all to show them"
 FEW = 4
-"""Minimum number of objects with the same event that are merged into one line."""
+"""Minimum number of lines with the same event that are merged into one line."""
 
 FAR = 200
 """Number of lines after an action to search for its first effect."""
@@ -441,16 +441,21 @@ def digest(lines: Sequence[Line], most: int) -> list[str]:
 
 
 def _merge_similar(lines: Sequence[Line]) -> list[Line]:
-    """Merge adjacent lines that report the same event for objects of the same kind."""
+    """Merge adjacent lines that repeat an event, for one subject or for objects of one kind."""
     out = []
     for (kind, what, outside), group in groupby(lines, _alike):
         some = list(group)
         if len(some) < FEW or not kind:
             out += some
             continue
-        first, last = (line.subject.partition("/")[2] for line in (some[0], some[-1]))
-        count = sum(line.count for line in some) if "{pods}" in what else 1
-        subject = f"{len(some)} {kind}s ({first} ... {last})"
+        names = [*dict.fromkeys(line.subject.partition("/")[2] for line in some)]
+        subject, count = some[0].subject, sum(line.count for line in some)
+        if len(names) > 1:
+            listed = f"{names[0]} ... {names[-1]}" if len(names) > 2 else ", ".join(names)
+            noun = f"{kind} object" if kind.endswith(("s", "y")) else kind  # no regular plural
+            subject = f"{counted(len(names), noun)} ({listed})"
+            if "{pods}" not in what and count == len(names):
+                count = 1  # once for each object
         end = max(line.end for line in some)
         out.append(Line(some[0].t, end, subject, what, count, outside))
     return out
