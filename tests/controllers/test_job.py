@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
@@ -211,13 +212,32 @@ def test_the_wait_is_explained() -> None:
 # ---- ready and active, as upstream has it
 
 
-def test_a_running_back_off_reports_no_active_pod_and_is_refused() -> None:
-    """Upstream's counting: see the deviations that are none, in the chapter."""
-    c = cluster(after=60, overrides=[{"match": {"index": 1}, "exit": {"after": 5, "code": 1}}])
-    c.apply(manifest(completions=4, parallelism=2))
-    c.run_for(10)
-    refused = [w for w in c.trace.of(ApiWrite, resource="jobs") if w.code == 422]
-    assert refused and "cannot set more ready pods than active" in refused[0].message
+PER_INDEX = {"completionMode": "Indexed", "backoffLimitPerIndex": 2}
+
+
+def rejections_during_backoff(release, spec):
+    """Fail one of two pods, and return the status and the rejected updates during the backoff."""
+    first_fails = {"match": {"index": 1}, "exit": {"after": 5, "code": 1}}
+    profile = {"exit": {"after": 60}, "overrides": [first_fails]}
+    gates = gates_for(FeatureGates.for_release(release))
+    with closing(Cluster(profile=profile, gates=gates)) as c:
+        c.apply(manifest(completions=2, parallelism=2, **spec))
+        c.run_for(10)
+        writes = c.trace.of(ApiWrite, resource="jobs")
+        return status(c), [w.message for w in writes if w.code == 422]
+
+
+@pytest.mark.parametrize("spec", [{}, PER_INDEX])
+def test_before_the_fix_a_backoff_reports_no_active_pod_and_is_rejected(spec):
+    _, rejected = rejections_during_backoff("1.33", spec)
+    assert rejected and "cannot set more ready pods than active" in rejected[0]
+
+
+@pytest.mark.parametrize("spec", [{}, PER_INDEX])
+@pytest.mark.parametrize("release", ["1.36"])
+def test_a_running_pod_is_active_during_backoff(release, spec):
+    found, rejected = rejections_during_backoff(release, spec)
+    assert (found.active, found.ready, rejected) == (1, 1, [])
 
 
 # ---- the release of 2021

@@ -14,6 +14,7 @@ from unittest import mock
 from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.context import CONTROLLERS
+from kcm_lite.manager.start import BEHAVIOURS
 from kcm_lite.sim._scheduler import scheduler as _scheduler
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.parse import parse_scenario
@@ -156,8 +157,14 @@ def replay(recording: Recording) -> Result:
 
 
 def run_as_recorded(scenario: Any) -> Any:
-    """Run a scenario with the recordings' stand-in scheduler, for which feasible nodes all tie."""
-    with mock.patch.object(_scheduler, "_best", lambda candidates, preferences: candidates):
+    """Run a scenario with the recordings' stand-in scheduler, for which feasible nodes all tie.
+
+    The recorded v1.36.2 also predates the fix for a Job's active count during backoff.
+    """
+    with (
+        mock.patch.object(_scheduler, "_best", lambda candidates, preferences: candidates),
+        mock.patch.dict(BEHAVIOURS, {"job.active_during_backoff": "1.37"}),
+    ):
         return run_scenario(scenario, detail=False)
 
 

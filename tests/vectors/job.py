@@ -56,7 +56,7 @@ from kcm_lite.controllers.job.pods import (
 )
 from kcm_lite.controllers.job.policies import match_pod_failure_policy, match_success_policy
 from kcm_lite.controllers.job.sync import sync_job
-from kcm_lite.controllers.job.types import FinalizerExpectations, JobController, SyncState
+from kcm_lite.controllers.job.types import FinalizerExpectations, JobController, JobGates, SyncState
 from kcm_lite.controllers.ttlafterfinished import (
     TTLController,
     expires_at,
@@ -296,6 +296,7 @@ def sync(given: JSON) -> JSON:
         removals=FinalizerExpectations(),
         consistency=ConsistencyStore({}),
         clock=clock,
+        gates=JobGates(active_during_backoff=False),  # v1.36.2 predates the fix
     )
     if given.get("backoff"):
         jc.backoff["ns/j"] = record_of(given["backoff"], "failures_after_last_success")
