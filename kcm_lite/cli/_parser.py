@@ -530,10 +530,17 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         choices=("scheduler", "provisioner", "attacher", "loadbalancer"),
     )
     add(
+        "--webhook-service NAMESPACE/NAME=PORT",
+        "call the webhooks of a Service at this port of 127.0.0.1, e.g. system/webhook=9443; can "
+        "be repeated (default: only webhooks with a loopback URL are called)",
+        action="append",
+        default=[],
+    )
+    add(
         "--skipped-checks",
-        "how to respond to a request that a webhook, an admission policy or an unsupported "
-        "CEL rule applies to, because kcm-lite does not run them: warn the client, or reject the "
-        "request (default: warn)",
+        "how to respond to a request that needs a check that kcm-lite does not run, such as an "
+        "admission policy or a webhook on another host: warn the client, or reject the request "
+        "(default: warn)",
         choices=("warn", "error"),
         default="warn",
     )

@@ -33,7 +33,8 @@ _BACKLOG_GRACE_PERIOD = 5.0
 _STALLED = 30.0
 """Seconds after which a client that accepts no data is disconnected, whatever its backlog."""
 
-Show = Callable[[WatchEvent], bytes]
+Show = Callable[[WatchEvent], bytes | Awaitable[bytes]]
+"""Encodes an event, which may have to wait for a conversion webhook."""
 
 
 class Broken(Exception):
@@ -139,7 +140,8 @@ async def _send_ready(
             while watch.ready and last_sent < end:
                 batch = iter(watch.ready.popleft())
                 for event in batch:
-                    await send(encode(event))
+                    line = encode(event)
+                    await send(line if isinstance(line, bytes) else await line)
                     last_sent = time.monotonic()
         finally:
             timer.cancel()

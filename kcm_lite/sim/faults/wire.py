@@ -57,6 +57,8 @@ WatchTime = Callable[[type[Object]], float]
 
 WatchRule = Callable[[type[Object]], bool]
 Answer = Callable[[Request], Any]
+Runner = Callable[[Request, Future[Any], Answer, Callable[[Answer], None]], None]
+"""Takes a request, its reply, its handler, and a function that runs a handler and responds."""
 
 
 class FaultyWire(InMemoryTransport):
@@ -88,6 +90,7 @@ class FaultyWire(InMemoryTransport):
         self.triggers: list[tuple[int, Callable[[], None]]] = []
         self.beside: list[FaultyWire] = []
         self.bookmarks = True
+        self._runner: Runner | None = None  # set by serve, where a request can wait for a webhook
         self._prune_at = 100  # prune closed watches when there are this many
         self._open: dict[Watch, type[Object]] = {}
         self._held: dict[Watch, float] = {}  # delivery time of each watch's last delayed batch
@@ -127,15 +130,26 @@ class FaultyWire(InMemoryTransport):
         """Process a request unless a rule prevents it, and schedule the response."""
         if self.lost and self.lost.pop(id(request), None) is not None:
             return
-        response: Any = None
-        error: Exception | None = None
         fate: Fate | None = None
         for rule in self.failing:
             if (fate := rule(request)) is not None:
                 break
+        handler = handler or self.server.handle
+        if self._runner is None:
+            self._respond(request, reply, back, fate, handler)
+        else:
+            respond = partial(self._respond, request, reply, back, fate)
+            self._runner(request, reply, handler, respond)
+
+    def _respond(
+        self, request: Request, reply: Future[Any], back: float, fate: Fate | None, handler: Answer
+    ) -> None:
+        """Run the handler first: if it raises to wait for a webhook, this call is repeated."""
+        response: Any = None
+        error: Exception | None = None
         if fate is None or fate.done:
             try:
-                response = (handler or self.server.handle)(request)
+                response = handler(request)
             except StatusError as refused:
                 error = refused
         committed = error is None and request.verb not in READS
