@@ -9,6 +9,7 @@ from typing import Any
 from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._custom.definition import skipped_checks
+from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.sim._analysis.assumptions import (
@@ -43,7 +44,7 @@ from kcm_lite.sim.report._common.wording import counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario.expect import Outcome
-from kcm_lite.sim.scenario.parse import RELEASES, Scenario
+from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite
 
@@ -155,7 +156,7 @@ def describe_settings(scenario: Scenario) -> str:
     limits = (
         f"QPS {scenario.qps:g}, burst {scenario.burst}" if scenario.qps > 0 else "no rate limit"
     )
-    release = "" if scenario.release == RELEASES[-1] else f", release {scenario.release}"
+    release = "" if scenario.release == LATEST else f", release {scenario.release}"
     return f"{counted(count, 'node')}, seed {scenario.seed}, {limits}{release}"
 
 
