@@ -16,6 +16,7 @@ from typing import Any, Protocol
 
 from kcm_lite._extras import install_hint
 from kcm_lite.api._codec.yaml import ManifestError
+from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
@@ -36,7 +37,7 @@ from kcm_lite.sim.manager.cluster import ManagedCluster, ManagerExit
 from kcm_lite.sim.manager.realtime import live
 from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.expect import evaluate
-from kcm_lite.sim.scenario.parse import RELEASES, Scenario
+from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.trace import Note
 
@@ -271,7 +272,7 @@ def _scenario(own: OwnFlags) -> Scenario:
         raise Refused(f"--cluster={error.filename}: {error.strerror}") from None
     except ManifestError as error:
         raise Refused(f"--cluster: {error}") from None
-    if scenario.release != RELEASES[-1]:
+    if scenario.release != LATEST:
         text = "remove this key and use --emulated-version and --feature-gates instead"
         raise Refused(f"--cluster: {own.cluster}: release: got {scenario.release}; {text}")
     return scenario

@@ -766,7 +766,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [deployment()],
             ["--release", "1.19"],
-            'argument --release: got "1.19", want 1.20 to 1.36',
+            'argument --release: got "1.19", want 1.20 to 1.37',
         ),
         (
             [job()],

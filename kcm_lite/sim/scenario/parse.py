@@ -37,6 +37,7 @@ from pkgutil import resolve_name
 from typing import Any
 
 from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
@@ -86,7 +87,7 @@ FLAGS = ("kube-api-burst", "kube-api-qps")
 Other flags are validated, and the report lists them as having no effect.
 """
 
-RELEASES = tuple(text_of((1, minor)) for minor in range(20, TODAY[1] + 1))
+RELEASES = tuple(text_of((1, minor)) for minor in range(20, NEWEST_RELEASE[1] + 1))
 """The Kubernetes versions that a scenario can emulate. No older behavior is implemented."""
 
 
@@ -122,7 +123,7 @@ class Scenario:
     seed: int = 0
     qps: float = FAST[0]
     burst: int = FAST[1]
-    release: str = RELEASES[-1]
+    release: str = text_of(TODAY)
     reference: str = ""
     lesson: str = ""
     profile: Profile = field(default_factory=Profile)
@@ -159,7 +160,7 @@ def release(value: Any, path: str, problems: list[Problem]) -> str:
     if isinstance(value, int | float) and not isinstance(value, bool):
         want = f'"{RELEASES[0]}" to "{RELEASES[-1]}"'
         problems.append(Problem(path, f"got the number {value}, want {want} in quotes"))
-        return RELEASES[-1]
+        return text_of(TODAY)
     return str(choice(*RELEASES)(value, path, problems))
 
 
@@ -235,7 +236,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     profile = check_profile(raw.get("kubelet"), "kubelet", problems)
     profile = changed(profile, version=raw.get("version", 1))
     node = check_shape(raw.get("node"), "node", problems)
-    now = release or raw.get("release", RELEASES[-1])
+    now = release or raw.get("release", text_of(TODAY))
     manifests, check = raw.get("objects", ()), partial(check_manifest, namespace=name, release=now)
     objects = list_of(check)(manifests, "objects", problems)
     with custom_kinds(manifests):
