@@ -28,7 +28,7 @@ expect:
 - {always: [5.5, 14.5], pods: {owner: j, phase: Failed}, count: 1}
 - {always: [1, 14.5], object: Job/j, path: status.failed, equals: 0}  # The status is stale
 - {always: [1, 14.5], object: Job/j, path: status.active, equals: 2}
-- {at: 14.5, syncs: {controller: job-controller, failed: true}, count: 4}  # Each one is rejected with 422
+- {at: 14.5, writes: {resource: jobs/status, code: 422}, count: 4}
 - {at: 14.5, writes: {resource: pods, verb: patch, agent: job-controller}, count: 0}  # The finalizer stays
 - {within: [14.5, 16.5], object: Job/j, path: status.failed, equals: 1}
 - {within: [75, 77], object: Job/j, verdict: complete}

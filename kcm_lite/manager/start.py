@@ -288,7 +288,7 @@ BEHAVIOURS = {
     "job.indexed_job": "1.22",
     "job.tracking_with_finalizers": "1.25",
     "job.pod_failure_backoff": "1.27",
-    "job.active_during_backoff": "1.34",  # in its later patch releases
+    "job._active_during_backoff": "1.34",  # in its later patch releases
     "job.queue_base": "1.28",
     "job.queue_maximum": "1.28",
     "job.clear_start_time": "MutableSchedulingDirectivesForSuspendedJobs",

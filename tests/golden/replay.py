@@ -163,7 +163,7 @@ def run_as_recorded(scenario: Any) -> Any:
     """
     with (
         mock.patch.object(_scheduler, "_best", lambda candidates, preferences: candidates),
-        mock.patch.dict(BEHAVIOURS, {"job.active_during_backoff": "1.37"}),
+        mock.patch.dict(BEHAVIOURS, {"job._active_during_backoff": "1.37"}),
     ):
         return run_scenario(scenario, detail=False)
 

@@ -296,7 +296,7 @@ def sync(given: JSON) -> JSON:
         removals=FinalizerExpectations(),
         consistency=ConsistencyStore({}),
         clock=clock,
-        gates=JobGates(active_during_backoff=False),  # v1.36.2 predates the fix
+        gates=JobGates(_active_during_backoff=False),  # v1.36.2 predates the fix
     )
     if given.get("backoff"):
         jc.backoff["ns/j"] = record_of(given["backoff"], "failures_after_last_success")

@@ -312,7 +312,7 @@ async def create_missing(jc: JobController, view: SyncState, missing: int) -> Ex
         decide(jc, view.key, "back-off", view.key, f"{why}: no new pod for {wait:g} s")
         jc.queue.add_after(view.key, max(wait, 1.0))
         # A reader's stored notebook can define `JobGates` without this attribute.
-        if not getattr(jc.gates, "active_during_backoff", True):
+        if not getattr(jc.gates, "_active_during_backoff", True):
             view.active_count = 0  # upstream's bug, which hides the running pods
         return None
     return await create_pods(jc, view, missing, indexes)

@@ -47,7 +47,7 @@ class JobGates:
             (MutableSchedulingDirectivesForSuspendedJobs).
         stale_controller_consistency: Skip syncs until the caches reflect the controller's writes
             (StaleControllerConsistencyJob).
-        active_during_backoff: Count the running pods in ``status.active`` while a backoff delays
+        _active_during_backoff: Count the running pods in ``status.active`` while a backoff delays
             new ones. If false, report 0, as v1.36.2 and earlier patch releases do.
     """
 
@@ -58,7 +58,7 @@ class JobGates:
     queue_maximum: float = 60.0
     clear_start_time: bool = True
     stale_controller_consistency: bool = True
-    active_during_backoff: bool = True
+    _active_during_backoff: bool = True
 
 
 TODAY = JobGates()  # the defaults of v1.36
@@ -69,7 +69,7 @@ RELEASE_1_22 = JobGates(
     queue_maximum=360.0,
     clear_start_time=False,
     stale_controller_consistency=False,
-    active_during_backoff=False,
+    _active_during_backoff=False,
 )
 
 
