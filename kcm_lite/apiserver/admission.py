@@ -164,6 +164,13 @@ def within_limits(reg: Registry, request: Request, obj: Object, old: Object | No
         raise forbidden(obj, error)
 
 
+def _resized_within_limits(
+    reg: Registry, request: Request, obj: Object, old: Object | None
+) -> None:
+    if request.subresource == "resize":
+        within_limits(reg, request, obj, old)
+
+
 def quota_status(reg: Registry, quota: ResourceQuota) -> ResourceQuotaStatus:
     """Recalculate a quota's status from the objects in the server's store."""
     kinds = (kind for kind in reg.store.tables.values() if kind.resource.namespaced)
@@ -190,7 +197,9 @@ def charge(
 def quotas(reg: Registry, request: Request, obj: Object, old: Object | None) -> None:
     """Reject a write that exceeds a quota, or record its usage before the object is stored."""
     table, namespace = reg.store.tables[ResourceQuota], obj.metadata.namespace
-    if not table.objects or not namespace or not needs_quota_check(obj, old):
+    if not table.objects or not namespace:
+        return
+    if request.subresource != "resize" and not needs_quota_check(obj, old):
         return
     found = [q for q in listing(table, namespace) if isinstance(q, ResourceQuota)]
     found = [q for q in found if matches_scopes(q, obj)]
@@ -248,6 +257,7 @@ SERVICES: frozenset[type[Object]] = frozenset({Service})
 ADMISSION = in_order(
     Plugin("NamespaceLifecycle", CREATE, subresources=ANY, admit=namespace_lifecycle),
     Plugin("LimitRanger", CREATE, PODS, admit=default_resources, check=within_limits),
+    Plugin("LimitRanger", UPDATE, PODS, check=_resized_within_limits),
     Plugin("Priority", WRITE, PODS, admit=priority),
     SINGLE_DEFAULT,
     Plugin("DefaultTolerationSeconds", WRITE, PODS, admit=default_tolerations),

@@ -1,4 +1,4 @@
-"""The scale, binding, finalize and eviction subresources.
+"""The scale, binding, finalize, eviction, resize and ephemeralcontainers subresources.
 
 See: chapter *The API server*;
 upstream ``pkg/registry/core/pod/storage`` and others.
@@ -31,10 +31,10 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver._apply.fieldmanager import nested, record_scaling
+from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, nested, record_scaling
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
-from kcm_lite.apiserver.patch import merge_patch, patched
+from kcm_lite.apiserver.patch import merge_patch, patch, patched
 from kcm_lite.apiserver.registry import (
     Registry,
     chain,
@@ -230,6 +230,10 @@ def evict(reg: Registry, table: Table, request: Request) -> Object:
     return delete(reg, table, replace(request, options=replace(options, preconditions=None)))
 
 
+def _get(reg: Registry, table: Table, request: Request) -> Object:
+    return find(table, request.namespace, request.name)
+
+
 # Handlers by verb and subresource. The status subresource is handled separately.
 SUBRESOURCES: dict[tuple[str, str], Callable[[Registry, Table, Request], Any]] = {
     ("get", "scale"): get_scale,
@@ -238,4 +242,9 @@ SUBRESOURCES: dict[tuple[str, str], Callable[[Registry, Table, Request], Any]] =
     ("create", "binding"): bind,
     ("create", "eviction"): evict,
     ("update", "finalize"): update,
+    **{
+        (verb, subresource): handler
+        for verb, handler in (("get", _get), ("update", update), ("patch", patch))
+        for subresource in POD_SUBRESOURCES
+    },
 }

@@ -196,6 +196,7 @@ class Cluster:
             heartbeat=heartbeat,
             binder=self._scheduler,
             strict=self._strict,
+            enabled="kubelet" not in self._disabled,
         )
         self._driver = Driver(
             self.server,
@@ -221,7 +222,8 @@ class Cluster:
         # Use a separate random stream so that startup does not affect the UIDs of user objects.
         registry = self.server.registry
         chance, registry.rng = registry.rng, random.Random(f"{seed}/start")
-        self.kubelets.heartbeats.begin_all()
+        if self.kubelets.enabled:
+            self.kubelets.heartbeats.begin_all()
         self.transport = FaultyWire(
             self.server, self.clock, latency=Latency(0.0, 0.0), trace=self.trace
         )
@@ -235,7 +237,8 @@ class Cluster:
         self.clock.settle(until=0.0)  # the caches sync without advancing the clock
         registry.rng = chance
         self.transport.latency = latency
-        if "node-lifecycle-controller" in self._controllers:  # nothing else removes the taint
+        # Simulated nodes would keep the taint forever without the controller that removes it.
+        if "node-lifecycle-controller" in self._controllers or not self.kubelets.enabled:
             taint_joining_nodes(registry)
         self.note(CLUSTER, f"{len(self.machines.by_name)} nodes, {', '.join(self._controllers)}")
         self.faults = Injection(self, seed)

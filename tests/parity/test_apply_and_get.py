@@ -185,3 +185,14 @@ def test_the_printer_columns_of_a_crd(servers):
         api.create(definition)
         api.create(obj, NAME)
     servers.compare("GET", path_of(obj), headers=TABLE, view=table)
+
+
+@each_sample
+def test_an_update_without_a_resource_version(servers, obj):
+    def is_rejected(api):
+        path = f"{collection_of(obj, NAME)}/{NAME}"
+        current = api.request("GET", path).json()
+        del current["metadata"]["resourceVersion"]
+        return "must be specified" in api.request("PUT", f"{path}?dryRun=All", current).text
+
+    assert is_rejected(servers.ours) == is_rejected(servers.real)

@@ -46,4 +46,5 @@ POD_DISRUPTION_BUDGET = Rules[PodDisruptionBudget](
     validate=new(check_budget, rule=is_path_segment),
     validate_update=updated(check_budget),
     validate_status_update=updated(check_budget_status),
+    unconditional_update=False,
 )

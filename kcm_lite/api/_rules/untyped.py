@@ -44,6 +44,11 @@ _CORE_MODULES = {
     "Secret": "core.configuration",
     "Service": "core.services",
 }
+_NEED_RESOURCE_VERSION = (
+    *("APIService", "ClusterTrustBundle", "CSIDriver", "CSINode", "CSIStorageCapacity"),
+    *("PodCertificateRequest", "RuntimeClass", "StorageVersionMigration", "VolumeAttachment"),
+)
+"""The kinds whose updates must have a ``resourceVersion``, besides the admission configurations."""
 
 
 @cache
@@ -75,6 +80,8 @@ def untyped_rules(entry: APIResource) -> Rules[OpenObject]:
         prepare_for_create=with_pending_phase if entry.kind == "PersistentVolume" else None,
         validate=validate,
         validate_update=updated(check_content, lambda new, old: checks_for(*key).update(new, old)),
+        unconditional_update=entry.kind not in _NEED_RESOURCE_VERSION
+        and entry.group != "admissionregistration.k8s.io",
         create_on_update=entry.group in ("node.k8s.io", "rbac.authorization.k8s.io"),
     )
 

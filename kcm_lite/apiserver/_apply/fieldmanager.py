@@ -37,6 +37,8 @@ Type = str | Mapping[str, Any]
 ABSENT: Any = object()
 ATOMIC = ("atomic",)
 _ROOT = "x-kcm-lite-root"  # marks the schema of a whole custom resource
+POD_SUBRESOURCES = ("ephemeralcontainers", "resize")  # those that change a part of the spec
+_WRITE_SPEC = ("", "scale", *POD_SUBRESOURCES)
 KEY_DEFAULTS = {"protocol": "TCP"}
 NOT_OWNED = frozenset(
     {("f:apiVersion",), ("f:kind",)}
@@ -133,7 +135,7 @@ class FieldManager:
     def _writable(self, obj: Object) -> JSON:
         """Return the part of an object that the request's endpoint can change."""
         wire = encode(obj)
-        if self.request.subresource not in ("", "scale"):
+        if self.request.subresource not in _WRITE_SPEC:
             return {k: wire[k] for k in ("apiVersion", "kind", "metadata", "status") if k in wire}
         if self.resource.has_status:
             wire.pop("status", None)
@@ -143,7 +145,7 @@ class FieldManager:
         """Restore the owners of the fields that the request's endpoint cannot change."""
         out = dict(owners)
         for manager, paths in before.items():
-            if self.request.subresource not in ("", "scale"):
+            if self.request.subresource not in _WRITE_SPEC:
                 kept = {path for path in paths if path[:1] not in (("f:metadata",), ("f:status",))}
             elif self.resource.has_status:
                 kept = {path for path in paths if path[:1] == ("f:status",)}

@@ -13,7 +13,7 @@ from kcm_lite.api._kinds.warnings import warnings_for
 from kcm_lite.api._rules.events import validate_strictly
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Node, Pod
-from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
+from kcm_lite.api.errors import Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
 from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
@@ -62,6 +62,8 @@ def _write(server: APIServer, request: Request) -> Response:
     warnings = validate_fields(request, old) if request.field_validation == "Warn" else []
     if not request.subresource:
         warnings += warnings_for(result, old)
+    elif request.subresource == "ephemeralcontainers" and result.spec.node_name:
+        warnings.append("kcm-lite stores ephemeral containers, but its kubelets do not start them")
     return Response(result, old is None or request.verb == "create", warnings)
 
 
@@ -80,7 +82,7 @@ def _pod_log(server: APIServer, request: Request) -> str:
     name = request.name
     node = server.get(Pod, request.namespace, name).spec.node_name
     if not node:
-        raise BadRequest(f"pod {name} does not have a host assigned")
+        return ""
     if node not in server.store.tables[Node].objects:
         raise NotFound(f'pods "{node}" not found')  # sic
     return f"{name} is simulated: it runs no program, so there is no output.\n"

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
+from functools import partial
 from typing import Any
 
 from kcm_lite.api._certificates import csr
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
+from kcm_lite.api.core import Pod
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE, Strategy
+from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, FieldManager
 from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.clock import Clock
 
@@ -30,4 +34,19 @@ def strategy_for(request: Request, clock: Clock) -> Strategy[Any]:
     if csr.is_request(request.type):
         user = request.user.info() if isinstance(request, UserRequest) else None
         return csr.strategy(strategy, request.subresource, user, clock.timestamp())
+    if request.subresource in POD_SUBRESOURCES:
+        return _pod_subresource(strategy, request, clock)
     return strategy
+
+
+def _pod_subresource(strategy: Strategy[Pod], request: Request, clock: Clock) -> Strategy[Pod]:
+    from kcm_lite.api._rules.core import podchanges  # few clusters need it
+
+    def prepare(new: Pod, old: Pod) -> Any:
+        new = podchanges.prepare(request.subresource, new, old)
+        if not (request.field_manager and old.metadata.managed_fields):
+            return new
+        return FieldManager(request, clock.timestamp()).update(old, new)
+
+    validate = partial(podchanges.validate, request.subresource)
+    return dataclasses.replace(strategy, prepare_for_update=prepare, validate_update=validate)

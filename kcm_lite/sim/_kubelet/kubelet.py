@@ -82,6 +82,7 @@ class Kubelets:
         binder: The scheduler, to which the kubelets pass pod events. Without one, they start their
             own scheduler and CSI driver.
         strict: Whether pods wait for ConfigMaps and Secrets that the input never mentions.
+        enabled: Whether to run pods and register nodes. If not, only the bindings run.
 
     Attributes:
         allowed_sysctls: The unsafe sysctls that all kubelets allow.
@@ -103,12 +104,15 @@ class Kubelets:
         heartbeat: float = INTERVAL,
         binder: Binder | None = None,
         strict: bool = False,
+        enabled: bool = True,
     ) -> None:
         self.server, self.clock, self.machines, self.profile = server, clock, machines, profile
         self.binder = binder or Binder(server, clock, machines, watch=watch)
         self.binder.plan = self._plan_binding
         self.scheduler = self.binder.scheduler
-        register_new_nodes(server, clock)
+        self.enabled = enabled
+        if enabled:
+            register_new_nodes(server, clock)
         self.heartbeats = self.hearts = Heartbeats(server, clock, heartbeat)  # and its old name
         self.pods: dict[str, PodState] = {}  # by uid, in the order of their creation
         self.count = 0
@@ -118,12 +122,14 @@ class Kubelets:
         self._missed: dict[str, list[tuple[str, PodState]]] = {}  # deferred transitions, by node
         self._reporting: PodState | None = None  # the pod whose status is being written
         self.config = ConfigSources(server, self._on_config, strict=strict)
-        self.events = PodEvents(server, clock, machines, schedules=self.binder.enabled)
+        self.events = PodEvents(
+            server, clock, machines, schedules=self.binder.enabled, runs_pods=enabled
+        )
         self.hints: dict[str, None] = {}
         self.allowed_sysctls: set[str] = set()
         self._rejections = Counter[str]()  # by the uid of the controller
         storage = self.binder.storage
-        self._mounts = Mounts(server, clock, machines, storage, self._on_volumes)
+        self._mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
@@ -220,6 +226,8 @@ class Kubelets:
 
     def _plan(self, due: float, kind: str, state: PodState) -> None:
         """Schedule a transition."""
+        if not self.enabled and kind != "bind":
+            return
         if self.profile.gap and kind in GRIDDED:
             self._transitions.add_aligned(due, kind, state, self._rank(state), self.profile.gap)
         else:

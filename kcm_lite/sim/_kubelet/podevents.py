@@ -80,16 +80,23 @@ class PodEvents:
         clock: The cluster's clock.
         machines: The simulated nodes. An unresponsive kubelet does not stop containers.
         schedules: Whether the simulated scheduler is the default scheduler.
+        runs_pods: Whether the simulated kubelets are the ones that write pod statuses.
     """
 
     def __init__(
-        self, server: APIServer, clock: Clock, machines: Machines, *, schedules: bool = True
+        self,
+        server: APIServer,
+        clock: Clock,
+        machines: Machines,
+        *,
+        schedules: bool = True,
+        runs_pods: bool = True,
     ) -> None:
         self.server, self.clock, self.machines = server, clock, machines
         self._pods: dict[str, ObservedPod] = {}  # by uid
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
         self._waiting: deque[PendingEvent] = deque()
-        self.schedules = schedules
+        self.schedules, self._runs_pods = schedules, runs_pods
         self._writing = False
         self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
@@ -112,6 +119,8 @@ class PodEvents:
             return
         if not before.spec.node_name:
             self._scheduled(pod)
+        if not self._runs_pods:
+            return
         if pod.status is not before.status:
             self._follow(observed, before.status)
         if (deleted or pod.metadata.deletion_timestamp is not None) and not observed.stopped:

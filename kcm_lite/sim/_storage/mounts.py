@@ -66,6 +66,7 @@ class Mounts:
         machines: The nodes.
         storage: The PVCs and volumes.
         retry: Called with the UID of a waiting pod when its volumes may be ready.
+        reports: Whether to write the annotation and the status of nodes.
 
     Attributes:
         attached: The names of the volumes that are attached to each node.
@@ -78,9 +79,11 @@ class Mounts:
         machines: Machines,
         storage: Storage,
         retry: Callable[[str], None],
+        *,
+        reports: bool = True,
     ) -> None:
         self._server, self._clock, self._machines = server, clock, machines
-        self._storage, self._retry = storage, retry
+        self._storage, self._retry, self._reports = storage, retry, reports
         self.attached: dict[str, frozenset[str]] = {}
         self._waiting = Waiting()
         self._pods: dict[str, tuple[str, list[str]]] = {}  # by UID: the node and the PVCs
@@ -193,7 +196,7 @@ class Mounts:
 
     def report(self, node: str) -> None:
         """Update a node's ``volumesInUse`` soon, together with any other changes."""
-        if node in self.attached:
+        if self._reports and node in self.attached:
             if not self._unreported:
                 self._clock.call_soon(self._report_all)
             self._unreported[node] = None

@@ -124,9 +124,10 @@ def serving(
 ) -> Iterator[Served]:
     """Implement `kcm_lite.testing.served.served`, with faults and a working directory."""
     flags = [
-        f"--{name.replace('_', '-')}={value}"
+        f"--{name.replace('_', '-')}" + ("" if value is True else f"={value}")
         for name, given in options.items()
         for value in (given if isinstance(given, list | tuple) else [given])
+        if value is not False
     ]
     # The faults are passed at startup, so that they also affect the initial manifests.
     variables = {STARTUP_PLAN: json.dumps([entry_of(fault) for fault in faults])}

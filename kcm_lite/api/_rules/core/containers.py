@@ -74,7 +74,8 @@ def validate_ports(ports: tuple[ContainerPort, ...], path: str) -> Causes:
     return causes
 
 
-def _validate_container(container: Container, parts: Parts, volumes: Volumes, path: str) -> Causes:
+def validate_container(container: Container, parts: Parts, volumes: Volumes, path: str) -> Causes:
+    """Check the fields that app, init and ephemeral containers have in common."""
     causes = validate_required(container.name, is_dns1123_label, f"{path}.name")
     if not container.image:
         causes.append(required(f"{path}.image"))
@@ -125,7 +126,7 @@ def validate_containers(
     for i, container in enumerate(containers):
         at = f"{path}[{i}]"
         parts = parts_of(container, at)
-        causes += _validate_container(container, parts, volumes, at)
+        causes += validate_container(container, parts, volumes, at)
         causes += validate_first_use(container.name, names, f"{at}.name")
         causes += validate_probes(parts, grace, at)
         causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
@@ -139,7 +140,7 @@ def validate_init_containers(spec: PodSpec, path: str, volumes: Volumes = NO_VOL
     for i, container in enumerate(spec.init_containers):
         at = f"{path}[{i}]"
         parts = parts_of(container, at)
-        causes += _validate_container(container, parts, volumes, at)
+        causes += validate_container(container, parts, volumes, at)
         causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
         if container.name in names:
             causes.append(duplicate(f"{at}.name", container.name))

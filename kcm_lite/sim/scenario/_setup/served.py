@@ -15,7 +15,7 @@ class ServedCluster(Cluster):
 
     Args:
         scenario: The cluster and its faults. Its objects are not created.
-        disabled: The components that a client provides: scheduler, provisioner or attacher.
+        disabled: The components that a client provides, as ``--disable`` names them.
         arguments: Additional arguments for `Cluster`, which override the scenario.
     """
 
