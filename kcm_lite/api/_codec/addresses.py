@@ -10,9 +10,6 @@ See: Go ``net/netip`` and ``net/url``, and k8s.io/utils ``net`` (``ParseIPSloppy
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
 from ipaddress import (
     IPv4Address,
     IPv4Interface,
@@ -27,20 +24,6 @@ Address = IPv4Address | IPv6Address
 CIDR = IPv4Interface | IPv6Interface
 
 _LEADING_ZEROS = re.compile("(?<![0-9a-fA-F])0+(?=[0-9a-fA-F])")
-
-STRICT_GATE = "StrictIPCIDRValidation"
-STRICT: ContextVar[bool] = ContextVar(STRICT_GATE, default=True)
-"""Whether validation rejects ambiguous addresses. Its rules do not otherwise depend on gates."""
-
-
-@contextmanager
-def strict_validation(enabled: bool) -> Iterator[None]:
-    """Set `STRICT` in this block."""
-    token = STRICT.set(enabled)
-    try:
-        yield
-    finally:
-        STRICT.reset(token)
 
 
 def parse_ip(text: str, *, sloppy: bool = False) -> Address | None:

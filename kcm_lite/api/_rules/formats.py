@@ -9,7 +9,8 @@ import re
 from functools import lru_cache
 from typing import Any
 
-from kcm_lite.api._codec.addresses import STRICT, is_ipv4_mapped, parse_cidr, parse_ip
+from kcm_lite.api._codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
+from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api.validation.content import (
     is_dns1123_subdomain,
     is_valid_port_name,
@@ -119,21 +120,21 @@ def _is_canonical(text: str, parsed: object) -> list[str]:
 
 def validate_address(text: str | None, path: str) -> Causes:
     """Check an IP address of either family."""
-    if not STRICT.get() and parse_ip(text or "", sloppy=True):
+    if not is_enabled("StrictIPCIDRValidation") and parse_ip(text or "", sloppy=True):
         return []
     return validate_format(text or "", is_ip_address, path)
 
 
 def validate_network(text: str, path: str) -> Causes:
     """Check a CIDR."""
-    if not STRICT.get() and parse_cidr(text, sloppy=True):
+    if not is_enabled("StrictIPCIDRValidation") and parse_cidr(text, sloppy=True):
         return []
     return validate_format(text, is_cidr, path)
 
 
 def is_endpoint_address(text: str) -> list[str]:
     """Check an IP address that other hosts must be able to reach."""
-    return _is_reachable(text, STRICT.get())
+    return _is_reachable(text, is_enabled("StrictIPCIDRValidation"))
 
 
 @lru_cache(16_384)  # controllers write the same addresses again with each change to a Service

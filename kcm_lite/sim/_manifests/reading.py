@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple, TypeVar
 
-from kcm_lite.api._codec.addresses import STRICT_GATE, strict_validation
 from kcm_lite.api._codec.serial import DecodeError, decode
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import LATEST, no_match
 from kcm_lite.api._kinds.conversion import from_old_version, to_storage_version
+from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._scheduling.priority import PRIORITY_CLASS
@@ -154,9 +154,9 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
         raise BadInput([Problem("kind", problem)])
     raw = from_old_version(raw)
     version = raw["apiVersion"]
-    strict = FeatureGates(parse_release(release)).enabled(STRICT_GATE)
+    gates = FeatureGates(parse_release(release))
     if (version, kind) not in BY_KIND:
-        with strict_validation(strict):
+        with feature_gates(gates.enabled):
             problems = refused(raw, release)
         if problems:
             raise BadInput(problems)
@@ -169,7 +169,7 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
     except DecodeError as error:  # decoding stops at the first error, so collect the rest
         problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
         raise BadInput(problems) from None
-    with strict_validation(strict):
+    with feature_gates(gates.enabled):
         causes = would_be_refused(obj)
     if causes:
         raise BadInput([Problem(c.field, c.message) for c in causes])

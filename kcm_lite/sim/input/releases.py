@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import random
+from collections.abc import Callable
+from functools import cache
 from typing import Any
 
-from kcm_lite.api._codec.addresses import STRICT_GATE, strict_validation
 from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
@@ -40,13 +42,18 @@ def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
 def new_server(clock: Clock, trace: Trace, seed: int, api: FeatureGates | None) -> APIServer:
     """Create an API server with the given feature gates and seeded UIDs and generated names."""
     rng = random.Random(f"{seed}/server")
-    kind = APIServer if api is None or api.enabled(STRICT_GATE) else _LenientServer
-    return kind(clock, trace=trace, rng=rng, admission=admission_of(api))
+    if api is None or api == FeatureGates():
+        return APIServer(clock, trace=trace, rng=rng, admission=admission_of(api))
+    return _GatedServer(api.enabled, clock, trace=trace, rng=rng, admission=admission_of(api))
 
 
-class _LenientServer(APIServer):
-    """Accepts ambiguous addresses such as ``10.0.0.1/8``, as releases before 1.36 do."""
+class _GatedServer(APIServer):
+    """Defaults and validates objects with other feature gates than the default release has."""
+
+    def __init__(self, enabled: Callable[[str], bool], clock: Clock, **options: Any) -> None:
+        self._enabled = cache(enabled)
+        super().__init__(clock, **options)
 
     def handle(self, request: Request) -> Any:
-        with strict_validation(False):
+        with feature_gates(self._enabled):
             return super().handle(request)
