@@ -92,7 +92,7 @@ def serves(resource: Resource, subresource: str) -> bool:
             return resource.has_scale
         case "approval":
             return is_request(resource.type)
-        case "binding" | "eviction":
+        case "binding" | "ephemeralcontainers" | "eviction" | "resize":
             return resource.type is Pod
         case _:
             return resource.type is Namespace and subresource == "finalize"

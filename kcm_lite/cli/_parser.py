@@ -480,6 +480,16 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
 
 # ---- serve
 
+COMPONENTS = (
+    "kubelet",
+    "scheduler",
+    "provisioner",
+    "attacher",
+    "loadbalancer",
+    "serviceaccount-admission",
+)
+"""The parts of a served cluster that ``--disable`` can turn off."""
+
 
 def add_serve_options(command: argparse.ArgumentParser) -> None:
     """Add the ``serve`` options to an argument parser."""
@@ -519,15 +529,20 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "--controllers LIST",
         "controllers to run, in kube-controller-manager syntax: '*,-deployment' disables "
         "one, and '-*' disables all so that you can run your own (default: all)",
-        default="*",
     )
     add(
         "--disable COMPONENT",
-        "turn off the simulated scheduler, provisioner, attacher or loadbalancer so that you "
-        "can run your own; can be repeated",
+        "turn off the simulated kubelet, scheduler, provisioner, attacher or loadbalancer so that "
+        "you can run your own, or turn off serviceaccount-admission; can be repeated",
         action="append",
         default=[],
-        choices=("scheduler", "provisioner", "attacher", "loadbalancer"),
+        choices=COMPONENTS,
+    )
+    command.add_argument(
+        "--envtest",
+        action="store_true",
+        help="run only the API server, as envtest does, so that your tests write the statuses: "
+        "disables every component, and defaults to no controllers and no nodes",
     )
     add(
         "--webhook-service NAMESPACE/NAME=PORT",

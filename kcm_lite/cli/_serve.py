@@ -13,6 +13,7 @@ from dataclasses import replace
 from kcm_lite._extras import install_hint
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
+from kcm_lite.cli._parser import COMPONENTS
 from kcm_lite.cli._terminal import escape, print_error, print_line
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.manager.registry import (
@@ -98,6 +99,10 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         from kcm_lite.serve.command import Settings, run
     except ImportError as error:
         raise BadInput([Problem("", f"{EXTRA} ({error.name}): {install_hint('serve')}")]) from None
+    if args.controllers is None:
+        args.controllers = "-*" if args.envtest else "*"
+    if args.envtest:
+        args.disable, args.nodes = COMPONENTS, args.nodes or 0
     try:
         if args.kubeconfig is not None:
             check_path(args.kubeconfig)

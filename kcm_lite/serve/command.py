@@ -20,13 +20,14 @@ from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.tokens import sign
 from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
+from kcm_lite.apiserver._plugins.podreferences import RUNTIME_CLASS, SERVICE_ACCOUNT
 from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._runtime.gc import collect
 from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.reconcile.loop import Sign
+from kcm_lite.serve._cluster.fieldowners import FIELD_OWNERS
 from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._cluster.live import GuardedLive
 from kcm_lite.serve._cluster.nodeleases import restore_node_leases
@@ -64,8 +65,7 @@ class Settings:
         kubeconfig: Where to write the kubeconfig. If None, a temporary file is used and removed on
             exit.
         controllers: The names of the controllers to run, or None for all controllers.
-        disabled: The simulated components to turn off: scheduler, provisioner, attacher or
-            loadbalancer.
+        disabled: The components to turn off, as ``--disable`` names them.
         skipped_checks: ``warn`` or ``error``: how to respond to a request that a webhook, an
             admission policy or another check that kcm-lite does not run would apply to.
     """
@@ -104,7 +104,9 @@ def begin(
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)
     cluster._priority_classes.require()
-    enable(cluster.server.registry, *POD_REFERENCES)
+    enable(cluster.server.registry, RUNTIME_CLASS, FIELD_OWNERS)
+    if "serviceaccount-admission" not in disabled:
+        enable(cluster.server.registry, SERVICE_ACCOUNT)
     if "default/kubernetes" not in cluster.server.store.tables[Service].objects:
         cluster.put(_kubernetes_service())
     create_service_network(cluster.server)
@@ -112,9 +114,10 @@ def begin(
         assign_load_balancers(cluster.server, cluster.clock)
     if controllers is None or controllers:
         cluster.put(_manager_lease(now))
-    NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
+    if cluster.kubelets.enabled:
+        NodeAddresses(cluster.server, cluster.clock, cluster.kubelets.host_ips).begin()
+        restore_node_leases(cluster)
     cluster.kubelets.events.begin()
-    restore_node_leases(cluster)
     expire_events(cluster.server, cluster.clock)
     for step in scenario.actions:
         cluster.clock.call_at(step.at, attempt, cluster, step)

@@ -79,7 +79,8 @@ v1
   Node nodes cluster short=no /status field=spec.unschedulable
   PersistentVolumeClaim persistentvolumeclaims short=pvc /status returns-deleted
   PersistentVolume persistentvolumes cluster short=pv /status returns-deleted
-  Pod pods short=po category=all /binding /eviction /log /status generation returns-deleted
+  Pod pods short=po category=all /binding /ephemeralcontainers /eviction /log /resize /status
+    generation returns-deleted
     field=spec.nodeName field=spec.restartPolicy field=spec.schedulerName
     field=spec.serviceAccountName field=spec.hostNetwork field=status.phase field=status.podIP
     field=status.nominatedNodeName

@@ -21,6 +21,7 @@ PODS: frozenset[type[Object]] = frozenset({Pod})
 ORDER = (
     # Upstream does the work of these outside admission, before the plugins of the same phase.
     "CRDTerminating",
+    "CRDSchema",
     "DisabledFields",
     "StrictEvents",
     "EndpointAddresses",

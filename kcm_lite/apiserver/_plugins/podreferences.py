@@ -129,7 +129,5 @@ def _amounts(resources: Mapping[str, Any]) -> dict[str, object]:
     return {name: parse_quantity(amount) for name, amount in resources.items()}
 
 
-POD_REFERENCES = (
-    Plugin("ServiceAccount", CREATE, PODS, admit=_service_account),
-    Plugin("RuntimeClass", CREATE, PODS, admit=_runtime_class),
-)
+SERVICE_ACCOUNT = Plugin("ServiceAccount", CREATE, PODS, admit=_service_account)
+RUNTIME_CLASS = Plugin("RuntimeClass", CREATE, PODS, admit=_runtime_class)

@@ -37,6 +37,7 @@ from kcm_lite.serve._http.codecs import (
     warning_header,
 )
 from kcm_lite.serve._http.control import CONTROL_PREFIX, handle_control
+from kcm_lite.serve._http.metrics import metrics_text
 from kcm_lite.serve._http.rest import (
     NOT_ALLOWED,
     NOT_FOUND,
@@ -123,6 +124,8 @@ class ApiHandler:
         if path.startswith(CONTROL_PREFIX):
             body = await handle_control(request, user, self.live, self._cluster, self._denied)
             return _json_response(body)
+        if path == "/metrics":
+            return web.Response(text=metrics_text(self.live.server))
         accept = request.headers.get("Accept", "")
         if path == "/openapi/v2" and "proto-openapi.spec.v2" in accept.partition(",")[0]:
             document = openapi.protobuf_two()
@@ -208,7 +211,7 @@ class ApiHandler:
         """Encode a response in the requested format."""
         found = reply.found
         if isinstance(found, str):
-            return web.Response(text=found)
+            return web.Response(text=found) if found else web.Response(status=204)
         if isinstance(found, ObjectList):
             found = self._list(found, call, form)
         elif isinstance(found, Object):

@@ -19,7 +19,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._plugins.podreferences import POD_REFERENCES
+from kcm_lite.apiserver._plugins.podreferences import SERVICE_ACCOUNT
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.registry import Registry
 from kcm_lite.reconcile.podutil import is_pod_terminal
@@ -229,7 +229,7 @@ def _expect(cluster: Cluster, objects: Iterable[Loaded]) -> None:
 
 def _require_service_accounts(cluster: Cluster) -> None:
     """Reject a pod while its ServiceAccount is missing, if Helm manages that account."""
-    plugin = next(plugin for plugin in POD_REFERENCES if plugin.name == "ServiceAccount")
+    plugin = SERVICE_ACCOUNT
 
     def admit(reg: Registry, request: Request, pod: Object, old: Object | None) -> Object:
         assert isinstance(pod, Pod) and plugin.admit is not None
