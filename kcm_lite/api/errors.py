@@ -5,7 +5,8 @@ See: k8s.io/apimachinery ``pkg/api/errors`` and ``pkg/util/validation/field``.
 
 from __future__ import annotations
 
-from typing import ClassVar
+from collections.abc import Mapping, Sequence
+from typing import Any, ClassVar
 
 from kcm_lite.api.meta import Struct
 
@@ -29,6 +30,8 @@ class StatusError(Exception):
 
     code: ClassVar[int] = 500
     reason: ClassVar[str] = "Unknown"
+    _status: Mapping[str, Any] = {}  # the code, reason and details that a webhook chose
+    _warnings: Sequence[str] = ()  # for the response's Warning headers
 
     def __init__(
         self, message: str, *, causes: tuple[Cause, ...] = (), retry_after: int = 0

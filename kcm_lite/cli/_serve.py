@@ -6,6 +6,7 @@ import argparse
 import asyncio
 import json
 import os
+import re
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -87,6 +88,22 @@ def controllers_of(text: str) -> list[str]:
     return [name for name in ALL_BUILDS if is_controller_enabled(name, off, entries)]
 
 
+def webhook_services_of(values: list[str]) -> dict[str, int]:
+    """Return the local ports of the ``--webhook-service`` options, by ``namespace/name``.
+
+    Raises:
+        BadInput: A value is malformed.
+    """
+    ports = {}
+    for value in values:
+        match = re.fullmatch(r"([a-z0-9-]+/[a-z0-9-]+)=([0-9]{1,5})", value)
+        if match is None or not 0 < int(match[2]) <= 65535:
+            expected = "NAMESPACE/NAME=PORT, such as system/webhook=9443"
+            raise BadInput([Problem("--webhook-service", f'got "{value}", expected {expected}')])
+        ports[match[1]] = int(match[2])
+    return ports
+
+
 def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
     """Serve a cluster until SIGINT or SIGTERM.
 
@@ -112,6 +129,7 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         settings = Settings(
             args.port, args.speed, args.kubeconfig, controllers, args.disable, args.skipped_checks
         )
+        settings = replace(settings, webhook_services=webhook_services_of(args.webhook_service))
         asyncio.run(run(scenario, settings, say))
     except OSError as error:
         where = f"--port {args.port}" if args.port and error.filename is None else error.filename

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -68,6 +68,8 @@ class Settings:
         disabled: The components to turn off, as ``--disable`` names them.
         skipped_checks: ``warn`` or ``error``: how to respond to a request that a webhook, an
             admission policy or another check that kcm-lite does not run would apply to.
+        webhook_services: The local ports at which to call the webhooks of Services, by
+            ``namespace/name``.
     """
 
     port: int = 0
@@ -76,6 +78,7 @@ class Settings:
     controllers: Sequence[str] | None = None
     disabled: Sequence[str] = ()
     skipped_checks: str = "warn"
+    webhook_services: Mapping[str, int] = field(default_factory=dict)
 
 
 def begin(
@@ -158,7 +161,8 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     raise_connection_limits()
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
-    token, skipped = token_urlsafe(), SkippedChecks(reject=settings.skipped_checks == "error")
+    token, reject = token_urlsafe(), settings.skipped_checks == "error"
+    skipped = SkippedChecks(reject=reject, services=settings.webhook_services)
     with interruptible():  # a large scenario is slow to load
         cluster = begin(
             scenario,
@@ -173,6 +177,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         cleanup.callback(asyncio.create_task(collect()).cancel)
         cleanup.callback(cluster.close)
         live = GuardedLive(cluster, settings.speed, skipped)
+        cleanup.push_async_callback(live.runner.close)
         handler = ApiHandler(live, token, cluster=cluster)
         runner = web.AppRunner(
             handler.application(),

@@ -1,6 +1,7 @@
 """Serve a custom resource in several API versions, each with its own schema.
 
-Conversion changes only ``apiVersion``, and drops the fields that the target version lacks.
+Without a webhook, conversion changes only ``apiVersion``, and drops the fields that the target
+version lacks.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
 """
 
@@ -40,10 +41,27 @@ def as_stored(resource: Resource, obj: O) -> O:
     """Prune and default a custom resource with the schema of its storage version."""
     if not resource._versions or not isinstance(obj, OpenObject):
         return obj
-    fields = content(obj)
-    if not resource._conversion_webhook:  # it would move the fields, so dropping them loses data
-        fields = pruned(fields, resource.schema)
-    return cast(O, with_content(obj, defaulted(fields, resource.schema)))
+    if resource._conversion_webhook:  # it would move the fields, so dropping them loses data
+        fields = defaulted(content(obj), in_version(resource, version_of(obj)).schema)
+    else:
+        fields = pruned(content(marked(obj, obj.API_VERSION)), resource.schema)
+        fields = defaulted(fields, resource.schema)
+    return cast(O, with_content(obj, fields))
+
+
+def version_of(obj: Object) -> str:
+    """Return the API version that a stored custom resource is in. See `marked`."""
+    assert isinstance(obj, OpenObject)
+    return str(obj.extra.get("apiVersion", obj.API_VERSION))
+
+
+def marked(obj: O, api_version: str) -> O:
+    """Record the API version that a custom resource is in, unless it is that of its class."""
+    assert isinstance(obj, OpenObject)
+    extra = {key: value for key, value in obj.extra.items() if key != "apiVersion"}
+    if api_version != obj.API_VERSION:
+        extra["apiVersion"] = api_version
+    return obj if version_of(obj) == api_version else cast(O, replace(obj, extra=extra))
 
 
 def null_errors(resource: Resource, obj: Object) -> list[Cause]:

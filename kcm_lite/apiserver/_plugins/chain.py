@@ -41,7 +41,9 @@ ORDER = (
     "RuntimeClass",
     "CertificateApproval",
     "CertificateSigning",
+    "MutatingAdmissionPolicy",
     "MutatingAdmissionWebhook",
+    "ValidatingAdmissionPolicy",
     "ValidatingAdmissionWebhook",
     # These need the object as the mutating plugins left it, or exist only in kcm-lite.
     "RBACEscalation",

@@ -11,7 +11,7 @@ import asyncio
 import logging
 import time
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sized
 from functools import partial
 from typing import Any
 
@@ -35,6 +35,7 @@ from kcm_lite.eventloop import SECOND, entered, spin
 from kcm_lite.manager._runtime.process import Pacer
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._cluster.retention import Snapshots
+from kcm_lite.serve._webhooks.runner import Runner
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import FaultyWire
 
@@ -65,9 +66,9 @@ class _SliceExpired(Exception):
     """Stops the cluster's event loop between two callbacks."""
 
 
-def _steps_until(deadline: float) -> Iterator[None]:
+def _steps_until(deadline: float, suspended: Sized) -> Iterator[None]:
     yield  # every slice makes progress, even on a stalled machine
-    while time.monotonic() < deadline:
+    while not suspended and time.monotonic() < deadline:
         yield
     raise _SliceExpired
 
@@ -107,6 +108,9 @@ class Live:
         self.skipped = skipped or SkippedChecks()
         if skipped is None:
             self.skipped.observe(self.server)
+        self.runner = Runner(self.skipped.webhooks, self._resume)
+        wire._runner = self.runner.run
+        self._caught_up_at = time.monotonic()
         enable(self.server.registry, STRICT_EVENTS, *AUTHORIZATION)
         isolate_watchers(self.server, self.errors.report)  # simulated nodes run inside each write
 
@@ -117,7 +121,11 @@ class Live:
 
     def catch_up(self) -> None:
         """Advance the simulation toward the current time, running for at most one time slice."""
-        self._behind = not self._run_slice(self.pacer.target(self.clock.time(), self.speed or 1.0))
+        speed, before, self._caught_up_at = self.speed or 1.0, self._caught_up_at, time.monotonic()
+        target = self.pacer.target(self.clock.time(), speed)
+        if self.runner.waiting:  # a webhook takes real time, so no simulated time may be skipped
+            target = min(target, self.clock.time() + (self._caught_up_at - before) * speed)
+        self._behind = not self._run_slice(target)
 
     def run_ahead(self) -> None:
         """Advance simulated time ahead of the wall clock, if the cluster has pending work."""
@@ -127,7 +135,7 @@ class Live:
 
     def _run_slice(self, until: float, *, settle: bool = False) -> bool:
         """Run the cluster up to a time, and return whether it got there within one slice."""
-        steps = _steps_until(time.monotonic() + _SLICE)
+        steps = _steps_until(time.monotonic() + _SLICE, self.runner.suspended)
         # After months of simulated time, a float no longer holds the exact nanosecond.
         end = max(self.clock._ns, round(until * SECOND))
         try:
@@ -141,6 +149,8 @@ class Live:
         except BaseException as error:
             self.crashed = error
             raise
+        finally:
+            self.runner.start_calls()
         if not (settle and idle):
             self.clock._ns = end
         return True
@@ -156,6 +166,10 @@ class Live:
         else:
             self.catch_up()
 
+    def _resume(self, retry: Callable[[], None]) -> None:
+        self.clock.call_soon(retry)
+        self._deliver()
+
     async def run(self) -> None:
         """Run the cluster until the task is cancelled."""
         while self.crashed is None:
@@ -164,7 +178,7 @@ class Live:
 
     def _tick(self) -> None:
         self.catch_up()
-        if not self.speed and not self.unsent and not self._behind:
+        if not (self.speed or self.unsent or self._behind or self.runner.waiting):
             self.run_ahead()
 
     async def call(self, request: Request, answer: Answer | None = None) -> Any:
@@ -210,6 +224,7 @@ class GuardedLive(Live):
         wire = cluster.transport.another(NO_LATENCY)
         super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, skipped=skipped)
         self._manager, self._restart_pending = cluster.manager, False
+        cluster.transport._runner = self.runner.run
         limit_pods(cluster.server, MAX_PODS)
         self._epoch = self.clock.now().timestamp() - time.monotonic()
         """The wall clock's reading at monotonic time 0, according to the simulated clock."""

@@ -9,12 +9,14 @@ import logging
 from collections.abc import Iterable
 
 from kcm_lite.api._kinds.notices import collect
-from kcm_lite.api.errors import InternalError
+from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.skipped import report_skipped_admission, skipped_outside_admission
 from kcm_lite.apiserver._requests.external import Response, respond
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.serve._webhooks.client import Services
+from kcm_lite.serve._webhooks.dispatch import Webhooks
 
 MAX_NOTICES = 1000
 
@@ -53,16 +55,21 @@ class SkippedChecks:
 
     Args:
         reject: Whether to reject a client's request instead of warning the client.
+        services: The Services whose webhooks are called instead of skipped.
     """
 
-    def __init__(self, *, reject: bool = False) -> None:
-        self._reject = reject
+    webhooks: Webhooks
+
+    def __init__(self, *, reject: bool = False, services: Services | None = None) -> None:
+        self._reject, self._services = reject, services or {}
         self.log = Notices("skipped")
         self._of_request: list[str] | None = None
 
     def observe(self, server: APIServer) -> None:
-        """Start to report the checks that are skipped for a server's writes."""
+        """Start to call the webhooks for a server's writes, and to report the skipped checks."""
         report_skipped_admission(server, self._report)
+        ignored = Notices("ignored by failurePolicy")
+        self.webhooks = Webhooks(server, self._services, self._report, ignored.add)
 
     def _report(self, message: str) -> None:
         self.log.add(message)
@@ -90,6 +97,9 @@ class SkippedChecks:
         try:
             with collect() as notices:
                 response = respond(server, request)
+        except StatusError as error:
+            error._warnings = notices.warnings
+            raise
         finally:
             self._of_request = None
         warnings = [*response.warnings, *notices.warnings]

@@ -220,6 +220,8 @@ def status_of(error: StatusError) -> dict[str, Any]:
     The resource, group and object name in ``details`` are parsed from the error message.
     """
     status = _status("Failure") | {"message": error.message}
+    if error._status:
+        return {**status, **error._status}
     if isinstance(error, ContinueExpired):
         status["metadata"]["continue"] = error.continue_token
     if error.reason and error.reason != "Unknown":

@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+import msgspec
 from aiohttp import web
 
 from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
@@ -45,9 +46,9 @@ from kcm_lite.serve._http.rest import (
     Reply,
     UnknownPath,
     boolean,
-    conversion_warnings,
     dispatch,
     request_info,
+    selectors,
     split_path,
     verb_of,
 )
@@ -113,8 +114,11 @@ class ApiHandler:
             return _abort(request) if request.writer.output_size else self._error_response(failure)
 
     def _error_response(self, error: StatusError) -> web.Response:
-        headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
-        return _json_response(status_of(error), status=error.code, headers=headers)
+        headers = [("Warning", warning_header(text)) for text in error._warnings]
+        if error.retry_after:
+            headers.append(("Retry-After", str(error.retry_after)))
+        status = status_of(error)
+        return _json_response(status, status=status["code"], headers=headers)
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
         path = request.path
@@ -156,7 +160,34 @@ class ApiHandler:
             return await self._watch(request, call, form)
         if request.can_read_body:
             call = replace(call, body=await request.read())
-        return self._encode(await dispatch(self.live, call), call, form)
+        warnings = self._conversion_warnings(call)
+        reply = await dispatch(self.live, call)
+        reply.warnings += warnings
+        if isinstance(found := reply.found, ObjectList):
+            items = tuple(await self._converted(found.items, call))
+            reply.found = msgspec.structs.replace(found, items=items)
+        elif isinstance(found, info.resource.type):
+            (reply.found,) = await self._converted([found], call)
+        return self._encode(reply, call, form)
+
+    def _conversion_warnings(self, call: Call) -> list[str]:
+        """Announce what a request needs of a conversion webhook, but does not get."""
+        converter = self.live.skipped.webhooks.converter(call.place.resource.type)
+        if converter is None or call.place.api_version == converter.storage_version:
+            return []
+        if converter.endpoint is None:
+            return self.live.skipped.announce([converter.skipped()])
+        selector = selectors(call.query).get("field_selector")
+        if selector and any(not field.startswith("metadata.") for field, *_ in selector.terms):
+            return self.live.skipped.announce([f"{converter.skipped()} for a field selector"])
+        return []
+
+    async def _converted(self, objects: Sequence[Object], call: Call) -> Sequence[Object]:
+        """Convert stored objects to the requested version, if a webhook does that."""
+        webhooks = self.live.skipped.webhooks
+        if (converter := webhooks.converter(call.place.resource.type)) is None:
+            return objects
+        return await webhooks.in_version(converter, objects, call.place.api_version)
 
     def _discovery(self, path: str, form: ResponseFormat) -> web.Response | None:
         """Serve the version, discovery and OpenAPI endpoints. Return None for other paths."""
@@ -257,7 +288,7 @@ class ApiHandler:
     async def _watch(
         self, request: web.Request, call: Call, form: ResponseFormat
     ) -> web.StreamResponse:
-        warnings = _warnings(call, conversion_warnings(self.live, call))
+        warnings = _warnings(call, self._conversion_warnings(call))
         watch = begin(self.live, call)
         include = call.query.get("includeObject", "Metadata")
         response = web.StreamResponse(headers=[("Content-Type", JSON), *warnings])
@@ -267,21 +298,25 @@ class ApiHandler:
             watch.stop()
             raise
 
-        def encode_event(event: WatchEvent) -> bytes:
+        def encode_event(event: WatchEvent) -> bytes | Awaitable[bytes]:
             key = event.type, id(event.object), form.shape, call.place.api_version, include
-            if (known := self._lines.get(key)) is None:
-                if len(self._lines) >= MAX_CACHED_EVENTS:
-                    self._lines.clear()
-                known = self._lines[key] = event.object, _json_line(line(event))
-            return known[1]
+            known = self._lines.get(key)
+            return encode_new(key, event) if known is None else known[1]
 
-        def line(event: WatchEvent) -> Mapping[str, Any]:
-            document = _in_requested_version(event.object, call)
+        async def encode_new(key: tuple[Any, ...], event: WatchEvent) -> bytes:
+            obj = event.object
+            if event.type != "BOOKMARK":
+                (obj,) = await self._converted([obj], call)
+            document = _in_requested_version(obj, call)
             if form.shape == "Table" and event.type != "BOOKMARK":
-                document = self._table([event.object], call, {})
+                document = self._table([obj], call, {})
             elif form.shape:
                 document = partial_metadata(document)
-            return {"type": event.type, "object": document}
+            if len(self._lines) >= MAX_CACHED_EVENTS:
+                self._lines.clear()
+            line = _json_line({"type": event.type, "object": document})
+            self._lines[key] = event.object, line
+            return line
 
         await stream(self.live, watch, call, encode_event, response.write)
         await response.write_eof()
@@ -323,7 +358,9 @@ def _legacy_watch(call: Call) -> Call:
 
 
 def _in_requested_version(obj: Object, call: Call) -> dict[str, Any]:
-    return from_storage_version(call.place.resource, call.place.api_version, wire_form(obj))
+    document = wire_form(obj)
+    document["apiVersion"] = obj.API_VERSION  # an old event can outlast its conversion webhook
+    return from_storage_version(call.place.resource, call.place.api_version, document)
 
 
 def _json_line(document: Any) -> bytes:
@@ -332,7 +369,7 @@ def _json_line(document: Any) -> bytes:
 
 
 def _json_response(
-    document: Any, status: int = 200, headers: Mapping[str, str] | None = None
+    document: Any, status: int = 200, headers: Sequence[tuple[str, str]] = ()
 ) -> web.Response:
     # No charset parameter: some clients recognize a Status only by the exact media type.
     body = _json_line(document)

@@ -1,4 +1,4 @@
-"""Check that the expressions of webhooks and admission policies compile. They are never run.
+"""Check the expressions of webhooks and admission policies, and evaluate match conditions.
 
 Every variable is dynamic here, so most type errors are not found.
 See: k8s.io/apiserver ``pkg/admission/plugin/cel``.
@@ -7,10 +7,14 @@ See: k8s.io/apiserver ``pkg/admission/plugin/cel``.
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
+from typing import Any, NamedTuple
 
 from kcm_lite.api._custom.cel import unavailable_warning
 from kcm_lite.api._custom.cel.compiler import CompileError, parse
-from kcm_lite.api._custom.cel.values import Unsupported
+from kcm_lite.api._custom.cel.program import EvaluationError, Program
+from kcm_lite.api._custom.cel.values import Unsupported, to_cel
 from kcm_lite.api._kinds.notices import skip
 from kcm_lite.api.golang import quote
 from kcm_lite.api.validation.field import Causes, invalid
@@ -52,3 +56,42 @@ def validate_expression(
     if result and found != result and (found in _SCALARS or is_dynamic):
         return [invalid(path, source, f"must evaluate to {result} but got {found}")]
     return []
+
+
+class Conditions(NamedTuple):
+    """The result of a webhook's match conditions.
+
+    Attributes:
+        may_hold: Whether no condition is false.
+        errors: The errors that Kubernetes would report too.
+        unsupported: Why a condition was not evaluated, if one was not.
+    """
+
+    may_hold: bool
+    errors: Sequence[str] = ()
+    unsupported: str = ""
+
+
+def evaluate_conditions(
+    conditions: Sequence[Mapping[str, str]], request: Mapping[str, Any]
+) -> Conditions:
+    """Evaluate match conditions for the request of an AdmissionReview."""
+    if warning := unavailable_warning("its matchConditions"):
+        return Conditions(True, unsupported=warning)
+    objects = {"object": request["object"], "oldObject": request["oldObject"]}
+    variables = {**objects, "request": request, "namespaceObject": None}
+    errors, unsupported = [], ""
+    for source in (condition["expression"] for condition in conditions):
+        try:
+            if _program(source).evaluate(to_cel(variables, {})) is False:
+                return Conditions(False)
+        except EvaluationError as error:
+            errors.append(f"expression '{source}' resulted in error: {error}")
+        except (CompileError, Unsupported):  # for example, it uses the authorizer
+            unsupported = f"it cannot evaluate the match condition {quote(source)}"
+    return Conditions(True, errors, unsupported)
+
+
+@lru_cache(maxsize=1024)
+def _program(source: str) -> Program:
+    return Program(source, {}, variables=_VARIABLES)

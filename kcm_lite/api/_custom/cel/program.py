@@ -49,8 +49,16 @@ class Program:
         Unsupported: The library cannot parse it.
     """
 
-    def __init__(self, source: str, schema: Schema, *, optional_old_self: bool = False) -> None:
-        self._parsed, checked_type = parse(source, _VARIABLES)
+    def __init__(
+        self,
+        source: str,
+        schema: Schema,
+        *,
+        optional_old_self: bool = False,
+        variables: tuple[str, ...] = _VARIABLES,
+    ) -> None:
+        self._parsed, checked_type = parse(source, variables)
+        self._variables = variables
         self._schema, self._optional_old_self = schema, optional_old_self
         self._root, offsets = syntax.decode(self._parsed)
         for node, problem in self._annotate(self._root, schema):
@@ -62,7 +70,7 @@ class Program:
         self.uses_old_self = any(map(_is_old_self, nodes))
         self.cost = cost(self._root)
         self._is_cheap = work(self._root) <= MAX_CALL_COST
-        self._dynamic = any(node.schema.get(INT_OR_STRING) for node in nodes)
+        self._dynamic = not schema or any(node.schema.get(INT_OR_STRING) for node in nodes)
 
     def _annotate(self, root: Node, schema: Schema) -> list[Mistake]:
         scope = {"self": (schema, False), "oldSelf": (schema, self._optional_old_self)}
@@ -83,7 +91,7 @@ class Program:
 
     @cached_property
     def _loaded(self) -> Any:
-        return environment(_VARIABLES).deserialize(syntax.encode(_adapt(self._root)))
+        return environment(self._variables).deserialize(syntax.encode(_adapt(self._root)))
 
     def evaluate(self, variables: Mapping[str, Any]) -> Any:
         """Return the result. An optional ``oldSelf`` is passed as a list of at most one value.

@@ -1,0 +1,1 @@
+"""Calls to admission webhooks and conversion webhooks on this machine."""
