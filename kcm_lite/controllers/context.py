@@ -30,6 +30,8 @@ class Gates:
     autoscaler: gates.AutoscalerGates = gates.AUTOSCALER
     daemon_set: gates.DaemonSetGates = gates.DAEMON_SET
     _endpoints: gates.EndpointsGates = gates.ENDPOINTS
+    _node_lifecycle: gates.NodeLifecycleGates = gates.NODE_LIFECYCLE
+    _claim_protection: gates.ClaimProtectionGates = gates.CLAIM_PROTECTION
 
     def of(self, switches: type[T], /) -> T:
         """Return the feature gates of the given type, or their defaults if none are set."""

@@ -296,11 +296,21 @@ BEHAVIOURS = {
     "stateful_set.max_unavailable": "MaxUnavailableStatefulSet",
     "stateful_set.stale_controller_consistency": "StaleControllerConsistencyStatefulSet",
     "stateful_set.semantic_revisions": "StatefulSetSemanticRevisionComparison",
+    "stateful_set.unavailable_first": "1.37",
+    "stateful_set.any_strategy_completes": "1.37",
+    "stateful_set.keep_conditions": "1.37",
+    "stateful_set.recreate": "StatefulSetRecreateStrategy",
     "daemon_set.stale_controller_consistency": "StaleControllerConsistencyDaemonSet",
     "metrics.limiter": "1.26",
     "_endpoints.any_port_order": "1.35",
     "namespace.ordered_deletion": "OrderedNamespaceDeletion",
     "autoscaler.configurable_tolerance": "HPAConfigurableTolerance",
+    "autoscaler.scale_to_zero": "HPAScaleToZero",
+    "autoscaler.sync_new_immediately": "1.37",
+    "autoscaler.generation": "HPAGeneration",
+    "autoscaler.stale_controller_consistency": "StaleControllerConsistencyHPA",
+    "_node_lifecycle.live_lease_check": "NodeControllerLeaseCircuitBreaker",
+    "_claim_protection.unused_condition": "PersistentVolumeClaimUnusedSinceTime",
 }
 
 

@@ -234,7 +234,7 @@ def test_before_the_fix_a_backoff_reports_no_active_pod_and_is_rejected(spec):
 
 
 @pytest.mark.parametrize("spec", [{}, PER_INDEX])
-@pytest.mark.parametrize("release", ["1.36"])
+@pytest.mark.parametrize("release", ["1.36", "1.37"])
 def test_a_running_pod_is_active_during_backoff(release, spec):
     found, rejected = rejections_during_backoff(release, spec)
     assert (found.active, found.ready, rejected) == (1, 1, [])

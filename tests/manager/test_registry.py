@@ -324,17 +324,21 @@ def test_releases_have_the_switches_that_the_controllers_name() -> None:
     assert gates_for(FeatureGates.for_release("1.22")) == RELEASE_1_22
 
 
-def test_a_gate_switches_what_it_says_and_nothing_else() -> None:
+@pytest.mark.parametrize("release", ["1.36", "1.37"])
+def test_a_gate_switches_what_it_says_and_nothing_else(release: str) -> None:
+    gates = FeatureGates.for_release(release)
+    usual = gates_for(gates)
     for key, source in BEHAVIOURS.items():
-        if source not in known_gates() or known_gates()[source].at((1, 36)).locked:
+        spec = known_gates()[source].at(gates.release) if source in known_gates() else None
+        if spec is None or spec.locked or spec.stage == "PRE-ALPHA":
             continue
         part, _, switch = key.partition(".")
-        found: Any = gates_for(FeatureGates().set(f"{source}=false"))
-        assert getattr(getattr(found, part), switch) is False
+        found: Any = gates_for(gates.set(f"{source}={not spec.default}"))
+        assert getattr(getattr(found, part), switch) is not spec.default
         others = {k for k, s in BEHAVIOURS.items() if s != source}
         for other in others:
             name, _, field = other.partition(".")
-            assert getattr(getattr(found, name), field) == getattr(getattr(TODAY, name), field)
+            assert getattr(getattr(found, name), field) == getattr(getattr(usual, name), field)
 
 
 def test_a_descriptor_can_be_made_by_hand(managed: Managed) -> None:

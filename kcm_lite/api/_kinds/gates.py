@@ -12,20 +12,21 @@ from contextvars import ContextVar
 ENABLED_BY_DEFAULT = frozenset({"StrictIPCIDRValidation"})
 """Of the gates that `is_enabled` is called with, those that the default release enables."""
 
-_LOOKUP: ContextVar[Callable[[str], bool]] = ContextVar(
-    "feature gates", default=ENABLED_BY_DEFAULT.__contains__
-)
+_LOOKUP: ContextVar[Callable[[str], bool]] = ContextVar("feature gates")
 
 
 def is_enabled(gate: str) -> bool:
     """Whether the API server that handles the current request enables a feature gate."""
-    return _LOOKUP.get()(gate)
+    return _LOOKUP.get(ENABLED_BY_DEFAULT.__contains__)(gate)
 
 
 @contextmanager
 def feature_gates(enabled: Callable[[str], bool]) -> Iterator[None]:
-    """Make `is_enabled` use the given function in this block."""
-    token = _LOOKUP.set(enabled)
+    """Make `is_enabled` use the given function in this block.
+
+    An enclosing block takes precedence, so a cluster's gates override its release's defaults.
+    """
+    token = _LOOKUP.set(_LOOKUP.get(enabled))
     try:
         yield
     finally:

@@ -28,9 +28,19 @@ class AutoscalerGates:
     Attributes:
         configurable_tolerance: An HPA can set its own scale-up and scale-down tolerances
             (HPAConfigurableTolerance).
+        scale_to_zero: An HPA scales up a workload that it has scaled to zero (HPAScaleToZero).
+        sync_new_immediately: A new HPA does not wait for the sync period, since v1.37.
+        generation: Neither does a changed spec, and the status has ``observedGeneration``
+            (HPAGeneration).
+        stale_controller_consistency: A sync is skipped until the cache has the last status update
+            (StaleControllerConsistencyHPA).
     """
 
     configurable_tolerance: bool = True
+    scale_to_zero: bool = False
+    sync_new_immediately: bool = False
+    generation: bool = False
+    stale_controller_consistency: bool = False
 
 
 AUTOSCALER = AutoscalerGates()
@@ -63,11 +73,21 @@ class StatefulSetGates:
             writes (StaleControllerConsistencyStatefulSet).
         semantic_revisions: A revision that only lacks newer defaults still matches the template
             (StatefulSetSemanticRevisionComparison).
+        unavailable_first: With ``max_unavailable`` and the Parallel policy, outdated pods that
+            are already unavailable are replaced first and without limit, since v1.37.
+        any_strategy_completes: The update revision becomes current under any update strategy, not
+            only RollingUpdate, since v1.37.
+        keep_conditions: A status update keeps the existing conditions, since v1.37.
+        recreate: Support the Recreate update strategy (StatefulSetRecreateStrategy).
     """
 
     max_unavailable: bool = False
     stale_controller_consistency: bool = True
     semantic_revisions: bool = True
+    unavailable_first: bool = False
+    any_strategy_completes: bool = False
+    keep_conditions: bool = False
+    recreate: bool = False
 
 
 STATEFUL_SET = StatefulSetGates()
@@ -88,3 +108,32 @@ class EndpointsGates:
 
 ENDPOINTS = EndpointsGates()
 ENDPOINTS_1_22 = EndpointsGates(any_port_order=False)
+
+
+@dataclass(frozen=True, slots=True)
+class NodeLifecycleGates:
+    """The node lifecycle controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        live_lease_check: Read an expired Lease from the API server before marking its node as
+            unhealthy (NodeControllerLeaseCircuitBreaker).
+    """
+
+    live_lease_check: bool = False
+
+
+NODE_LIFECYCLE = NodeLifecycleGates()
+
+
+@dataclass(frozen=True, slots=True)
+class ClaimProtectionGates:
+    """The PVC protection controller's feature gates. The defaults match v1.36.
+
+    Attributes:
+        unused_condition: Maintain the Unused condition (PersistentVolumeClaimUnusedSinceTime).
+    """
+
+    unused_condition: bool = False
+
+
+CLAIM_PROTECTION = ClaimProtectionGates()
