@@ -4,18 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import groupby
 from typing import Any
 
 import pytest
 
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
-from kcm_lite.api.core import PersistentVolumeClaim, Pod
+from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
+from kcm_lite.api.errors import Invalid
+from kcm_lite.api.meta import Condition, replace
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile._sync.owners import controlling_owner
 from kcm_lite.reconcile.revisions import REVISION_LABEL
+from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import ApiWrite
 from tests.support.metrics import Lab
+from tests.support.releases import release
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -318,3 +324,133 @@ def test_a_recreated_set_does_not_own_the_pods_of_its_predecessor():
         cluster.run_for(1)
         assert cache.indexer.get("default/db") is not None
         assert controlling_owner(pod, cache) is None
+
+
+# ---- the changes of 1.37
+
+WITH_MAX_UNAVAILABLE = "1.36 MaxUnavailableStatefulSet=true"
+WITH_RECREATE = "1.37 StatefulSetRecreateStrategy=true"
+RECREATE = {"type": "Recreate"}
+
+
+def pod_changes(cluster, since):
+    """Return the controller's creations and deletions, and the removals of pods, in order."""
+    found = []
+    for w in cluster.trace.of(ApiWrite, resource="pods"):
+        if w.t >= since and w.code < 300:
+            if w.agent == "statefulset-controller":
+                found.append(f"{w.verb} {w.name}")
+            if w.new is None:
+                found.append(f"gone {w.name}")
+    return found
+
+
+@pytest.mark.parametrize(
+    ("version", "default"), [("1.36", None), (WITH_MAX_UNAVAILABLE, 1), ("1.37", 1)]
+)
+def test_the_default_of_max_unavailable(version, default):
+    with running(manifest(1), **release(version)) as cluster:
+        rolling = cluster.object("sts/db").spec.update_strategy.rolling_update
+        assert rolling.max_unavailable == default
+
+
+@pytest.mark.parametrize(("version", "unavailable"), [("1.36", 1), ("1.37", 2)])
+@pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
+def test_max_unavailable_limits_a_rolling_update(version, unavailable, policy):
+    rolling = {"rollingUpdate": {"maxUnavailable": "50%"}}
+    raw = manifest(4, updateStrategy=rolling, podManagementPolicy=policy)
+    with running(raw, **release(version)) as cluster:
+        cluster.set_image("sts/db", {"c": "app:2"})
+        assert deleted_together(cluster, 20) == unavailable
+        assert set(images(cluster).values()) == {"app:2"}
+
+
+@pytest.mark.parametrize(
+    ("version", "first"),
+    [("1.36", ["delete db-3"]), (WITH_MAX_UNAVAILABLE, []), ("1.37", ["delete db-1"])],
+)
+def test_a_parallel_update_with_an_unavailable_old_pod(version, first):
+    broken = {"overrides": [{"match": {"index": 2}, "neverReady": True}]}
+    raw = manifest(4, podManagementPolicy="Parallel")
+    with running(raw, profile=broken, **release(version)) as cluster:
+        cluster.set_image("sts/db", {"c": "app:2"})
+        cluster.run_for(60)
+        assert pod_changes(cluster, 20)[:1] == first
+        assert set(images(cluster).values()) == ({"app:2"} if first else {"app:1"})
+        assert "which blocks the rolling update" in str(cluster.explain("sts/db"))
+
+
+@pytest.mark.parametrize(("version", "completes"), [("1.36", False), ("1.37", True)])
+def test_the_current_revision_after_an_on_delete_update(version, completes):
+    with running(manifest(1, updateStrategy={"type": "OnDelete"}), **release(version)) as cluster:
+        cluster.set_image("sts/db", {"c": "app:2"})
+        cluster.delete("pod/db-0")
+        cluster.run_for(20)
+        status = cluster.object("sts/db").status
+        assert (status.current_revision == status.update_revision) is completes
+
+
+@pytest.mark.parametrize(("version", "kept"), [("1.36", []), ("1.37", ["Custom"])])
+def test_a_status_update_and_the_conditions_of_others(version, kept):
+    with running(manifest(1), **release(version)) as cluster:
+        sts = cluster.object("sts/db")
+        status = replace(sts.status, conditions=(Condition(type="Custom", status="True"),))
+        cluster.server.update(replace(sts, status=status), subresource="status")
+        cluster.scale("sts/db", 2)
+        cluster.run_for(10)
+        assert [c.type for c in cluster.object("sts/db").status.conditions] == kept
+
+
+@pytest.mark.parametrize(
+    ("version", "strategy", "message"),
+    [
+        ("1.36", RECREATE, "must be 'RollingUpdate' or 'OnDelete'"),
+        ("1.37", RECREATE, "must be 'RollingUpdate' or 'OnDelete'"),
+        (WITH_RECREATE, {"type": "Other"}, "must be 'RollingUpdate', 'OnDelete', or 'Recreate'"),
+        (WITH_RECREATE, RECREATE | {"rollingUpdate": {}}, "only allowed for updateStrategy"),
+    ],
+)
+def test_the_validation_of_recreate(version, strategy, message):
+    valid = manifest(1, updateStrategy={"type": "OnDelete"})
+    with running(valid, **release(version)) as cluster, pytest.raises(Invalid, match=message):
+        cluster.patch("sts/db", {"spec": {"updateStrategy": strategy}})
+
+
+@pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
+def test_recreate_removes_all_old_pods_before_it_creates_one(policy):
+    raw = manifest(updateStrategy=RECREATE, podManagementPolicy=policy)
+    with running(raw, profile={"terminationGrace": 3}, **release(WITH_RECREATE)) as cluster:
+        assert not cluster.object("sts/db").status.conditions
+        cluster.set_image("sts/db", {"c": "app:2"})
+        cluster.run_for(30)
+        steps = [change.split()[0] for change in pod_changes(cluster, 20)]
+        assert [step for step, _ in groupby(steps)] == ["delete", "gone", "create"]
+        assert images(cluster) == {f"db-{number}": "app:2" for number in range(3)}
+        writes = cluster.trace.of(ApiWrite, resource="statefulsets", code=200)
+        progress = [
+            (c.status, c.reason, c.message) for w in writes for c in w.new.status.conditions
+        ]
+        assert [*dict.fromkeys(progress)] == [
+            ("True", "RecreateInProgress", "Deleting old revision pods"),
+            ("True", "RecreateInProgress", "Waiting for new-revision pods to be created"),
+            ("False", "RecreateCompleted", "All pods recreated successfully"),
+        ]
+        status = cluster.object("sts/db").status
+        assert status.current_revision == status.update_revision
+        assert not violations(cluster.trace)
+
+
+def test_recreate_recovers_from_a_template_that_never_becomes_ready():
+    broken = {"overrides": [{"match": {"image": "app:1"}, "neverReady": True}]}
+    raw = manifest(updateStrategy=RECREATE)
+    with running(raw, profile=broken, **release(WITH_RECREATE)) as cluster:
+        cluster.set_image("sts/db", {"c": "app:2"})
+        cluster.run_for(30)
+        assert cluster.object("sts/db").status.ready_replicas == 3
+
+
+def test_a_controller_without_the_gate_does_not_act_on_recreate():
+    arguments = release("1.37") | {"api": release(WITH_RECREATE)["api"]}
+    with running(manifest(updateStrategy=RECREATE), **arguments) as cluster:
+        assert not cluster.objects(Pod)
+        assert {event.reason for event in cluster.objects(Event)} >= {"UnknownStrategy"}

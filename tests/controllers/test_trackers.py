@@ -25,6 +25,7 @@ from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults import types as faults
 from tests.notebook.support import exported_cell, read
+from tests.support.releases import release
 from tests.support.storage import volume
 from tests.support.volumes import MANUAL, database
 
@@ -56,6 +57,12 @@ BUDGET = manifest(
     "policy/v1", "PodDisruptionBudget", selector={"matchLabels": LABELS}, maxUnavailable=3
 )
 
+STATEFUL_SET_GATES = [
+    StatefulSetGates(max_unavailable=True),
+    StatefulSetGates(),
+    release("1.37")["gates"].stateful_set,
+]
+
 
 class History:
     """A cluster with one workload. The public methods are the random changes."""
@@ -73,7 +80,7 @@ class History:
             burst=5,
             profile={"readyAfter": rng.choice([1, 3]), "terminationGrace": rng.choice([0, 2])},
             settings={"max-endpoints-per-slice": rng.choice([2, 3, 5, 100])},
-            gates=changed(TODAY, stateful_set=StatefulSetGates(max_unavailable=seed % 3 == 0)),
+            gates=changed(TODAY, stateful_set=STATEFUL_SET_GATES[seed % 3]),
         )
         self.cluster.apply(self._manifests())
 
@@ -335,12 +342,13 @@ def wait_for_volumes(cluster):
     cluster.apply([volume(f"more-{i}", storageClassName="manual") for i in range(5)])
 
 
+@pytest.mark.parametrize("version", ["1.36", "1.37"])
 @pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back, wait_for_volumes])
-def test_trackers_do_not_change_the_trace_of_a_rare_case(case):
+def test_trackers_do_not_change_the_trace_of_a_rare_case(case, version):
     traces = []
     for min_tracked in 0, math.inf:
         with tracking_from(min_tracked):
-            cluster = Cluster(nodes=6)
+            cluster = Cluster(nodes=6, **release(version))
             case(cluster)
             cluster.run_for(100)
             traces.append([*map(repr, cluster.trace.records)])

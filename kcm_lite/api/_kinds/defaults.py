@@ -18,6 +18,7 @@ import msgspec
 from kcm_lite.api._codec.fieldtable import fields_of, type_of
 from kcm_lite.api._codec.scalars import decode_quantity
 from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._scheduling.priority import DEFAULT_POLICY
@@ -300,6 +301,8 @@ def default_stateful_set(sts: StatefulSet) -> StatefulSet:
         strategy = StatefulSetUpdateStrategy(type="RollingUpdate", rolling_update=rolling)
     if strategy.type == "RollingUpdate" and (now := strategy.rolling_update) is not None:
         rolling = _filled(now, partition=_or(now.partition, 0))
+        if is_enabled("MaxUnavailableStatefulSet"):
+            rolling = _filled(rolling, max_unavailable=_or(now.max_unavailable, 1))
         strategy = _filled(strategy, rolling_update=rolling)
     policy = _filled(
         policy,

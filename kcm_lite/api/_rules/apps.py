@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
+from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._kinds.strategy import (
     prepare_daemon_set_for_create,
     prepare_daemon_set_for_update,
@@ -375,10 +376,14 @@ def _check_policies(spec: StatefulSetSpec) -> Causes:
         detail = f"must be '{ORDERED_READY}' or '{PARALLEL}'"
         causes.append(invalid("spec.podManagementPolicy", order, detail))
     rolling, path = strategy.rolling_update, "spec.updateStrategy"
-    if strategy.type not in (ROLLING_UPDATE, ON_DELETE):
+    types, detail = [ROLLING_UPDATE, ON_DELETE], f"must be '{ROLLING_UPDATE}' or '{ON_DELETE}'"
+    if is_enabled("StatefulSetRecreateStrategy"):
+        types.append(RECREATE)
+        detail = f"must be '{ROLLING_UPDATE}', '{ON_DELETE}', or '{RECREATE}'"
+    if strategy.type not in types:
         shown = show_internal(strategy, "StatefulSetUpdateStrategy")
-        causes.append(invalid(path, shown, f"must be '{ROLLING_UPDATE}' or '{ON_DELETE}'"))
-    elif rolling is not None and strategy.type == ON_DELETE:
+        causes.append(invalid(path, shown, detail))
+    elif rolling is not None and strategy.type != ROLLING_UPDATE:
         shown = show_internal(rolling, "RollingUpdateStatefulSetStrategy")
         detail = f"only allowed for updateStrategy '{ROLLING_UPDATE}'"
         causes.append(invalid(f"{path}.rollingUpdate", shown, detail))

@@ -167,6 +167,8 @@ def track(
     key, desired = object_key(sts), len(ordinals(sts))
     if not should_track("statefulset", desired) or sts.metadata.deletion_timestamp is not None:
         return None
+    if sts.spec.update_strategy.type == "Recreate":
+        return None
     tracker: ReplicaTracker | None = ssc._trackers.get(key)
     if not tracker or (tracker.sts.metadata.uid, tracker.sts.spec) != (sts.metadata.uid, sts.spec):
         tracker = ssc._trackers[key] = ReplicaTracker(ssc, sts, selector)
@@ -206,9 +208,10 @@ async def manage_tracked_replicas(
     if stop or sts.spec.update_strategy.type == "OnDelete":
         return status, error
     pods_by_ordinal = {**tracker.unsettled, **new, **dict(_next_outdated(state, tracker))}
-    for waiting in tracker.waiting.values():
-        # This many unavailable pods already block an update. Only the metric counts all of them.
-        limit = max_unavailable(sts) if ssc.metrics is None else len(waiting)
+    for revision, waiting in tracker.waiting.items():
+        # This many unavailable pods already block an update, but all may be counted or replaced.
+        replaced = ssc.gates.unavailable_first and revision != state.update.metadata.name
+        limit = len(waiting) if replaced or ssc.metrics is not None else max_unavailable(sts)
         pods_by_ordinal.update(zip(waiting.keys[-limit:], waiting.values[-limit:], strict=True))
     replicas = [pods_by_ordinal[number] for number in sorted(pods_by_ordinal)]
     return await update_replicas(ssc, _repartitioned(state, pods_by_ordinal), replicas, status)

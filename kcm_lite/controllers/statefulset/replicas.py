@@ -207,7 +207,7 @@ async def manage_replicas(
         if stop:
             return calculate_status(view, [*replicas, *condemned]), error
     status = calculate_status(view, [*replicas, *condemned])
-    if sts.spec.update_strategy.type == "OnDelete" or creating < missing:
+    if sts.spec.update_strategy.type in ("OnDelete", "Recreate") or creating < missing:
         return status, None
     return await update_replicas(ssc, view, replicas, status)
 
@@ -222,6 +222,27 @@ def max_unavailable(sts: StatefulSet) -> int:
     return max(1, get_scaled_value_from_int_or_percent(rolling.max_unavailable, desired, False))
 
 
+def _next_batch(
+    ssc: StatefulSetController, view: SyncState, replicas: Sequence[Pod], candidates: Sequence[Pod]
+) -> list[Pod]:
+    """Return the outdated candidates that ``maxUnavailable`` allows this sync to delete."""
+    sts, update = view.sts, view.update.metadata.name
+    unavailable = [pod for pod in replicas if is_unavailable(view, pod)]
+    if ssc.metrics is not None:
+        ssc.metrics.unavailable.with_labels(*metric_labels(sts)).set(len(unavailable))
+    outdated = [pod for pod in candidates if revision_of(pod) != update]
+    outdated = [pod for pod in outdated if pod.metadata.deletion_timestamp is None]
+    count = max(0, max_unavailable(sts) - len(unavailable))
+    if ssc.gates.unavailable_first and not is_ordered(sts):
+        # Replacing a pod that is already unavailable does not reduce availability.
+        outdated.sort(key=lambda pod: is_available(view, pod))
+        count += sum(not is_available(view, pod) for pod in outdated)
+    if outdated and not count:
+        reason = _blocking_reason(view, unavailable[-1])
+        decide(ssc, sts, "wait", unavailable[-1], f"{reason}, which blocks the rolling update")
+    return outdated[:count]
+
+
 # %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-update-replicas
 async def update_replicas(
     ssc: StatefulSetController, view: SyncState, replicas: Sequence[Pod], status: StatefulSetStatus
@@ -232,13 +253,12 @@ async def update_replicas(
     """
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     partition = (rolling.partition or 0) if rolling is not None else 0
+    candidates = replicas[partition:][::-1]
     budget = 1
     if ssc.gates.max_unavailable:
-        unavailable = sum(is_unavailable(view, pod) for pod in replicas)
-        budget = max_unavailable(sts) - unavailable
-        if ssc.metrics is not None:
-            ssc.metrics.unavailable.with_labels(*metric_labels(sts)).set(unavailable)
-    for pod in reversed(replicas[partition:]):
+        candidates = _next_batch(ssc, view, replicas, candidates)
+        budget = len(candidates)
+    for pod in candidates:
         if budget <= 0:
             break
         outdated = revision_of(pod) != view.update.metadata.name
@@ -250,7 +270,7 @@ async def update_replicas(
                 return status, error
             status = replace(status, current_replicas=status.current_replicas - 1)
             budget -= 1
-        elif not ssc.gates.max_unavailable and is_unavailable(view, pod):
+        elif is_unavailable(view, pod):
             reason = _blocking_reason(view, pod)
             decide(ssc, sts, "wait", pod, f"{reason}, which blocks the rolling update")
             break

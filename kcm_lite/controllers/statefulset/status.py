@@ -68,7 +68,7 @@ def calculate_status(view: SyncState, pods: Iterable[Pod]) -> StatefulSetStatus:
 def completed(sts: StatefulSet, status: StatefulSetStatus) -> StatefulSetStatus:
     """Return the status, making the update revision current if all pods are updated and ready."""
     counts = {status.updated_replicas, status.ready_replicas, status.replicas}
-    if sts.spec.update_strategy.type != "RollingUpdate" or counts != {sts.spec.replicas}:
+    if counts != {sts.spec.replicas}:
         return status
     return replace(
         status, current_replicas=status.updated_replicas, current_revision=status.update_revision
@@ -84,10 +84,14 @@ async def update_status(
         Exception: The error from the last attempt.
     """
     before = sts.status
-    if status.observed_generation <= before.observed_generation and all(
-        getattr(status, field) == getattr(before, field) for field in COMPARED
+    if (
+        status.observed_generation <= before.observed_generation
+        and status.conditions in ((), before.conditions)
+        and all(getattr(status, field) == getattr(before, field) for field in COMPARED)
     ):
         return
+    if ssc.gates.keep_conditions and not status.conditions:
+        status = replace(status, conditions=before.conditions)
 
     async def attempt(retrying: bool) -> None:
         latest = (ssc.sets.indexer.get(object_key(sts)) if retrying else None) or sts

@@ -14,6 +14,7 @@ from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers._setup.gates import StatefulSetGates
+from kcm_lite.controllers.statefulset._recreate import recreate_replicas
 from kcm_lite.controllers.statefulset._tracker import ReplicaTracker, manage_tracked_replicas, track
 from kcm_lite.controllers.statefulset.history import (
     adopt_orphan_revisions,
@@ -95,11 +96,15 @@ async def update_stateful_set(
         Exception: The first error. The status is written even if a pod operation failed.
     """
     state = await get_revisions(ssc, sts, revisions, ssc.clock.now())
-    if tracker is None:
+    strategy = sts.spec.update_strategy.type
+    if strategy == "Recreate":
+        status, error = await recreate_replicas(ssc, state, pods)
+    elif tracker is None:
         status, error = await manage_replicas(ssc, state, pods)
     else:
         status, error = await manage_tracked_replicas(ssc, state, tracker)
-    status = completed(sts, status)
+    if strategy == "RollingUpdate" or ssc.gates.any_strategy_completes:
+        status = completed(sts, status)
     if ssc.metrics is not None:
         ssc.metrics.max_unavailable.with_labels(*metric_labels(sts)).set(max_unavailable(sts))
     try:

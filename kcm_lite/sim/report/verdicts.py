@@ -47,7 +47,7 @@ def _stateful_set(sts: StatefulSet) -> str:
     status, desired = sts.status, sts.spec.replicas or 0
     strategy = sts.spec.update_strategy
     partition = (strategy.rolling_update.partition or 0) if strategy.rolling_update else 0
-    due = max(0, desired - partition) if strategy.type == "RollingUpdate" else 0
+    due = 0 if strategy.type == "OnDelete" else max(0, desired - partition)
     counts = (status.replicas, status.ready_replicas, status.available_replicas)
     current = status.observed_generation >= sts.metadata.generation
     done = current and counts == (desired,) * 3 and status.updated_replicas >= due
