@@ -17,12 +17,15 @@ from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import stabilize
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, group_pods, requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
+from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
+from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
 from tests.support import manifests
+from tests.support.releases import release
 from tests.support.sim import scenario
 
 TARGETS = {
@@ -412,3 +415,87 @@ def test_a_random_load_keeps_the_replicas_within_their_bounds():
         w.new.spec.replicas for w in cluster.trace.of(ApiWrite, resource="deployments", code=200)
     ]
     assert (min(counts), max(counts)) == (2, 10)
+
+
+# ---- the changes of 1.37
+
+QUEUE = {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averageValue": "10"}}
+TO_ZERO = {"minReplicas": 0, "metrics": [{"type": "External", "external": QUEUE}]}
+WITH_SCALE_TO_ZERO = ["1.36 HPAScaleToZero=true", "1.37"]
+
+
+def scaled_to_zero(version, **spec):
+    """Return a cluster whose queue has been empty for long enough. It fills again at 600 s."""
+    load = {"metric": "queue", "total": {0: 20, 10: 0, 590: 0, 600: 30}}
+    cluster = Cluster(load=[load], **release(version))
+    cluster.apply([workload(2), autoscaler(**TO_ZERO, **spec)])
+    cluster.run_until(400)
+    assert replicas_of(cluster) == 0
+    return cluster
+
+
+def test_min_replicas_of_zero_needs_the_gate():
+    with pytest.raises(BadInput, match="must be greater than or equal to 1"):
+        Cluster().apply(autoscaler(**TO_ZERO))
+    with pytest.raises(BadInput, match="at least one Object or External metric"):
+        Cluster(**release("1.37")).apply(autoscaler(minReplicas=0))
+
+
+@pytest.mark.parametrize("version", WITH_SCALE_TO_ZERO)
+def test_scaling_to_zero_and_back(version):
+    cluster = scaled_to_zero(version)
+    assert conditions(cluster)["ScaledToZero"] == "True ScaledToZero"
+    cluster.run_until(700)
+    assert replicas_of(cluster) == 3
+    assert conditions(cluster)["ScaledToZero"] == "False NotScaledToZero"
+    cluster.scale("deployment/web", 0)
+    cluster.run_for(60)
+    assert replicas_of(cluster) == 0
+    assert conditions(cluster)["ScalingActive"] == "False ScalingDisabled"
+    assert not violations(cluster.trace)
+
+
+@pytest.mark.parametrize("version", WITH_SCALE_TO_ZERO)
+@pytest.mark.parametrize("spec", [{}, {"behavior": {}}])
+def test_a_higher_minimum_scales_up_from_zero(version, spec):
+    cluster = scaled_to_zero(version, **spec)
+    cluster.patch("hpa/web", {"spec": {"minReplicas": 6}})
+    cluster.run_for(20)
+    assert replicas_of(cluster) == 6
+
+
+@pytest.mark.parametrize(("version", "immediately"), [("1.36", False), ("1.37", True)])
+def test_when_a_new_or_changed_autoscaler_is_synced(version, immediately):
+    cluster = Cluster(**release(version))
+    cluster.apply([workload(20), autoscaler()])
+    cluster.run_until(2)
+    assert replicas_of(cluster) == (10 if immediately else 20)
+    cluster.run_until(20)
+    cluster.patch("hpa/web", {"spec": {"maxReplicas": 5}})
+    cluster.run_until(22)
+    assert replicas_of(cluster) == (5 if immediately else 10)
+    cluster.run_until(100)
+    hpa = cluster.object("hpa/web")
+    generations = hpa.metadata.generation, hpa.status.observed_generation
+    assert generations == ((2, 2) if immediately else (0, None))
+    assert len([*cluster.trace.of(ApiWrite, resource="horizontalpodautoscalers")]) < 12
+
+
+@pytest.mark.parametrize(("version", "conflicts"), [("1.36", True), ("1.37", False)])
+def test_a_sync_with_a_cache_that_lacks_the_last_status(version, conflicts):
+    cluster = Cluster(load=[cpu("500m")], **release(version))
+    cluster.apply([workload(2), autoscaler()])
+    cluster.run_until(10)
+    cluster.inject(read_fault({"fault": "stallWatch", "resource": "hpa", "at": 10, "for": 90}))
+    cluster.run_until(150)
+    codes = {w.code for w in cluster.trace.of(ApiWrite, resource="horizontalpodautoscalers")}
+    assert (409 in codes) is conflicts
+    assert conditions(cluster)["ScalingActive"] == "True ValidMetricFound"
+
+
+def test_an_autoscaler_that_has_not_scaled_to_zero_is_not_reported_as_stuck():
+    cluster = Cluster(load=[cpu(2)], **release("1.37"))
+    cluster.apply([workload(2), autoscaler()])
+    cluster.run_until(120)
+    assert conditions(cluster)["ScaledToZero"] == "False NotScaledToZero"
+    assert [outcome.data["state"] for outcome in autoscaler_outcomes(cluster)] == ["scaling"]

@@ -9,17 +9,21 @@ from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api._kinds.defaults import default_autoscaler
+from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._kinds.strategy import raise_generation
 from kcm_lite.api._rules.core.resources import validate_container_resource_name
 from kcm_lite.api._rules.formats import validate_enum, validate_required
 from kcm_lite.api.autoscaling import (
     CrossVersionObjectReference,
     HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerStatus,
     HPAScalingPolicy,
     HPAScalingRules,
     MetricIdentifier,
     MetricSpec,
     MetricTarget,
 )
+from kcm_lite.api.meta import replace
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_label, is_path_segment
@@ -63,7 +67,8 @@ def validate_autoscaler_status_update(
 def _validate_spec(hpa: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler | None) -> Causes:
     spec, causes = hpa.spec, list[Any]()
     minimum, maximum = spec.min_replicas, spec.max_replicas
-    lowest = 0 if old is not None and old.spec.min_replicas == 0 else 1
+    was_zero = old is not None and old.spec.min_replicas == 0
+    lowest = 0 if was_zero or is_enabled("HPAScaleToZero") else 1
     if minimum is not None and minimum < lowest:
         detail = f"must be greater than or equal to {lowest}"
         causes.append(invalid("spec.minReplicas", minimum, detail))
@@ -248,8 +253,22 @@ def _validate_policy(policy: HPAScalingPolicy, path: str) -> Causes:
     return causes
 
 
+def _prepare_for_create(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
+    meta = replace(hpa.metadata, generation=1) if is_enabled("HPAGeneration") else hpa.metadata
+    return replace(hpa, metadata=meta, status=HorizontalPodAutoscalerStatus())
+
+
+def _prepare_for_update(
+    new: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler
+) -> HorizontalPodAutoscaler:
+    new = replace(new, status=old.status)
+    return raise_generation(new, old) if is_enabled("HPAGeneration") else new
+
+
 HORIZONTAL_POD_AUTOSCALER = Rules[HorizontalPodAutoscaler](
     default=default_autoscaler,
+    prepare_for_create=_prepare_for_create,
+    prepare_for_update=_prepare_for_update,
     validate=validate_autoscaler,
     validate_update=validate_autoscaler_update,
     validate_status_update=validate_autoscaler_status_update,

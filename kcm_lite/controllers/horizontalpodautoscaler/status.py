@@ -1,4 +1,4 @@
-"""Update an HPA's status: replica counts, metrics and three conditions.
+"""Update an HPA's status: replica counts, metrics and conditions.
 
 See: chapter *Autoscaling*; upstream ``setStatus`` and ``setCondition``.
 """
@@ -15,7 +15,7 @@ from kcm_lite.api.autoscaling import (
     MetricStatus,
 )
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.meta import Condition, object_key, replace
 from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, SyncState
 
 ABLE_TO_SCALE, SCALING_ACTIVE = "AbleToScale", "ScalingActive"
@@ -65,6 +65,7 @@ def set_replicas(
     """Set the status counts and metrics. If ``desired`` is None, keep the previous value."""
     old = view.hpa.status
     status = HorizontalPodAutoscalerStatus(
+        observed_generation=view.hpa.metadata.generation if hc.gates.generation else None,
         current_replicas=view.scale.spec.replicas,
         desired_replicas=old.desired_replicas if desired is None else desired,
         last_scale_time=hc.clock.timestamp() if rescaled else old.last_scale_time,
@@ -81,10 +82,11 @@ async def update_status(
     if new.status == old.status:
         return
     try:
-        await hc.client.update_status(new)
+        meta = (await hc.client.update_status(new)).metadata
     except (StatusError, OSError) as error:
         hc.recorder.event(new, "Warning", "FailedUpdateStatus", str(error))
         raise
+    hc._consistency.wrote_at(object_key(new), meta.uid, new.KIND, meta.resource_version)
 
 
 async def report_failure(

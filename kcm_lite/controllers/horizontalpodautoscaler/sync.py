@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
+from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricStatus, Scale
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
@@ -45,6 +46,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     decide,
 )
 from kcm_lite.reconcile._sync.retry import retry_on_conflict
+from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 
@@ -93,16 +95,19 @@ async def _desired_replicas(
     """Return the desired replica count after applying the bounds and scaling behavior."""
     spec, current = view.hpa.spec, view.scale.spec.replicas
     minimum = 1 if spec.min_replicas is None else spec.min_replicas
-    if current == 0:
+    if current == 0 and not _scales_from_zero(hc, view.hpa):
         message = "scaling is disabled since the replica count of the target is zero"
         set_condition(hc, view, SCALING_ACTIVE, False, "ScalingDisabled", message)
+        if not hc.gates.scale_to_zero:
+            _remove_scaled_to_zero(view)
         return _Recommendation(0)
     if current > spec.max_replicas:
         return _Recommendation(
             spec.max_replicas, "Current number of replicas above Spec.MaxReplicas"
         )
-    if current < minimum:
-        return _Recommendation(minimum, "Current number of replicas below Spec.MinReplicas")
+    below_minimum = "Current number of replicas below Spec.MinReplicas"
+    if 0 < current < minimum:
+        return _Recommendation(minimum, below_minimum)
     proposed = await _compute_replicas_for_metrics(hc, view)
     reason = f"{proposed.reason} above target"
     if proposed.replicas < current:
@@ -117,10 +122,39 @@ async def _desired_replicas(
     )
     set_condition(hc, view, ABLE_TO_SCALE, True, *found.stabilized)
     set_condition(hc, view, SCALING_LIMITED, found.is_limited, *found.limited)
+    if found.replicas < minimum:  # minReplicas was raised while the workload had no replicas
+        return _Recommendation(
+            minimum, reason if proposed.replicas else below_minimum, proposed.metrics
+        )
     if found.replicas == current != proposed.replicas:
         cause = found.limited if found.is_limited else found.stabilized
         decide(hc, view.hpa, "hold", f"{proposed.replicas} instead of {current} pods: {cause[1]}")
     return _Recommendation(found.replicas, reason, proposed.metrics)
+
+
+_SCALED_TO_ZERO = "ScaledToZero"
+
+
+def _scales_from_zero(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> bool:
+    """Whether this HPA removed the last replica. A user who does so pauses autoscaling."""
+    return hc.gates.scale_to_zero and has_condition(hpa, _SCALED_TO_ZERO)
+
+
+def _set_scaled_to_zero(hc: HorizontalController, view: SyncState, replicas: int) -> None:
+    """Record whether a successful scale update removed the last replica."""
+    if not hc.gates.scale_to_zero:
+        _remove_scaled_to_zero(view)
+    elif replicas == 0:
+        message = "the HPA controller scaled the workload to zero"
+        set_condition(hc, view, _SCALED_TO_ZERO, True, "ScaledToZero", message)
+    else:
+        message = "the HPA controller did not scale the workload to zero"
+        set_condition(hc, view, _SCALED_TO_ZERO, False, "NotScaledToZero", message)
+
+
+def _remove_scaled_to_zero(view: SyncState) -> None:
+    others = tuple(c for c in view.hpa.status.conditions if c.type != _SCALED_TO_ZERO)
+    view.hpa = replace(view.hpa, status=replace(view.hpa.status, conditions=others))
 
 
 async def _compute_replicas_for_metrics(
@@ -195,6 +229,7 @@ async def rescale(
         raise
     message = f"the HPA controller was able to update the target scale to {wish.replicas}"
     set_condition(hc, view, ABLE_TO_SCALE, True, "SucceededRescale", message)
+    _set_scaled_to_zero(hc, view, wish.replicas)
     text = f"New size: {wish.replicas}; reason: {wish.reason}"
     hc.recorder.event(view.hpa, "Normal", "SuccessfulRescale", text)
     change = f"{view.scale.spec.replicas} -> {wish.replicas}"
@@ -224,6 +259,7 @@ class FixedItemIntervalRateLimiter:
 
 async def sync(hc: HorizontalController, key: str) -> None:
     """Sync one HPA. It is requeued after the sync period whether or not the sync succeeds."""
+    hc._consistency.ensure_ready(key)
     hpa = hc.autoscalers.indexer.get(key)
     if hpa is None:
         hc.memory.pop(key, None)
@@ -255,7 +291,8 @@ def build(context: ControllerContext) -> Run:
     settings = _settings(context)
     limiter = FixedItemIntervalRateLimiter(settings.sync_period)
     loop = ControlLoop(context, AGENT, queue="horizontalpodautoscaler", limiter=limiter)
-    autoscalers = loop.informer(HorizontalPodAutoscaler)
+    autoscalers, gates = loop.informer(HorizontalPodAutoscaler), context.gates.of(AutoscalerGates)
+    caches = {HorizontalPodAutoscaler.KIND: lambda: autoscalers.last_resource_version}
     hc = HorizontalController(
         client=loop.client,
         recorder=loop.recorder,
@@ -265,20 +302,27 @@ def build(context: ControllerContext) -> Run:
         queue=loop.queue,
         clock=loop.clock,
         settings=settings,
-        gates=context.gates.of(AutoscalerGates),
+        gates=gates,
         kinds=context.kinds,
         trace=loop.trace,
+        _consistency=ConsistencyStore(caches if gates.stale_controller_consistency else {}),
     )
 
-    def enqueue(obj: HorizontalPodAutoscaler, initial: bool = False) -> None:
-        # An immediate sync would let each status update trigger the next sync.
-        hc.queue.add_rate_limited(object_key(obj))
+    def add(hpa: HorizontalPodAutoscaler, initial: bool = False) -> None:
+        enqueue = hc.queue.add if gates.sync_new_immediately else hc.queue.add_rate_limited
+        enqueue(object_key(hpa))
+
+    def update(old: HorizontalPodAutoscaler, cur: HorizontalPodAutoscaler) -> None:
+        if gates.generation and old.metadata.generation != cur.metadata.generation:
+            hc.queue.add(object_key(cur))
+        else:  # an immediate sync would let each status update trigger the next sync
+            hc.queue.add_rate_limited(object_key(cur))
 
     def forget(obj: HorizontalPodAutoscaler | Tombstone[HorizontalPodAutoscaler]) -> None:
         # The next sync drops the remaining state, unless the HPA is recreated first.
         if (memory := hc.memory.get(key_of(obj))) is not None:
             memory.selector = None
 
-    autoscalers.add_event_handler(enqueue, lambda old, cur: enqueue(cur), forget)
+    autoscalers.add_event_handler(add, update, forget)
     loop.add_workers(partial(sync, hc), context.setting(f"concurrent-{PREFIX}-syncs", 5))
     return loop.run

@@ -22,6 +22,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import AUTOSCALER, AutoscalerGates
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, Tolerances
 from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.trace import Trace
 
 AGENT = "horizontal-pod-autoscaler"
@@ -100,6 +101,7 @@ class HorizontalController:
     trace: Trace | None = None
     memory: dict[str, Memory] = field(default_factory=dict)
     kinds: Kinds = field(default_factory=Kinds)
+    _consistency: ConsistencyStore = field(default_factory=lambda: ConsistencyStore({}))
 
 
 NOTHING = label_selector_as_selector(None)
