@@ -9,14 +9,15 @@ import pytest
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Node, Pod, Toleration
-from kcm_lite.api.meta import DeleteOptions
+from kcm_lite.api.meta import DeleteOptions, replace
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
 from kcm_lite.controllers.tainteviction import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath
-from kcm_lite.trace import ApiWrite
+from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath, StallWatch
+from kcm_lite.trace import ApiWrite, Decision
 from tests.support.manifests import deployment, pod, replica_set
+from tests.support.releases import release
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 
@@ -318,3 +319,61 @@ spec: {maxUnavailable: 1, selector: {}}
     failed = next(cluster.trace.of(ApiWrite, agent="pod-garbage-collector")).new
     assert isinstance(failed, Pod)
     assert (failed.status.phase, failed.status.observed_generation) == ("Failed", 1)
+
+
+# ---- the live Lease check of 1.37
+
+
+def with_real_heartbeats(version, *faults):
+    """Run for 150 s, while node-1 renews its Lease with a write every 10 s, as a kubelet does."""
+    cluster = cluster_of(faults=faults, **release(version))
+    for _ in range(15):
+        lease = cluster.server.get(Lease, "kube-node-lease", "node-1")
+        meta = replace(lease.metadata, annotations={})
+        spec = replace(lease.spec, renew_time=cluster.clock.now())
+        cluster.server.update(replace(lease, metadata=meta, spec=spec))
+        cluster.run_for(10)
+    return cluster
+
+
+@pytest.mark.parametrize(("version", "status"), [("1.36", "Unknown"), ("1.37", "True")])
+def test_a_stale_lease_cache_and_a_healthy_node(version, status):
+    cluster = with_real_heartbeats(version, StallWatch(at=15, until=200, resource="leases"))
+    writes = cluster.trace.of(ApiWrite, resource="nodes", agent="node-controller")
+    marked = [w for w in writes if w.subresource == "status"]
+    assert bool(marked) is (status == "Unknown")
+
+
+def test_the_live_lease_check_resumes_when_the_cache_catches_up():
+    cluster = with_real_heartbeats("1.37", StallWatch(at=15, until=200, resource="leases"))
+    assert len([*cluster.trace.of(Decision, controller="node-controller", what="wait")]) == 1
+    cluster.run_until(240)
+    assert ready(cluster) == "True"
+    cluster.run_until(270)
+    assert ready(cluster) == "Unknown"
+
+
+def test_a_dead_node_is_noticed_as_soon_under_both_releases():
+    times = []
+    for version in "1.36", "1.37":
+        cluster = cluster_of(faults=[NodeDeath(at=20, node="node-1")], **release(version))
+        cluster.run_until(120)
+        times.append(tainted_at(cluster, "node-1"))
+    assert times[1] == pytest.approx(times[0], abs=0.2)
+
+
+def test_a_node_is_skipped_while_its_lease_cannot_be_read():
+    unreadable = CallError(resource="leases", verb="get", error="timeout", until=150)
+    cluster = cluster_of(faults=[NodeDeath(at=20, node="node-1"), unreadable], **release("1.37"))
+    cluster.run_until(145)
+    assert ready(cluster) == "True"
+    cluster.run_until(220)
+    assert ready(cluster) == "Unknown"
+
+
+def test_a_node_without_a_lease_is_marked_as_unhealthy():
+    cluster = cluster_of(faults=[NodeDeath(at=20, node="node-1")], **release("1.37"))
+    cluster.run_until(30)
+    cluster.server.delete(Lease, "kube-node-lease", "node-1")
+    cluster.run_until(120)
+    assert ready(cluster) == "Unknown"

@@ -14,6 +14,7 @@ from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.controllers.nodelifecycle._leasecheck import confirm_lease
 from kcm_lite.controllers.nodelifecycle.types import NodeHealth, NodeLifecycleController
 
 # %% book/kubernetes/24_when_a_node_dies.ipynb#nd-leases
@@ -128,6 +129,7 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
     Raises:
         StatusError: The API server rejected the status update.
         OSError: The API server is unreachable.
+        UnconfirmedLeaseError: The Lease cache may be stale.
     """
     now, name = nc.clock.time(), node.metadata.name
     ready, lease = find_condition(node.status.conditions, "Ready"), node_lease(nc, name)
@@ -139,6 +141,7 @@ async def try_update_node_health(nc: NodeLifecycleController, node: Node) -> Obs
     grace = nc.settings.monitor_grace_period if ready else nc.settings.startup_grace_period
     status = ready.status if ready else "Unknown"
     deadline = health.probe + grace
+    await confirm_lease(nc, NODE_LEASES, name, expired=now > deadline)
     if now <= deadline:
         if not _is_auto_renewed(lease):
             # Checks are skipped while nothing changes, so request one for just after the deadline.

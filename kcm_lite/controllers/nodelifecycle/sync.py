@@ -12,6 +12,7 @@ from contextlib import suppress
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, ObjectMeta, replace
+from kcm_lite.controllers.nodelifecycle._leasecheck import UnconfirmedLeaseError
 from kcm_lite.controllers.nodelifecycle.health import Observed, try_update_node_health
 from kcm_lite.controllers.nodelifecycle.taints import (
     has_taint,
@@ -81,7 +82,7 @@ async def update_node(
     first_check = node.metadata.name not in nc.health
     try:
         observed = await _observed(nc, node)
-    except (StatusError, OSError):
+    except (StatusError, OSError, UnconfirmedLeaseError):
         nc.ticks.wake()  # skipped this time: no pods are evicted
         return
     node, before, now = observed

@@ -15,6 +15,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
+from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.ticks import Ticks
 from kcm_lite.trace import Trace
 
@@ -107,6 +108,7 @@ class NodeLifecycleController:
     evictors: dict[str, RateLimitedTimedQueue] = field(default_factory=dict)
     to_retry: set[str] = field(default_factory=set)
     wake_evictors: Callable[[], None] = lambda: None
+    _consistency: ConsistencyStore | None = None  # set if expired Leases must be confirmed
 
 
 def node_condition(status: NodeStatus, type: str) -> Condition | None:
