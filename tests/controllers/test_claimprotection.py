@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import closing
 from typing import Any
 
 import pytest
 
 from kcm_lite.api.core import PROTECTION, PersistentVolumeClaim, Pod
 from kcm_lite.sim.cluster import Cluster
+from tests.support.releases import release
+from tests.support.storage import volume
 
 CLAIM = {
     "apiVersion": "v1",
@@ -71,3 +74,24 @@ def test_a_claim_that_lost_its_finalizer_gets_it_back(cluster: Cluster) -> None:
     cluster.patch("pvc/data", {"metadata": {"finalizers": None}})
     cluster.run_for(1)
     assert cluster.object("pvc/data").metadata.finalizers == (PROTECTION,)
+
+
+@pytest.mark.parametrize(
+    ("version", "reported"),
+    [("1.36", False), ("1.36 PersistentVolumeClaimUnusedSinceTime=true", True), ("1.37", True)],
+)
+def test_the_unused_condition_follows_the_pods(version, reported):
+    with closing(Cluster(nodes=1, **release(version))) as cluster:
+        cluster.apply(CLAIM)
+        reasons = []
+        for step in (
+            lambda: None,
+            lambda: cluster.apply(volume("pv")),
+            lambda: cluster.apply(user(nodeSelector={"no": "such"})),
+            lambda: cluster.delete("pod/user"),
+        ):
+            step()
+            cluster.run_for(30)
+            reasons.append(" ".join(c.reason for c in cluster.object("pvc/data").status.conditions))
+        expected = ["", "NoPodsUsingPVC", "PodUsingPVC", "NoPodsUsingPVC"]
+        assert reasons == (expected if reported else [""] * 4)

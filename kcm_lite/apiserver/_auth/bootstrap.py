@@ -6,6 +6,7 @@ import json
 import random
 from importlib.resources import files
 
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
 from kcm_lite.api.meta import ObjectMeta, OpenObject
 from kcm_lite.api.names import new_uid
 from kcm_lite.apiserver._auth.rbac import KINDS
@@ -15,14 +16,22 @@ from kcm_lite.apiserver.store import commit
 
 LABELS = {"kubernetes.io/bootstrapping": "rbac-defaults"}
 ANNOTATIONS = {"rbac.authorization.kubernetes.io/autoupdate": "true"}
+RULES_SINCE_1_37 = {
+    "node-controller": ("coordination.k8s.io", "leases", ["get", "list", "watch"]),
+    "pvc-protection-controller": ("", "persistentvolumeclaims/status", ["update"]),
+}
+"""What the controllers of v1.37 need in addition to the recorded roles."""
 
 
-def create_default_roles(server: APIServer) -> None:
-    """Store the default roles and bindings.
+def create_default_roles(server: APIServer, release: Release = CURRENT_RELEASE) -> None:
+    """Store the default roles and bindings of a Kubernetes release.
 
     They are known to be valid, so they skip admission and validation, which would slow startup.
     """
     recorded = json.loads(files(__package__).joinpath("default_roles.json").read_bytes())
+    for name, (group, target, verbs) in RULES_SINCE_1_37.items() if release >= (1, 37) else ():
+        rule = {"apiGroups": [group], "resources": [target], "verbs": verbs}
+        recorded[f"ClusterRole//system:controller:{name}"]["rules"].append(rule)
     now, rng = server.registry.clock.timestamp(), random.Random("default roles")
     for reference, fields in recorded.items():
         kind, namespace, name = reference.split("/")
