@@ -14,6 +14,7 @@ from kcm_lite.api._kinds.catalog import BUILT_IN, REMOVED_IN, APIResource
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api._kinds.strategy import complete_strategy
 from kcm_lite.api._objects.quota import LEGACY_COUNTS
+from kcm_lite.api._objects.rawfields import typed_fields
 from kcm_lite.api._rules.untyped import name_rule, validate_rest, validate_values
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject, replace
@@ -111,7 +112,7 @@ def names_of(name: str) -> frozenset[str]:
 
 
 CARRIED: dict[type[msgspec.Struct], frozenset[str]] = {
-    struct: names_of(name) - {field.encode_name for field in msgspec.structs.fields(struct)}
+    struct: names_of(name) - {field.encode_name for field in typed_fields(struct)}
     for struct, name in PARTIAL_TYPES.items()
 }
 """The fields that each type does not model."""

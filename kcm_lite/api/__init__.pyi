@@ -41,6 +41,11 @@ from kcm_lite.api.services import Service as Service
 from kcm_lite.api.services import Endpoints as Endpoints
 from kcm_lite.api.services import EndpointSlice as EndpointSlice
 from kcm_lite.api.services import ServiceAccount as ServiceAccount
+from kcm_lite.api._kinds.rawkinds import Secret as Secret
+from kcm_lite.api._kinds.rawkinds import Ingress as Ingress
+from kcm_lite.api._kinds.rawkinds import NetworkPolicy as NetworkPolicy
+from kcm_lite.api._kinds.rawkinds import Role as Role
+from kcm_lite.api._kinds.rawkinds import RoleBinding as RoleBinding
 
 # Custom kinds
 from kcm_lite.api.scheme import Resource as Resource

@@ -7,11 +7,12 @@ See: k8s.io/api ``core/v1``.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 import msgspec
 
+from kcm_lite.api._objects.rawfields import RAW, raw_fields, store
 from kcm_lite.api.meta import (
     Condition,
     Int32,
@@ -45,8 +46,13 @@ class ResourceRequirements(OpenStruct, frozen=True, kw_only=True):
     requests: Mapping[str, QuantityText] = {}
 
 
-class Container(OpenStruct, frozen=True, kw_only=True):
-    """A container in a pod."""
+@raw_fields
+class Container(OpenStruct, frozen=True, kw_only=True, repr_omit_defaults=True):
+    """A container in a pod.
+
+    ``command``, ``args``, ``env``, ``env_from`` and ``volume_mounts`` are lists as in a manifest,
+    or None if they are not set. ``extra`` holds them, and any other field, under their JSON names.
+    """
 
     KEPT: ClassVar[tuple[str, ...]] = ("name",)
 
@@ -58,6 +64,14 @@ class Container(OpenStruct, frozen=True, kw_only=True):
     termination_message_path: str = ""
     termination_message_policy: str = ""
     image_pull_policy: str = ""
+    command: Sequence[str] | None = RAW
+    args: Sequence[str] | None = RAW
+    env: Sequence[Mapping[str, Any]] | None = RAW
+    env_from: Sequence[Mapping[str, Any]] | None = RAW
+    volume_mounts: Sequence[Mapping[str, Any]] | None = RAW
+
+    def __post_init__(self) -> None:
+        store(self)
 
 
 class Toleration(Struct, frozen=True, kw_only=True):

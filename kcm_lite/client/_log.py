@@ -1,18 +1,33 @@
 """Report failures and progress through `logging`.
 
-Nothing is printed unless the application configures a handler, as ``controller-manager`` does.
+If the application configures no handler, failures in real time go to standard error. Failures in
+virtual time are not printed, because the trace has them and injected faults cause many.
 """
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Iterator
 
 from kcm_lite.api.errors import AlreadyExists, Conflict, Expired
 from kcm_lite.api.request import WatchClosed
+from kcm_lite.eventloop import Loop
 
 logger = logging.getLogger("kcm_lite.controllers")
-logger.addHandler(logging.NullHandler())
+
+
+class _DefaultHandler(logging.Handler):
+    """Passes records to Python's handler of last resort, unless they come from a simulation."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        configured = len(logger.handlers) > 1 or (logger.parent and logger.parent.hasHandlers())
+        simulated = isinstance(asyncio._get_running_loop(), Loop)
+        if logging.lastResort and not configured and not simulated:
+            logging.lastResort.handle(record)
+
+
+logger.addHandler(_DefaultHandler(logging.WARNING))
 
 # The level of -v=N is INFO - N.
 WRITES, SYNCS, READS = logging.INFO - 2, logging.INFO - 4, logging.INFO - 6

@@ -19,12 +19,14 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar, cast
 
+from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
+from kcm_lite.apiserver._plugins.crdschema import definition_of, enforce_schemas
 from kcm_lite.apiserver._plugins.serviceaddresses import reserve
 from kcm_lite.apiserver._requests.quiet import separate_uids
 from kcm_lite.apiserver.extensions import Extensions
@@ -51,6 +53,8 @@ from kcm_lite.sim._manifests.kinds import controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,
     after_their_crds,
+    crds_of_classes,
+    custom_kinds,
     decode_inert,
     in_namespace,
     live_owners,
@@ -102,8 +106,8 @@ class Cluster:
         profile: Pod behavior (see `kcm_lite.sim.nodes.profile`). By default, pods become ready.
         qps: The maximum requests per second for each controller, or 0 for no limit.
         burst: The maximum burst of requests for each controller.
-        controllers: The names of the controllers to run. Defaults to those that upstream enables by
-            default.
+        controllers: The names of the controllers to run. ``*``, the default, stands for those that
+            upstream enables by default and those that you register. ``-name`` excludes one.
         gates: Selects the Kubernetes version that the controllers emulate.
         api: The API server's version and feature gates. Fields of disabled features are dropped.
         start: The date and time at t=0, in UTC.
@@ -175,6 +179,7 @@ class Cluster:
         if profile.version > 1:
             enforce_pod_security(self.server.registry)
         self.extensions = Extensions(self.server)
+        enforce_schemas(self.server)
         self.machines = Machines()
         self._storage = Storage(self.server, strict=self._strict)
         self._scheduler = Binder(
@@ -339,17 +344,19 @@ class Cluster:
         written: list[Manifest]
         if isinstance(what, str):
             documents = list(load_documents(what))
-            prepared = read_documents(documents, self.namespace, release=self.release)
+            with custom_kinds((), self.server.kinds.own):
+                prepared = read_documents(documents, self.namespace, release=self.release)
             written = [document.raw for document in documents]
         else:
             written = [what] if isinstance(what, Object | Mapping) else list(what)
             read = partial(read_manifest, namespace=self.namespace, release=self.release)
-            prepared = [
-                in_namespace(m, self.namespace)
-                if isinstance(m, Object)
-                else read(m, where=f"[{i}]")
-                for i, m in enumerate(written)
-            ]
+            with custom_kinds(crds_of_classes(written), self.server.kinds.own):
+                prepared = [
+                    in_namespace(m, self.namespace)
+                    if isinstance(m, Object)
+                    else read(m, where=f"[{i}]")
+                    for i, m in enumerate(written)
+                ]
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
         lines, objects = [], []
@@ -393,6 +400,8 @@ class Cluster:
             self.ensure_namespace(obj.metadata.namespace)
             if self.now <= 0 and not self._strict:  # the nodes suit the workloads that run already
                 self.kubelets.allowed_sysctls.update(allowable_sysctls(obj))
+            if obj.unknown_fields and not definition_of(type(obj), self.server.kinds.own):
+                obj = decode(encode(obj), type(obj), keep=True)  # its CRD comes in a later action
             return send(self.server, live_owners(obj, self.server), manifest)
         if decoded := decode_inert(obj, self.server.kinds):
             # Adding a Secret or a Role to the input must not change the generated names of pods.

@@ -109,7 +109,7 @@ def pod_counts(run: Run, subject: str) -> pd.DataFrame:
             counts = Counter(states.values())
             now["pods"] = len(states) - sum(counts[state] for state in AWAY)
             now["good"] = len(succeeded) if subject.startswith("Job/") else counts["ready"]
-        elif hasattr(obj, "spec") and hasattr(obj, "status"):
+        elif hasattr(obj, "spec") and hasattr(obj, "status") and not hasattr(obj, "extra"):
             workloads.add(name)
             if name == subject:
                 now["wanted"], now["said"] = _desired(obj), _reported(obj)

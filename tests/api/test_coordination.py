@@ -11,6 +11,7 @@ from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Conflict, Invalid
 from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 
@@ -95,9 +96,9 @@ def test_an_update_of_a_lease_must_name_a_version(version: str) -> None:
     assert api.get(Lease, "default", META.name).spec.holder_identity == "b"
 
 
-def test_only_leases_refuse_an_update_without_a_version() -> None:
+def test_only_leases_and_disruption_budgets_refuse_an_update_without_a_version() -> None:
     refuse = {kind for kind, rules in STRATEGIES.items() if not rules.unconditional_update}
-    assert refuse == {Lease}
+    assert refuse == {Lease, PodDisruptionBudget}
     api = APIServer(VirtualClock())
     stored = api.create(ConfigMap(metadata=META))
     api.update(replace(stored, metadata=replace(stored.metadata, resource_version="")))

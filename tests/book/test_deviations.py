@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+import pytest
+
 from kcm_lite.api.core import ConfigMap, Event, Node, Pod
+from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import register, unregister
 from kcm_lite.sim.cluster import Cluster
@@ -63,13 +66,13 @@ def test_events_do_not_expire() -> None:
     assert events and cluster.objects(Event) == events
 
 
-def test_a_registered_class_overrides_the_crd_schema() -> None:
+def test_the_crd_schema_applies_to_a_registered_class() -> None:
     register(Widget, "widgets")
     try:
         cluster = Cluster(controllers=[])
         cluster.apply(WIDGET_CRD)
-        cluster.apply("apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\nsize: 99")
-        assert cluster.object("widget/w").size == 99
+        with pytest.raises(Invalid, match="less than or equal to 5"):
+            cluster.apply("apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\nsize: 99")
     finally:
         unregister(Widget)
 

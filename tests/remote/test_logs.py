@@ -132,6 +132,29 @@ def test_the_library_prints_nothing():
     assert (done.stdout, done.stderr) == (b"", b"")
 
 
+@pytest.mark.parametrize(("setup", "prefix"), [("", ""), ("logging.basicConfig()", "ERROR:")])
+def test_a_failed_sync_in_real_time_is_printed_once_by_default(setup, prefix):
+    code = f"""
+import asyncio, logging
+from kcm_lite import RateLimitingQueue, RealClock
+from kcm_lite.reconcile import start_workers
+{setup}
+async def main():
+    queue, retried = RateLimitingQueue("q", clock=RealClock()), asyncio.Event()
+    async def sync(key):
+        if not queue.num_requeues(key):
+            raise RuntimeError("downstream failed")
+        retried.set()
+    start_workers(queue, sync, 1, clock=RealClock(), controller="q")
+    queue.add("a")
+    await retried.wait()
+asyncio.run(main())
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    (line,) = done.stderr.splitlines()
+    assert line.startswith(prefix) and line.endswith("q: failed to sync a: downstream failed")
+
+
 @pytest.mark.parametrize("flags", [[], ["-v=4"]])
 def test_a_simulated_manager_logs_only_on_request(capsys, flags):
     cluster = f"--cluster={ROOT}/examples/deployment.yaml"

@@ -31,6 +31,7 @@ from kcm_lite.api._codec.scalars import (
 )
 from kcm_lite.api._codec.scalars import DecodeError as DecodeError
 from kcm_lite.api._objects.frozen import frozen
+from kcm_lite.api._objects.rawfields import typed_fields
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import MICROSECONDS, QUANTITY, Object, OpenObject, OpenStruct
@@ -139,7 +140,7 @@ def struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
     carried = checks_of(type_name, Reading(strict=strict)) if type_name else {}
     known_types = field_types(type_name) if type_name else {}
     plan = {key: ("", _checked(check, known_types[key])) for key, check in carried.items()}
-    for field in msgspec.structs.fields(cls):
+    for field in typed_fields(cls):
         if field.name != UNKNOWN and (field.name != "extra" or not is_open):
             read = _decoder(field.type, unknown)
             if "Any" in repr(field.type) and field.encode_name in carried:
@@ -326,7 +327,7 @@ def encode_plan(cls: type[msgspec.Struct]) -> tuple[tuple[str, str, Any, bool, b
     """Return (attribute, wire name, default, always written, microseconds) of each field."""
     kept: tuple[str, ...] = getattr(cls, "KEPT", ())
     plan = []
-    for field in msgspec.structs.fields(cls):
+    for field in typed_fields(cls):
         if field.name == UNKNOWN or (field.name == "extra" and issubclass(cls, OPEN)):
             continue
         default = field.default

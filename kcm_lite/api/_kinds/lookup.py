@@ -11,12 +11,14 @@ from functools import cache
 from typing import ClassVar, NamedTuple, cast
 
 from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
+from kcm_lite.api._kinds.rawkinds import CLASSES
 from kcm_lite.api._rules.untyped import untyped_rules
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import (
     BY_KIND,
     BY_NAME,
+    BY_TYPE,
     RESOURCES,
     Resource,
     Signal,
@@ -219,7 +221,7 @@ def untyped(api_version: str, kind: str) -> type[OpenObject]:
 
 @cache
 def _untyped(entry: APIResource) -> Resource:
-    return define(
+    resource = define(
         entry.kind,
         entry.api_version,
         entry.plural,
@@ -229,3 +231,10 @@ def _untyped(entry: APIResource) -> Resource:
         fields=entry.selectable_fields,
         rules=_OWN_RULES.get(entry.kind) or untyped_rules(entry),
     )
+    if cls := CLASSES.get((entry.api_version, entry.kind)):
+        resource = BY_TYPE[cls] = replace(BY_TYPE.pop(resource.type), type=cls)
+    return resource
+
+
+for _key in CLASSES:  # a program can use these classes without looking up their kinds
+    untyped(*_key)

@@ -20,6 +20,7 @@ import msgspec
 from msgspec.structs import force_setattr, replace
 
 from kcm_lite.api._objects.memo import CACHES, MOST_KNOWN
+from kcm_lite.api._objects.rawfields import typed_fields
 from kcm_lite.api.services import Endpoints, EndpointSubset
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -174,7 +175,7 @@ freeze_plans: dict[type, Plan] = {}
 def _plan(cls: type[msgspec.Struct]) -> Plan:
     """List the fields that can contain maps or lists, as (name, freeze function, empty map)."""
     plan = []
-    for field in msgspec.structs.fields(cls):
+    for field in typed_fields(cls):
         if isinstance(field.default, msgspec.Struct):  # shared by all objects that omit the field
             sealed = frozen(field.default)
             for name in sealed.__struct_fields__:

@@ -15,6 +15,7 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.api._objects.rawfields import is_raw
 from kcm_lite.api.meta import OpenObject, OpenStruct
 
 Step = str | int | Callable[[Any], bool]
@@ -29,7 +30,8 @@ def attribute_names(cls: type) -> dict[str, str]:
     """Map a struct's JSON field names to its Python attribute names. Other types have none."""
     if not issubclass(cls, msgspec.Struct):
         return {}
-    return dict(zip(cls.__struct_encode_fields__, cls.__struct_fields__, strict=True))
+    names = zip(cls.__struct_encode_fields__, cls.__struct_fields__, strict=True)
+    return {key: name for key, name in names if not is_raw(cls, name)}
 
 
 def follow(value: Any, steps: Iterable[Step]) -> Any:

@@ -110,6 +110,8 @@ class FieldManager:
         """
         request = self.request
         manifest, _ = read_object(request.body, request.type, "Ignore")
+        if keep := not self.root.type:  # a registered class, which may lack fields of its CRD
+            manifest = decode(request.body, request.type, keep=True)
         config = specified_fields(self._writable(manifest), request.body)
         before = None if live is None else self._writable(live)
         entries = () if live is None else live.metadata.managed_fields
@@ -125,7 +127,7 @@ class FieldManager:
         )
         if live is not None and before is not None:
             merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
-        new = decode(merged, request.type)
+        new = decode(merged, request.type, keep=keep)
         owners = self._with_unwritable(owners, previous)
         if owners != owners_of(entries):
             entries = entries_of(owners, entries, self.now)

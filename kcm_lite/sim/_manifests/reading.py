@@ -2,24 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from random import Random
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar, cast
 
 from kcm_lite.api._codec.serial import DecodeError, decode
 from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._custom.definition import default_definition, resource_of_definition
+from kcm_lite.api._custom.schemas import unknown as unknown_fields
 from kcm_lite.api._kinds.catalog import LATEST, no_match
 from kcm_lite.api._kinds.conversion import from_old_version, to_storage_version
 from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._scheduling.priority import PRIORITY_CLASS
 from kcm_lite.api.batch import CONTROLLER_UID, JOB_NAME, LEGACY_CONTROLLER_UID, LEGACY_JOB_NAME, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, NotFound
-from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
+from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
-from kcm_lite.api.scheme import BY_KIND, resource_of
+from kcm_lite.api.scheme import BY_KIND, RESOURCES, Resource, resource_of
+from kcm_lite.apiserver._plugins.crdschema import as_written, definition_of
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.manager.featuregates import FeatureGates, parse_release
@@ -58,6 +64,44 @@ SIMULATED_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver", "PriorityCla
 """The kinds that have no class, although controllers or the scheduler act on them."""
 
 
+DEFINED: ContextVar[tuple[Resource, ...]] = ContextVar("defined", default=())
+
+
+@contextmanager
+def custom_kinds(
+    manifests: Iterable[Mapping[str, Any]], served: Iterable[Resource] = ()
+) -> Iterator[None]:
+    """Let validators accept the kinds that the CRDs among some manifests define, and ``served``.
+
+    Validators are static tables with a fixed signature, so they cannot take the kinds as an
+    argument. An invalid CRD defines nothing; it is reported where it is read or applied.
+    """
+    found = []
+    for raw in manifests:
+        if (raw.get("apiVersion"), raw.get("kind")) == (DEFINITIONS.api_version, DEFINITIONS.kind):
+            try:
+                read_manifest(raw, namespace="")
+            except BadInput:
+                continue
+            definition = default_definition(cast(OpenObject, decode(raw, DEFINITIONS.type)))
+            if not STRATEGIES[DEFINITIONS.type].validate(definition):
+                found.append(resource_of_definition(definition.extra["spec"]))
+    token = DEFINED.set((*DEFINED.get(), *served, *found))
+    try:
+        yield
+    finally:
+        DEFINED.reset(token)
+
+
+def crds_of_classes(manifests: Iterable[object]) -> Iterator[Mapping[str, Any]]:
+    """Yield the CRDs whose kinds are also registered as classes."""
+    names = {resource.group_resource for resource in RESOURCES}
+    for raw in manifests:
+        is_crd = isinstance(raw, Mapping) and raw.get("kind") == DEFINITIONS.kind
+        if is_crd and str(value_at(raw, "metadata.name")) in names:
+            yield cast(Mapping[str, Any], raw)
+
+
 def key_of(obj: Loaded) -> Key:
     """Return what identifies an object, whether or not it has been decoded."""
     if isinstance(obj, Inert):
@@ -82,8 +126,9 @@ def decode_inert(inert: Inert, kinds: Kinds) -> tuple[Object, Mapping[str, Any]]
     return in_namespace(decode(raw, resource.type), inert.namespace), manifest
 
 
-def _group_kind(inert: Inert) -> tuple[str, str]:
-    return inert.api_version.rpartition("/")[0], inert.kind
+def _group_kind(obj: Loaded) -> tuple[str, str]:
+    api_version, kind, _, _ = key_of(obj)
+    return api_version.rpartition("/")[0], kind
 
 
 def after_their_crds(objects: Sequence[Loaded]) -> list[int]:
@@ -97,8 +142,7 @@ def after_their_crds(objects: Sequence[Loaded]) -> list[int]:
         if _group_kind(obj) == (DEFINITIONS.group, DEFINITIONS.kind):
             spec = obj.raw.get("spec") or {}
             first_crd.setdefault((spec.get("group"), (spec.get("names") or {}).get("kind")), i)
-    earliest = {i: first_crd.get(_group_kind(obj), -1) + 0.5 for i, obj in untyped.items()}
-    positions = [max(i, earliest.get(i, 0)) for i in range(len(objects))]
+    positions = [max(i, first_crd.get(_group_kind(obj), -1) + 0.5) for i, obj in enumerate(objects)]
     first_pod = next((i for i, obj in enumerate(objects) if isinstance(obj, Pod)), len(objects))
     for i, obj in untyped.items():
         if i > first_pod and (obj.api_version, obj.kind) == PRIORITY_CLASS:
@@ -164,8 +208,12 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
         return Inert(version, kind, str(meta.get("namespace") or namespace), name, raw)
     if release != LATEST and (problems := wrong_fields(raw, release)):
         raise BadInput(problems)
+    crd = definition_of(BY_KIND[version, kind].type, reversed(DEFINED.get()))
+    if crd and (unknown := [*unknown_fields(raw, crd.schema)]):
+        raise BadInput([Problem(path, "unknown field; the CRD lacks it") for path in unknown])
     try:
-        obj = without_generated(in_namespace(decode(raw, strict=True), namespace))
+        decoded = as_written(decode(raw), raw) if crd else decode(raw, strict=True)
+        obj = without_generated(in_namespace(decoded, namespace))
     except DecodeError as error:  # decoding stops at the first error, so collect the rest
         problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
         raise BadInput(problems) from None
@@ -223,11 +271,13 @@ def read_documents(
     """
     out: list[Loaded] = []
     errors: list[BadInput] = []
-    for document in documents:
-        try:
-            out.append(read_manifest(document.raw, namespace=namespace, release=release))
-        except BadInput as error:
-            errors.append(BadInput(error.problems, document))
+    documents = list(documents)
+    with custom_kinds(crds_of_classes(document.raw for document in documents)):
+        for document in documents:
+            try:
+                out.append(read_manifest(document.raw, namespace=namespace, release=release))
+            except BadInput as error:
+                errors.append(BadInput(error.problems, document))
     if errors:
         raise BadInput([Problem("", with_remedy(line)) for e in errors for line in e.lines()])
     return out

@@ -79,7 +79,9 @@ def _validate_resize(new: Pod, old: Pod) -> Iterator[Cause]:
     running = [status for status in old.status.container_statuses if status.state.running]
     if running and "resources" not in running[0].extra:
         yield forbidden("spec", "Pod running on node without support for resize")
-    yield from _validate_amounts(*(pod.spec.extra.get("resources") for pod in (new, old)), "spec")
+    yield from _validate_amounts(
+        value_at(new, "spec.resources"), value_at(old, "spec.resources"), "spec"
+    )
     for attribute, field in _LISTS.items():
         containers, previous = getattr(new.spec, attribute), getattr(old.spec, attribute)
         if len(containers) != len(previous):
