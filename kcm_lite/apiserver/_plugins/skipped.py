@@ -60,11 +60,6 @@ def skipped_outside_admission(server: APIServer, request: Request) -> Iterator[s
             yield from _skipped(phase, Write(server, request, operation.upper(), (obj,)))
 
 
-def skipped_conversion(server: APIServer, resource: object, api_version: str) -> Iterator[str]:
-    """Yield nothing, because the HTTP handler reports conversion webhooks."""
-    yield from ()
-
-
 def _skipped(phase: str, write: Write) -> Iterator[str]:
     server, request, *_ = write
     resource = resource_of(request.type)

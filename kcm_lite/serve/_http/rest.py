@@ -27,7 +27,6 @@ from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._auth.reviews import is_review, review
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest
-from kcm_lite.apiserver._plugins.skipped import skipped_conversion
 from kcm_lite.apiserver._requests.external import Response
 from kcm_lite.apiserver._requests.fieldvalidation import duplicate_fields_in_patch
 from kcm_lite.serve._cluster.live import Live
@@ -124,7 +123,6 @@ async def dispatch(live: Live, call: Call) -> Reply:
     request, warnings = _parse(call)
     if is_review(request):
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
-    warnings += conversion_warnings(live, call)
 
     def handle(request: Request) -> Response:
         live.snapshots.check(request)
@@ -139,12 +137,6 @@ async def dispatch(live: Live, call: Call) -> Reply:
         if not (meta.deletion_timestamp and meta.finalizers):
             result = success(name=meta.name, group=entry.group, kind=entry.plural, uid=meta.uid)
     return Reply(result, 201 if response.created else 200, [*warnings, *response.warnings])
-
-
-def conversion_warnings(live: Live, call: Call) -> list[str]:
-    """Announce a conversion webhook that a request needs."""
-    info = call.place
-    return live.skipped.announce(skipped_conversion(live.server, info.resource, info.api_version))
 
 
 def _parse(call: Call) -> tuple[Request, list[str]]:
