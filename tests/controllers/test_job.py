@@ -219,8 +219,8 @@ def rejections_during_backoff(release, spec):
     """Fail one of two pods, and return the status and the rejected updates during the backoff."""
     first_fails = {"match": {"index": 1}, "exit": {"after": 5, "code": 1}}
     profile = {"exit": {"after": 60}, "overrides": [first_fails]}
-    gates = gates_for(FeatureGates.for_release(release))
-    with closing(Cluster(profile=profile, gates=gates)) as c:
+    gates = FeatureGates.for_release(release)
+    with closing(Cluster(profile=profile, gates=gates_for(gates), api=gates)) as c:
         c.apply(manifest(completions=2, parallelism=2, **spec))
         c.run_for(10)
         writes = c.trace.of(ApiWrite, resource="jobs")
@@ -231,6 +231,11 @@ def rejections_during_backoff(release, spec):
 def test_before_the_fix_a_backoff_reports_no_active_pod_and_is_rejected(spec):
     _, rejected = rejections_during_backoff("1.33", spec)
     assert rejected and "cannot set more ready pods than active" in rejected[0]
+
+
+def test_before_1_32_the_api_server_accepts_the_wrong_active_count():
+    found, rejected = rejections_during_backoff("1.31", {})
+    assert (found.active, found.ready, rejected) == (0, 1, [])
 
 
 @pytest.mark.parametrize("spec", [{}, PER_INDEX])

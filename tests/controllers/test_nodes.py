@@ -367,6 +367,7 @@ def test_a_node_is_skipped_while_its_lease_cannot_be_read():
     cluster = cluster_of(faults=[NodeDeath(at=20, node="node-1"), unreadable], **release("1.37"))
     cluster.run_until(145)
     assert ready(cluster) == "True"
+    assert "its Lease cannot be read" in str(cluster.explain("node/node-1"))
     cluster.run_until(220)
     assert ready(cluster) == "Unknown"
 

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
+from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._rules.core.pods import validate_pod_template, validate_selected
 from kcm_lite.api._rules.core.podspecdiff import show_internal, show_template
 from kcm_lite.api._rules.formats import (
@@ -649,6 +650,8 @@ def _unreadable(text: str, completions: int, name: str) -> Iterator[Cause]:
 
 def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
     """Check that a finished Job has no terminating pods, and that ``ready <= active``."""
+    if not is_enabled("JobManagedBy"):
+        return
     status = new.status
     ready, terminating = status.ready or 0, status.terminating or 0
     if _changed(new, old, FINISHED, "terminating") and terminating > 0 and is_job_finished(new):

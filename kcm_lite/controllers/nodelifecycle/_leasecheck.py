@@ -34,7 +34,10 @@ async def confirm_lease(
         live = await nc.client.get(Lease, namespace, name) if expired else None
     except NotFound:
         return
-    except (ConsistencyError, StatusError, OSError) as error:
+    except ConsistencyError as error:
+        raise UnconfirmedLeaseError(str(error)) from error
+    except (StatusError, OSError) as error:
+        record_decision(nc, AGENT, name, "wait", f"its Lease cannot be read: {error}")
         raise UnconfirmedLeaseError(str(error)) from error
     seen = nc.health[name].lease
     if live is None or (seen and seen.metadata.resource_version == live.metadata.resource_version):
