@@ -872,6 +872,10 @@ fault.stallWatch:
     Holds back watch events until the fault ends, and then delivers them all. The connections stay
     open. Requires `for` or `until`.
   shares: [window, scope]
+  keys:
+    openOnly: >-
+      Stall only the watches that are open when the fault starts, as a dead connection does. A
+      client that reconnects receives events again.
   example: |
     faults:
     - fault: stallWatch

@@ -3,7 +3,7 @@
 >>> CrashManager(after_write=3, restart_after=1.0)
 CrashManager(at=0.0, after_write=3, restart_after=1.0)
 >>> read_fault({"fault": "stallWatch", "resource": "Pod", "at": 5, "for": 10})
-StallWatch(at=5.0, after_write=None, until=None, lasts=10.0, resource='pods')
+StallWatch(at=5.0, after_write=None, until=None, lasts=10.0, resource='pods', open_only=False)
 
 In a scenario file::
 
@@ -190,10 +190,16 @@ class WatchLag(Window):
 
 @dataclass(frozen=True, kw_only=True)
 class StallWatch(Window):
-    """Holds back watch events until the fault ends, and then delivers them all."""
+    """Holds back watch events until the fault ends, and then delivers them all.
+
+    Attributes:
+        open_only: Stall only the watches that are open when the fault starts, as a dead connection
+            does. A client that reconnects receives events again.
+    """
 
     fault, must_end = "stallWatch", True
     resource: str | None = key(optional(resource), None)
+    open_only: bool = key(boolean, False)
 
 
 @dataclass(frozen=True, kw_only=True)

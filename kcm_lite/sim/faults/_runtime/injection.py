@@ -310,7 +310,11 @@ def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: E
     def held(kind: type[Object]) -> float:
         return end - clock.time() if harm.fires(matches(kind)) else 0.0
 
-    harm.note(f"watches {format_resource(fault.resource)} are stalled{format_end(end)}")
+    which = "open watches" if fault.open_only else "watches"
+    harm.note(f"{which} {format_resource(fault.resource)} are stalled{format_end(end)}")
+    if fault.open_only:
+        harm.fired = harm.cluster.transport._stall_watches(matches, end) > 0
+        return lambda: None  # the watches resume by themselves, but the trace must show the end
     return add_rule(harm.cluster.transport.watch_times, held)
 
 
