@@ -14,8 +14,10 @@ points to the calling line in your test.
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any
+from inspect import iscoroutine
+from typing import Any, TypeVar
 
 from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
@@ -25,6 +27,9 @@ from kcm_lite.sim.report.timeline import around, timeline
 from kcm_lite.sim.scenario.expect import check_expect, evaluate
 from kcm_lite.sim.scenario.run import has_converged
 from kcm_lite.testing.podcounts import Count, pod_counts
+from kcm_lite.testing.served import Served
+
+_T = TypeVar("_T")
 
 DONE = ("finished", "complete", "Complete", "deleted", "paused", "Suspended")
 """The workload states that count as converged."""
@@ -57,6 +62,49 @@ def assert_converges(cluster: Cluster, within: float) -> float:
     lines = [line for outcome in found for line in outcome.lines()]
     lines = lines or ["all workloads are finished, but pods are still terminating"]
     raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
+
+
+def assert_eventually(
+    cluster: Cluster | Served, condition: Callable[[], _T], within: float = 60.0
+) -> _T:
+    """Wait until a function returns a true value, and return that value.
+
+    Args:
+        cluster: A simulated cluster, which runs in virtual time during the wait, or a served one.
+        condition: Called ten times per second. An exception, such as for an object that does not
+            exist yet, counts as false.
+        within: The time limit in seconds, which are real seconds for a served cluster.
+
+    Raises:
+        AssertionError: The time limit was exceeded. The message gives the last result or error.
+        RuntimeError: The server has stopped.
+    """
+    __tracebackhide__ = True
+    if not callable(condition):
+        raise TypeError("condition must be a function, such as lambda: widget_is_ready()")
+    now = cluster.clock.time if isinstance(cluster, Cluster) else time.monotonic
+    deadline = now() + within
+    while True:
+        cause: Exception | None = None
+        try:
+            result = condition()
+        except Exception as error:
+            cause, last = error, f"raised {type(error).__name__}: {error}"
+        else:
+            if iscoroutine(result):  # it would count as true
+                result.close()
+                raise TypeError("condition cannot be asynchronous; use a synchronous client")
+            if result:
+                return result
+            last = f"returned {result!r}"
+        if not now() < deadline:
+            raise AssertionError(f"condition not met within {within:g} s; it {last}") from cause
+        if isinstance(cluster, Cluster):
+            cluster.run_for(0.1)
+        elif cluster.process.poll() is None:
+            time.sleep(0.1)
+        else:
+            raise RuntimeError("kcm-lite serve stopped before the condition was met") from cause
 
 
 def assert_never_fewer(

@@ -12,6 +12,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.assertions import (
     assert_converges,
+    assert_eventually,
     assert_expected,
     assert_never_fewer,
     assert_never_more,
@@ -111,3 +112,23 @@ spec:
     assert_converges(cluster, within=60)
     assert_never_fewer(cluster, f"{kind}/db", 2)
     assert {pod.spec.containers[0].image for pod in cluster.objects(Pod)} == {"db:2"}
+
+
+def test_waiting_for_a_condition_in_virtual_time(rolled: Cluster) -> None:
+    start = rolled.now
+    rolled.clock.call_later(5, rolled.ensure_namespace, "late")
+    assert assert_eventually(rolled, lambda: rolled.object("ns/late")).metadata.name == "late"
+    assert 5 <= rolled.now - start < 5.2
+    with pytest.raises(AssertionError, match=r"not met within 2 s; it raised NotFound: .*never"):
+        assert_eventually(rolled, lambda: rolled.object("ns/never"), within=2)
+    with pytest.raises(AssertionError, match="it returned 0"):
+        assert_eventually(rolled, lambda: 0, within=0)
+
+
+def test_a_condition_that_would_always_be_true_is_rejected(rolled: Cluster) -> None:
+    async def condition() -> bool:
+        return False
+
+    for wrong in (condition, True):
+        with pytest.raises(TypeError, match=r"^condition "):
+            assert_eventually(rolled, wrong)

@@ -7,6 +7,7 @@ import pytest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan, unfired
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.testing import assert_eventually, watch_pods
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
 from tests.support.manifests import config_map, crd, cron_job, deployment, manifest, pod, widget
@@ -21,6 +22,7 @@ PLANS = [
     {"fault": "latency", "call": 5, "watch": 500},
     {"fault": "watchLag", "seconds": 500},
     {"fault": "stallWatch", "for": 500},
+    {"fault": "stallWatch", "for": 500, "openOnly": True},
     {"fault": "dropWatch", "for": 500},
     {"fault": "duplicateEvents"},
     [{"fault": "staleCache", "for": 500}, {"fault": "crashManager"}],
@@ -70,6 +72,22 @@ def test_a_fault_on_a_custom_kind_is_scheduled_from_now(cluster, api):
         assert api.request("GET", f"{MAPS}/kube-root-ca.crt").status == 200
         cluster.advance("5m")
     assert statuses == [200, 500, 200]
+
+
+def test_only_the_open_watches_are_stalled():
+    with served() as cluster, watch_pods(cluster.kubeconfig, "") as before:
+        api = Client(cluster.kubeconfig)
+        api.create(pod("first"))
+        assert_eventually(cluster, lambda: before.names)
+        cluster.inject({"fault": "stallWatch", "resource": "pods", "for": "1h", "openOnly": True})
+        with watch_pods(cluster.kubeconfig, "") as after:
+            api.create(pod("second"))
+            assert_eventually(cluster, lambda: "second" in after.names)
+        assert before.names == {"first"}
+        cluster.advance("1h")
+        assert_eventually(cluster, lambda: "second" in before.names)
+    with pytest.raises(RuntimeError, match="stopped before the condition was met"):
+        assert_eventually(cluster, lambda: False)
 
 
 def test_failing_a_pod(cluster, api):

@@ -17,11 +17,11 @@ from kcm_lite.sim.faults._runtime.plans import read_plan, report_unfired
 from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing._isolation.environment import (
-    cluster_variables,
     isolated,
     isolated_teardown,
     set_cluster_variables,
 )
+from kcm_lite.testing._isolation.variables import cluster_variables
 from kcm_lite.testing._server.cluster import Served, serving
 from kcm_lite.testing._server.process import ServerProcess
 

@@ -17,13 +17,7 @@ from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.testing._isolation.clients import MODULES, ClientPatcher
 from kcm_lite.testing._isolation.imports import when_imported
 from kcm_lite.testing._isolation.network import block_configured_servers
-
-_VARIABLES = (
-    "KUBECONFIG",
-    "KUBERNETES_MASTER",
-    "KUBERNETES_SERVICE_HOST",
-    "KUBERNETES_SERVICE_PORT",
-)
+from kcm_lite.testing._isolation.variables import cluster_variables
 
 # Invalid on purpose: with a missing or empty kubeconfig, kubectl connects to localhost:8080.
 # Go clients quote the kind in their error, and Python clients the context.
@@ -37,11 +31,6 @@ users: []
 """
 
 _our_kubeconfigs: set[str] = set()
-
-
-def cluster_variables() -> dict[str, str]:
-    """Return the environment variables that select a cluster."""
-    return {k: v for k, v in os.environ.items() if k in _VARIABLES or k.startswith("HELM_KUBE")}
 
 
 def set_cluster_variables(variables: Mapping[str, str]) -> None:

@@ -1,0 +1,1 @@
+"""Search for an operator's bugs by repeating a workload with one fault at a time."""

@@ -1,0 +1,149 @@
+"""One run of an operator: a new cluster, in which faults affect only that operator."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import ExitStack
+from copy import copy
+from functools import partial
+from typing import Any
+
+from kcm_lite.api.errors import InternalError
+from kcm_lite.api.meta import Object
+from kcm_lite.api.request import Request
+from kcm_lite.api.scheme import resource_of
+from kcm_lite.apiserver.transport import Latency, Watch
+from kcm_lite.sim._manifests.kinds import controllers_named
+from kcm_lite.sim._sandbox import Sandbox
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.process import ManagerProcess
+from kcm_lite.sim.faults.wire import Answer, FaultyWire
+
+ROUTINE = ("Event", "Lease")
+"""The kinds that operators write without making progress. The search ignores them."""
+
+
+class OperatorWire(FaultyWire):
+    """The operator's own connection, which records its writes and can crash it after one.
+
+    Attributes:
+        written: A description of each write that changed an object.
+        kinds: The kinds of those objects.
+        watched: The resources that the current process has watched.
+        process: Identifies the current process. It is None while the operator is down.
+        crash_after: The number of the write after which `crash` is called.
+    """
+
+    def __init__(self, cluster: Cluster, latency: Latency, crash: Callable[[], None]) -> None:
+        super().__init__(cluster.server, cluster.clock, latency=latency)
+        self.written: list[str] = []
+        self.kinds: set[str] = set()
+        self.watched: set[str] = set()
+        self.process: int | None = None
+        self.crash_after, self._crash = 0, crash
+
+    async def call(self, request: Request, answer: Answer | None = None) -> Any:
+        """Send a request of the current process."""
+        handler = partial(self._record_write, self.process, answer or self.server.handle)
+        return await super().call(request, handler)
+
+    def _record_write(self, sender: int | None, answer: Answer, request: Request) -> Any:
+        if sender is None or sender != self.process:
+            raise InternalError("the request was lost, because the operator has crashed")
+        before, kind = self.server.store.revision, request.type.KIND
+        response = answer(request)
+        if self.server.store.revision != before and kind not in ROUTINE:
+            name = request.name
+            if isinstance(request.body, Object):
+                name = name or request.body.metadata.name or request.body.metadata.generate_name
+            target = "/".join(filter(None, (kind, name, request.subresource)))
+            self.written.append(f"{request.verb} {target}")
+            self.kinds.add(kind)
+            if len(self.written) == self.crash_after:
+                self._crash()
+        return response
+
+    def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
+        """Start a watch of the current process."""
+        self.watched.add(resource_of(type).name)
+        return super().watch(type, client=client, **more)
+
+
+class Run:
+    """A cluster and an operator that can crash and restart. Subclasses supply both.
+
+    Attributes:
+        starts: How often the operator has been started.
+        cleanup: Stops the operator and the cluster.
+    """
+
+    def __init__(self, cluster: Cluster, latency: Latency, cleanup: ExitStack) -> None:
+        self.cluster, self.cleanup, self.starts = cluster, cleanup, 0
+        # The built-in controllers keep the old transport, so injected faults do not reach them.
+        cluster.transport = self.wire = OperatorWire(cluster, latency, self.crash)
+        cleanup.callback(cluster.close)
+
+    def start(self) -> None:
+        """Start a new process of the operator."""
+        self.starts += 1
+        self.wire.process, self.wire.watched = self.starts, set()
+
+    def crash(self) -> None:
+        """Stop the operator immediately. Its requests that are still in flight are lost."""
+        self.wire.process = None
+
+    def tick(self) -> float:
+        """Let a short time pass, and return its length in seconds."""
+        raise NotImplementedError
+
+    def exit_reason(self) -> str:
+        """Describe why the operator is not running, or return an empty string if it is."""
+        raise NotImplementedError
+
+    def output(self) -> str:
+        """Return what the operator has printed, if the run captures it."""
+        return ""
+
+
+class VirtualRun(Run):
+    """A registered controller or an ``async`` main function, in virtual time."""
+
+    def __init__(
+        self, operator: str | Callable[..., Awaitable[object]], cleanup: ExitStack, **options: Any
+    ) -> None:
+        controllers = options.pop("controllers")
+        cluster: Cluster
+        if isinstance(operator, str):
+            own = controllers_named([operator])
+            others = [name for name in controllers_named(controllers) if name not in own]
+            cluster = Cluster(controllers=others, detail=False, **options)
+            super().__init__(cluster, cluster.transport.latency, cleanup)
+            builder = copy(cluster)
+            builder._controllers = own
+            cluster.manager = ManagerProcess(self.wire, cluster.trace, builder._build)
+            self._start: Callable[[], object] = cluster.manager.start
+        else:
+            chosen = {} if controllers is None else {"controllers": controllers}
+            cluster = Sandbox(detail=False, **chosen, **options)
+            super().__init__(cluster, cluster.transport.latency, cleanup)
+            cluster.manager.wire = self.wire
+            self._start = partial(cluster.start, operator)
+
+    def start(self) -> None:
+        """Start the operator with empty caches and work queues."""
+        super().start()
+        self._start()
+
+    def crash(self) -> None:
+        """Cancel the operator's tasks, timers and watches."""
+        super().crash()
+        self.cluster.manager.kill()
+
+    def tick(self) -> float:
+        """Run the cluster for a second."""
+        self.cluster.run_for(1.0)
+        return 1.0
+
+    def exit_reason(self) -> str:
+        """Report that the main function has returned. An exception propagates from `tick`."""
+        return "" if self.cluster.manager.alive else "the operator's function returned"

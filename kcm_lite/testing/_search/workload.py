@@ -1,0 +1,172 @@
+"""Play a workload in a run, and wait after each step until the operator has finished."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from inspect import iscoroutine
+from pathlib import Path
+
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.core import Pod
+from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._manifests.files import read_files
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.scenario.run import has_converged
+from kcm_lite.testing._search.runs import ROUTINE, Run
+from kcm_lite.testing._search.states import Snapshot, secret_values
+from kcm_lite.trace import ApiWrite
+
+Step = str | Path | Callable[[Cluster], object]
+
+_MAX_RESTARTS = 3
+
+_STARTUP_SECONDS = 120.0
+"""The time until the first watch, which may include compiling the operator."""
+
+
+class RunFailed(Exception):
+    """The operator did not start, kept exiting or never settled."""
+
+
+class OutOfTime(Exception):
+    """The search has used up its budget."""
+
+
+@dataclass(frozen=True)
+class Limits:
+    """How long to wait.
+
+    Attributes:
+        quiet: The run's seconds without a change after which the operator has settled.
+        timeout: The run's seconds to wait for the outcome of a step.
+        deadline: The value of `time.monotonic` at which the search ends.
+    """
+
+    quiet: float
+    timeout: float
+    deadline: float
+
+
+class Player:
+    """Performs steps, restarts the operator as a kubelet would, and records the states.
+
+    Attributes:
+        snapshots: The objects after the operator's startup, and after each step so far.
+        kinds: The kinds that the operator or the workload has written. Only these are compared.
+        changed: The resources that have changed since the setup.
+        secrets: Every value that a Secret has had.
+    """
+
+    def __init__(self, run: Run, limits: Limits, *, restarts: bool) -> None:
+        self.run, self.limits = run, limits
+        self.snapshots: list[Snapshot] = []
+        self.kinds: set[str] = set()
+        self.changed: set[str] = set()
+        self.secrets: set[str] = set()
+        self._max_starts = 1 + restarts * _MAX_RESTARTS
+        self._records_read = 0
+
+    def set_up(self, steps: Sequence[Step]) -> None:
+        """Perform steps, and then start the operator for the first time."""
+        for step in steps:
+            self.perform(step)
+        self._tick()  # lets the cluster finish its own startup
+        self._read_changes()
+        self.kinds.clear()
+        self.changed.clear()
+        self._start(set())
+
+    def perform(self, step: Step) -> None:
+        """Apply manifests, or call a function."""
+        cluster = self.run.cluster
+        if callable(step):
+            if iscoroutine(result := step(cluster)):
+                result.close()
+                raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
+            return
+        what = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
+        for line in cluster.apply(what).lines:
+            if line.endswith("its CRD is missing"):
+                raise ValueError(f"{line}; add the CRD to the setup argument")
+
+    def _start(self, watches: set[str]) -> None:
+        """Start the operator, and wait until it watches the given resources, or at least one.
+
+        Until then, the operator may be loading its code or waiting for its predecessor's Lease.
+        """
+        run, waited = self.run, 0.0
+        run.start()
+        while run.wire.process and not (run.wire.watched and watches <= run.wire.watched):
+            if run.exit_reason() or (waited >= self.limits.timeout and run.wire.watched):
+                return
+            if waited >= _STARTUP_SECONDS:
+                raise RunFailed(f"the operator opened no watch within {_STARTUP_SECONDS:g} s")
+            waited += self._tick()
+
+    def settle(self, is_expected: Callable[[list[Snapshot]], bool]) -> None:
+        """Wait until nothing changes and the state is as expected, or else until the timeout.
+
+        Waiting for the expected state keeps a slow machine from causing a false alarm.
+
+        Raises:
+            RunFailed: The operator keeps exiting, or objects keep changing.
+        """
+        run, limits = self.run, self.limits
+        waited, quiet, checked = 0.0, 0.0, False
+        while waited < limits.timeout + limits.quiet:
+            passed = self._tick()
+            waited, quiet = waited + passed, quiet + passed
+            if self._read_changes():
+                quiet, checked = 0.0, False
+            if run.wire.process is None or run.exit_reason():
+                if run.starts >= self._max_starts:
+                    raise RunFailed(run.exit_reason())
+                self._start(run.wire.watched)
+                waited, quiet = 0.0, 0.0
+            elif quiet >= limits.quiet and not checked and _is_idle(run.cluster):
+                checked = True
+                if is_expected([*self.snapshots, self._snapshot()]):
+                    break
+        if quiet < limits.quiet:
+            recent = ", ".join(dict.fromkeys(run.wire.written[-5:])) or "none"
+            raise RunFailed(
+                f"objects were still changing after {limits.timeout:g} s; the operator's last"
+                f" writes: {recent}"
+            )
+        self.snapshots.append(self._snapshot())
+
+    def _tick(self) -> float:
+        if time.monotonic() > self.limits.deadline:
+            raise OutOfTime
+        return self.run.tick()
+
+    def _read_changes(self) -> bool:
+        """Read the new trace records, and return whether an object has changed."""
+        records, found = self.run.cluster.trace.records, False
+        self.kinds |= self.run.wire.kinds
+        for write in records[self._records_read :]:
+            if not isinstance(write, ApiWrite) or write.old is write.new:
+                continue
+            obj = write.new or write.old
+            if obj is None or obj.KIND in ROUTINE:
+                continue
+            if obj.KIND == "Secret":
+                self.secrets.update(secret_values(obj))
+            if write.agent == "user":
+                self.kinds.add(obj.KIND)
+            self.changed.add(write.resource)
+            found |= obj.KIND != "Node" or obj.KIND in self.kinds  # kubelets report periodically
+        self._records_read = len(records)
+        return found
+
+    def _snapshot(self) -> Snapshot:
+        tables = self.run.cluster.server.store.tables.values()
+        return [o for t in tables if t.resource.kind not in ROUTINE for o in t.objects.values()]
+
+
+def _is_idle(cluster: Cluster) -> bool:
+    """Return whether the built-in controllers and the kubelets have finished their work."""
+    pods = filter(is_pod_active, cluster.objects(Pod, namespace=""))
+    return all(map(is_ready, pods)) and has_converged(cluster)

@@ -1,0 +1,112 @@
+"""The search with an operator in another process."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+import pytest
+
+from kcm_lite.testing import assert_fault_tolerant
+from tests.support.manifests import crd, widget
+
+pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
+
+KOPF = Path(__file__).parents[1] / "support" / "kopf_operator.py"
+CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
+CREATE = json.dumps(widget("a"))
+
+
+def delete(cluster):
+    cluster.delete("widget/a")
+
+
+def search_kopf(bug, workload, **options):
+    command = [sys.executable, KOPF, bug]
+    return assert_fault_tolerant(command, workload, setup=CRD, quiet=2, **options)
+
+
+def test_a_kopf_handler_that_is_not_idempotent():
+    with pytest.raises(AssertionError) as caught:
+        search_kopf("not-idempotent", CREATE, replay="crash:2", timeout=5)
+    text = str(caught.value)
+    assert "a crash after write 2 (create Secret/a)" in text and "ConfigMap/a is missing" in text
+    assert "already exists" in text  # from the operator's log
+    assert "Secret/a data.password" in search_kopf("none", CREATE, replay="crash:2")
+
+
+def test_a_kopf_operator_without_a_finalizer():
+    with pytest.raises(AssertionError, match="after step 2:\n  ConfigMap/a is unexpected"):
+        search_kopf("no-finalizer", [CREATE, delete], replay="drop:widgets", timeout=5)
+    search_kopf("none", [CREATE, delete], replay="drop:widgets")
+
+
+# ---- processes
+
+WRITER = """
+import os, subprocess, sys, threading
+from pathlib import Path
+from kcm_lite.testing._server.admin import Admin
+
+assert "KUBERNETES_SERVICE_HOST" not in os.environ
+child = subprocess.Popen(["sleep", "600"])
+with open(sys.argv[1], "a") as pids:
+    print(os.getpid(), child.pid, file=pids)
+api, maps = Admin(Path(os.environ["KUBECONFIG"])), "/api/v1/namespaces/default/configmaps"
+if not api.request("GET", f"{maps}?labelSelector=batch")["items"]:
+    body = {"metadata": {"generateName": "batch-", "labels": {"batch": "yes"}}}
+    threads = [threading.Thread(target=api.request, args=("POST", maps, body)) for _ in range(8)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+api.request("GET", "/api/v1/pods?watch=true")
+"""
+
+
+def wait_until_gone(pids):
+    processes = []
+    for pid in pids.read_text().split():
+        with suppress(psutil.NoSuchProcess):
+            processes.append(psutil.Process(int(pid)))
+    deadline = time.monotonic() + 60
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            while process.status() != psutil.STATUS_ZOMBIE:
+                assert time.monotonic() < deadline, f"{process} is still running"
+                time.sleep(0.05)
+
+
+def test_a_crash_loses_concurrent_writes_and_leaves_no_process(tmp_path, monkeypatch):
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+    command = [sys.executable, "-c", WRITER, tmp_path / "pids"]
+
+    async def in_a_notebook():
+        assert_fault_tolerant(command, [], replay="crash:2", quiet=0.1, timeout=0.1)
+
+    with pytest.raises(AssertionError, match=r"6 x ConfigMap/batch-\* is missing"):
+        asyncio.run(in_a_notebook())
+    wait_until_gone(tmp_path / "pids")
+
+
+def test_the_operator_dies_with_the_test_process(tmp_path):
+    command = ["sh", "-c", 'sleep 600 & echo $$ $! > "$0"; echo > "$1"; wait', "pids", "started"]
+    os.mkfifo(tmp_path / "started")
+    program = f"import kcm_lite.testing as t; t.assert_fault_tolerant({command}, [])"
+    variables = os.environ | {"TMPDIR": str(tmp_path), "PYTHONPATH": str(KOPF.parents[2])}
+    with subprocess.Popen([sys.executable, "-c", program], cwd=tmp_path, env=variables) as test:
+        (tmp_path / "started").read_text()
+        test.kill()
+    wait_until_gone(tmp_path / "pids")
+
+
+def test_a_command_that_fails_to_start():
+    with pytest.raises(AssertionError, match=r"(?s)startup, .* exited with status 3.*\| no flag"):
+        assert_fault_tolerant(["sh", "-c", "echo no flag; exit 3"], [])
+    with pytest.raises(FileNotFoundError, match="no-such-operator"):
+        assert_fault_tolerant(["./no-such-operator"], [])
