@@ -103,7 +103,7 @@ def begin(
     if _skipped is not None:
         _skipped.observe(cluster.server)
         excuse_generated_secrets(cluster, _skipped.log.add)
-    create_default_roles(cluster.server)
+    create_default_roles(cluster.server, cluster._api.release)
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)
     cluster._priority_classes.require()

@@ -22,6 +22,7 @@ from typing import Any, TypeVar, cast
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api._kinds.catalog import LATEST
+from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
@@ -174,6 +175,7 @@ class Cluster:
         self.clock = VirtualClock(start if start.tzinfo else start.replace(tzinfo=UTC))
         self.trace = Trace(detail=detail)
         self.release = LATEST if api is None else text_of(api.release)
+        self._api = FeatureGates() if api is None else api
         self.server = new_server(self.clock, self.trace, seed, api)
         self._priority_classes = AssumedPriorityClasses(self.server)
         if profile.version > 1:
@@ -342,15 +344,16 @@ class Cluster:
             StatusError: The API server rejected an object. Earlier objects remain applied.
         """
         written: list[Manifest]
+        gates = feature_gates(self._api.enabled)
         if isinstance(what, str):
             documents = list(load_documents(what))
-            with custom_kinds((), self.server.kinds.own):
+            with gates, custom_kinds((), self.server.kinds.own):
                 prepared = read_documents(documents, self.namespace, release=self.release)
             written = [document.raw for document in documents]
         else:
             written = [what] if isinstance(what, Object | Mapping) else list(what)
             read = partial(read_manifest, namespace=self.namespace, release=self.release)
-            with custom_kinds(crds_of_classes(written), self.server.kinds.own):
+            with gates, custom_kinds(crds_of_classes(written), self.server.kinds.own):
                 prepared = [
                     in_namespace(m, self.namespace)
                     if isinstance(m, Object)

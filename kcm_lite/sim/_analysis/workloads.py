@@ -24,7 +24,7 @@ from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
-from kcm_lite.controllers.horizontalpodautoscaler.status import SCALING_LIMITED
+from kcm_lite.controllers.horizontalpodautoscaler.status import ABLE_TO_SCALE, SCALING_ACTIVE
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
 from kcm_lite.sim._analysis.blockers import (
     FinalState,
@@ -542,9 +542,8 @@ def _autoscaler_outcome(
     subject, target = f"{hpa.KIND}/{meta.name}", f"{ref.kind}/{ref.name}"
     sizes = steps.get((ref.kind, meta.namespace, ref.name), [])
     data = {"subject": subject, "namespace": meta.namespace, "target": target, "sizes": sizes}
-    bad = next(
-        (c for c in status.conditions if c.status == "False" and c.type != SCALING_LIMITED), None
-    )
+    required = (c for c in status.conditions if c.type in (ABLE_TO_SCALE, SCALING_ACTIVE))
+    bad = next((c for c in required if c.status == "False"), None)
     if bad is not None:
         reason = _condition_text(bad)
         line = f"{subject} cannot scale {target}: {reason}"
