@@ -197,10 +197,10 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
     obj = strategy.default(in_namespace(resource, request.namespace, request.body))
     if obj.metadata.resource_version:
         raise InternalError("resourceVersion should not be set on objects to be created")
+    if request.field_manager:  # before admission, because the client does not own its changes
+        obj = FieldManager(request, reg.clock.timestamp()).update(None, obj)
     for change in admit:
         obj = change(reg, request, obj, None)
-    if request.field_manager:
-        obj = FieldManager(request, reg.clock.timestamp()).update(None, obj)
     obj = strategy.prepare_for_create(
         replace(obj, metadata=with_system_fields(reg, table, obj.metadata))
     )
@@ -394,6 +394,8 @@ def before_update(
     admit, check = chain(reg, "update", request.type, request.subresource if of_status else "")
     if not of_status:
         new = strategy.default(new)
+    if request.field_manager and not request.subresource:
+        new = FieldManager(request, reg.clock.timestamp()).update(old, new)
     for change in admit:
         new = change(reg, request, new, old)
     if of_status:
@@ -402,8 +404,6 @@ def before_update(
             new = FieldManager(request, reg.clock.timestamp()).update(old, new)
         causes = strategy.validate_status_update(new, old)
     else:
-        if request.field_manager and not request.subresource:
-            new = FieldManager(request, reg.clock.timestamp()).update(old, new)
         new = strategy.prepare_for_update(new, old)
         causes = strategy.validate_update(new, old)
     if not causes:
