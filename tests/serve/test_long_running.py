@@ -206,8 +206,8 @@ def test_a_slow_reader_that_catches_up_keeps_its_watch(monkeypatch):
         time.sleep(0.002)  # blocks the loop, so that an event is sent between any two checks
         await asyncio.sleep(0)
 
-    asyncio.run(watches._send_ready(watch, lambda e: e.type, send, float("inf")))
-    assert received == ["ADDED", *["MODIFIED"] * 30]
+    asyncio.run(watches._send_ready(watch, lambda e: e.type.encode(), send, float("inf")))
+    assert received == [b"ADDED", *[b"MODIFIED"] * 30]
 
 
 @pytest.mark.parametrize("step", [0, 600, -2], ids=["steady", "suspended", "set back"])

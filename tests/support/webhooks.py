@@ -133,3 +133,46 @@ def configuration(name, phase, *hooks):
 
 def warnings_of(response):
     return [json.loads(text[6:]) for text in response.headers.get_all("Warning", ())]
+
+
+FIELDS = {"v1": "size", "v2": "replicas"}
+
+
+def converted_crd(group, client_config):
+    """Return a CRD for Widgets whose versions have the different spec fields in `FIELDS`."""
+
+    def version(name):
+        fields = {FIELDS[name]: {"type": "integer", "minimum": 0}}
+        fields |= {"color": {"type": "string", "default": "red"}} if name == "v2" else {}
+        status = {"type": "object", "properties": {"ready": {"type": "integer"}}}
+        parts = {"spec": {"type": "object", "properties": fields}, "status": status}
+        scale = {"specReplicasPath": f".spec.{FIELDS[name]}", "statusReplicasPath": ".status.ready"}
+        return {
+            "name": name,
+            "served": True,
+            "storage": name == "v1",
+            "schema": {"openAPIV3Schema": {"type": "object", "properties": parts}},
+            "subresources": {"status": {}, "scale": scale},
+        }
+
+    hook = {"conversionReviewVersions": ["v1"], "clientConfig": client_config}
+    spec = {
+        "group": group,
+        "scope": "Namespaced",
+        "names": {"kind": "Widget", "plural": "widgets"},
+        "versions": [version(name) for name in FIELDS],
+        "conversion": {"strategy": "Webhook", "webhook": hook},
+    }
+    kind = "apiextensions.k8s.io/v1", "CustomResourceDefinition"
+    return manifest(*kind, f"widgets.{group}", spec=spec)
+
+
+def convert(request):
+    """Answer a ConversionReview for `converted_crd`, with fields that v1 and v2 must prune."""
+    target, objects = request["desiredAPIVersion"], []
+    for obj in request["objects"]:
+        if "spec" in obj:
+            count = obj["spec"].get(FIELDS[obj["apiVersion"][-2:]])
+            obj = obj | {"spec": {FIELDS[target[-2:]]: count, "color": "red", "unknown": 1}}
+        objects.append(obj | {"apiVersion": target})
+    return {"result": {"status": "Success"}, "convertedObjects": objects}

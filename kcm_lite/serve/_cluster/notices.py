@@ -69,7 +69,7 @@ class SkippedChecks:
         """Start to call the webhooks for a server's writes, and to report the skipped checks."""
         report_skipped_admission(server, self._report)
         ignored = Notices("ignored by failurePolicy")
-        self.webhooks = Webhooks(server, self._services, self._report, ignored.add)
+        self.webhooks = Webhooks(server, self._services, self.log.add, ignored.add)
 
     def _report(self, message: str) -> None:
         self.log.add(message)

@@ -13,13 +13,14 @@ from kcm_lite.api._codec.serial import decode
 from kcm_lite.api._codec.wire import read_object, wire_form
 from kcm_lite.api._custom.versions import marked
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
-from kcm_lite.api._kinds.notices import warn
+from kcm_lite.api._kinds.notices import skip, warn
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
+from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.apiserver._plugins.chain import forbidden
 from kcm_lite.apiserver._plugins.matching import (
     Write,
@@ -62,8 +63,8 @@ class Admission:
         request: The request as it arrived. Verbs change it before they pass it to plugins.
         exchange: The answers so far, or None if the request cannot wait for webhooks.
         dry_run: Whether the client asked for a dry run.
-        report: Reports a webhook that is not called.
-        log: Reports a failed call that the failure policy ignores.
+        report: Logs a webhook that is not called.
+        log: Logs a failed call that the failure policy ignores.
     """
 
     server: APIServer
@@ -146,7 +147,7 @@ class Admission:
         endpoint = endpoint_of(webhook.get("clientConfig", {}), self.services)
         if endpoint is None or self.exchange is None:
             cause = f" for a write by {quote(self.request.agent)}" if endpoint else ""
-            self.report(f"kcm-lite did not call {description}{cause}{unless_conditions(webhook)}")
+            self._skip(f"{description}{cause}{unless_conditions(webhook)}")
             return None
         request = admission_request(write, version, self.dry_run)
         request["object"] = new and self._document(new, version, operation)
@@ -159,6 +160,11 @@ class Admission:
         call = Call(key, endpoint, review, "AdmissionReview", request, webhook["timeoutSeconds"])
         return _Invocation(webhook, version, call)
 
+    def _skip(self, webhook: str) -> None:
+        self.report(message := f"kcm-lite did not call {webhook}")
+        if isinstance(self.request, UserRequest):
+            skip(message)
+
     def _conditions_hold(
         self, description: str, webhook: JSON, write: Write, request: JSON
     ) -> bool:
@@ -168,7 +174,7 @@ class Admission:
 
         holds, errors, unsupported = evaluate_conditions(conditions, request)
         if holds and unsupported:
-            self.report(f"kcm-lite did not call {description}: {unsupported}")
+            self._skip(f"{description}: {unsupported}")
         elif holds and errors and webhook["failurePolicy"] != "Ignore":
             name = replace(write.objects[0].metadata, generate_name="")
             raise forbidden(self.request.type(metadata=name), aggregate(errors))

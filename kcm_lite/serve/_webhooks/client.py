@@ -58,7 +58,8 @@ def endpoint_of(config: Mapping[str, Any], services: Services) -> Endpoint | Non
     if service := config.get("service"):
         if (port := services.get(f"{service['namespace']}/{service['name']}")) is None:
             return None
-        name, path = f"{service['name']}.{service['namespace']}.svc", service.get("path") or "/"
+        name = f"{service['name']}.{service['namespace']}.svc"
+        path = "/" + (service.get("path") or "").removeprefix("/")  # so it cannot extend the host
         url = f"https://{name}:{service.get('port') or 443}{path}"
         return Endpoint(f"{LOCALHOST}:{port}", path, name, bundle, url)
     try:
@@ -125,7 +126,7 @@ class WebhookClient:
             problem = f"dial tcp {endpoint.address}: connect: {why}"
         except aiohttp.ServerDisconnectedError:
             problem = "EOF"
-        except (aiohttp.ClientError, OSError) as error:
+        except (aiohttp.ClientError, OSError, ValueError) as error:
             problem = str(error)[:1000]
         raise CallError(f"Post {quote(endpoint.url + query)}: {problem}")
 

@@ -60,8 +60,8 @@ class Webhooks:
     Args:
         server: The API server, whose ``handle`` method is wrapped.
         services: The Services whose webhooks can be called.
-        report: Reports a webhook that is not called.
-        log: Reports a failed call that the failure policy ignores.
+        report: Logs a webhook that is not called.
+        log: Logs a failed call that the failure policy ignores.
     """
 
     def __init__(
@@ -89,8 +89,9 @@ class Webhooks:
 
     def converter(self, kind: type[Object]) -> Converter | None:
         """Return the conversion webhook of a kind, if it has one."""
-        resource = BY_TYPE.get(kind)
-        return resource and converter_of(self._server.store, resource, self._services)
+        if (resource := BY_TYPE.get(kind)) is None:
+            return None
+        return converter_of(self._server.store, resource, self._services)
 
     def may_apply(self, request: Request) -> bool:
         """Whether a request could need a webhook. `in_version` converts what is only read."""
@@ -133,7 +134,7 @@ class Webhooks:
 
     def _handle(self, request: Request) -> Any:
         progress, outer = self._progress, self._admission
-        if outer is None and not self.may_apply(request):
+        if outer is None and progress is None and not self.may_apply(request):
             return self._next(request)
         reg, converter = self._server.registry, self.converter(request.type)
         if converter and not converter.endpoint:

@@ -11,7 +11,8 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kcm_lite.api._custom.cel import unavailable_warning
+from kcm_lite._extras import install_hint
+from kcm_lite.api._custom.cel import is_installed, unavailable_warning
 from kcm_lite.api._custom.cel.compiler import CompileError, parse
 from kcm_lite.api._custom.cel.program import EvaluationError, Program
 from kcm_lite.api._custom.cel.values import Unsupported, to_cel
@@ -76,8 +77,9 @@ def evaluate_conditions(
     conditions: Sequence[Mapping[str, str]], request: Mapping[str, Any]
 ) -> Conditions:
     """Evaluate match conditions for the request of an AdmissionReview."""
-    if warning := unavailable_warning("its matchConditions"):
-        return Conditions(True, unsupported=warning)
+    if not is_installed():
+        missing = f"its match conditions need cel-expr-python; run {install_hint('cel')}"
+        return Conditions(True, unsupported=missing)
     objects = {"object": request["object"], "oldObject": request["oldObject"]}
     variables = {**objects, "request": request, "namespaceObject": None}
     errors, unsupported = [], ""
