@@ -14,6 +14,7 @@ from tests.support.webhooks import (
     add,
     allow,
     configuration,
+    converted_crd,
     deny,
     patch,
     rule,
@@ -288,6 +289,28 @@ def test_a_v1beta1_review_needs_no_uid_or_patch_type(api, hooks, install, maps):
         hooks.hook("a", lambda _: answer, MAPS, admissionReviewVersions=["v9", "v1beta1"]),
     )
     assert api.request("POST", maps, config_map()).json()["data"] == {"k": "1"}
+
+
+def test_the_path_of_a_url_is_cleaned(api, hooks, install, maps):
+    hook = hooks.hook("a/b", lambda _: deny(), MAPS) | {"name": "a.example.com"}
+    hook["clientConfig"]["url"] = hook["clientConfig"]["url"].replace("/a/b", "//a//b/")
+    install("Validating", hook)
+    assert outcome(api.request("POST", maps, config_map())) == (400, f"{DENIED}: no")
+
+
+def test_a_custom_resource_is_pruned_and_defaulted_after_a_patch(api, hooks, install, namespace):
+    group = f"{namespace}.example.com"
+    definition = converted_crd(group, {})
+    definition["spec"]["conversion"] = {"strategy": "None"}
+    api.create(definition)
+    change = patch(add("/spec", {"unknown": 1}), add("/metadata/labels", {"a": "b"}))
+    install("Mutating", hooks.hook("a", lambda _: change, rule("widgets", group=group)))
+    install("Validating", hooks.hook("b", allow, rule("widgets", group=group)))
+    api.create(manifest(f"{group}/v2", "Widget"), namespace)
+    (request,) = hooks.requests("b")
+    assert request["object"]["apiVersion"] == f"{group}/v2"
+    assert request["object"]["metadata"]["labels"] == {"a": "b"}
+    assert request["object"]["spec"] == {"color": "red"}
 
 
 def test_match_conditions(api, hooks, install, maps):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import posixpath
 import ssl
 from base64 import b64decode
 from collections.abc import Mapping
@@ -59,7 +60,7 @@ def endpoint_of(config: Mapping[str, Any], services: Services) -> Endpoint | Non
         if (port := services.get(f"{service['namespace']}/{service['name']}")) is None:
             return None
         name = f"{service['name']}.{service['namespace']}.svc"
-        path = "/" + (service.get("path") or "").removeprefix("/")  # so it cannot extend the host
+        path = _clean(service.get("path") or "")
         url = f"https://{name}:{service.get('port') or 443}{path}"
         return Endpoint(f"{LOCALHOST}:{port}", path, name, bundle, url)
     try:
@@ -70,8 +71,13 @@ def endpoint_of(config: Mapping[str, Any], services: Services) -> Endpoint | Non
         return None
     if not (address.is_loopback if address.version == 4 else str(address) == "::1"):
         return None
-    host, path = str(address) if address.version == 4 else f"[{address}]", parts.path or "/"
+    host, path = str(address) if address.version == 4 else f"[{address}]", _clean(parts.path)
     return Endpoint(f"{host}:{port}", path, name, bundle, f"https://{parts.netloc}{path}")
+
+
+def _clean(path: str) -> str:
+    """Return an absolute path without extra slashes, as client-go does. envtest's URLs have one."""
+    return posixpath.normpath(f"/{path.lstrip('/')}")
 
 
 @lru_cache(maxsize=64)
