@@ -347,16 +347,21 @@ def test_what_must_not_happen_is_not_explained(name: str, kind: str, what: str, 
         (EXPLAINED[1], "case-job-deadline-first", 4, 1),
         (EXPLAINED[2], "case-job-waves", 25, 20),
         (EXPLAINED[3], "case-hpa-tolerance-above", 26, 39),
+        (EXPLAINED[4], "job-workqueue-fail", 6, 2),
+        (EXPLAINED[5], "job-backoff-parallel", 24, 2),
     ],
-    ids=["success", "backoff", "delay", "hpa"],
+    ids=["success", "backoff", "delay", "hpa", "work queue", "late failure"],
 )
 def test_a_known_cause_needs_its_mechanism_in_the_trace(cause, name, k, harmless):
-    (failure,) = check_point(SAMPLES[name], "crash", k).failures
-    assert failure.explained == cause.name
-    assert explained_by("crash", "end", failure.text, trace_of(name, "crash", harmless)) == ""
-    trace = trace_of(name, "crash", k)
-    others = {failure.text.replace("failed=", "failed=1"), f"2 x {failure.text}"} - {failure.text}
-    assert not any(explained_by("crash", "end", text, trace) for text in others)
+    kind = cause.fault
+    failures = check_point(SAMPLES[name], kind, k).failures
+    assert {failure.explained for failure in failures} == {cause.name}
+    trace, harmless_trace = trace_of(name, kind, k), trace_of(name, kind, harmless)
+    for found in (failure.text for failure in failures):
+        assert explained_by(kind, "end", found, harmless_trace) == ""
+        miscounted = found.replace("failed=", "failed=1").replace("succeeded=", "succeeded=1")
+        others = {miscounted, f"2 x {found}"} - {found}
+        assert not any(explained_by(kind, "end", text, trace) for text in others)
 
 
 def table() -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """The known causes of anomalies. Each one requires evidence of its mechanism in the run's trace.
 
-No cause excuses a violated invariant, an unstable final state, or anything after a dropped watch.
+No cause excuses a violated invariant or an unstable final state, and each is tied to one fault.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SECOND = 1.0  # the precision of the timestamps from which a backoff is measured
 
 @dataclass(frozen=True)
 class Crash:
-    """The successful writes of a run, before and after the manager crashed."""
+    """The successful writes of a run, before and after the manager crashed or lost its watches."""
 
     before: list[ApiWrite]
     after: list[ApiWrite]
@@ -30,7 +30,7 @@ class Crash:
 
     @classmethod
     def of(cls, trace: Trace) -> Crash:
-        """Split a trace with one crash and one restart."""
+        """Split a trace with the start and the end of one fault."""
         crashed, restarted = trace.of(Note, source="fault")
         at = trace.records.index(crashed)
         before, after = (
@@ -52,19 +52,21 @@ class Crash:
 
 @dataclass(frozen=True)
 class Explanation:
-    """A way in which a crash changes the final state, under upstream's logic too.
+    """A way in which a fault changes the final state, under upstream's logic too.
 
     Attributes:
         name: A short description.
         text: A regular expression for the whole difference.
         shown_by: Whether a run shows the mechanism, given the expression's named groups.
         reason: The mechanism, and where upstream has it.
+        fault: The kind of fault.
     """
 
     name: str
     text: str
     shown_by: Callable[..., bool]
     reason: str
+    fault: str = "crash"
 
     def covers(self, text: str, crash: Crash) -> bool:
         """Whether this explains a difference in the final state."""
@@ -110,14 +112,39 @@ def counts_pods_deleted_on_success(crash: Crash, job: str, failed: str) -> bool:
 
 def skips_a_backoff(crash: Crash, job: str, failed: str) -> bool:
     """Whether the new manager retried early, and the status counts each failed pod once."""
+    return int(failed) == len(failure_times(crash.writes, job)) and retries_early(crash, job)
+
+
+def retries_early(crash: Crash, job: str) -> bool:
+    """Whether the new manager created a pod before the backoff had ended."""
     failures = failure_times(crash.writes, job)
-    if not failure_times(crash.before, job) or int(failed) != len(failures):
+    if not failure_times(crash.before, job):
         return False
     for created in creation_times(crash.after, job).values():
         earlier = [t for t in failures.values() if t < created]
         if remaining_time(len(earlier), created - max(earlier)) > SECOND:
             return True
     return False
+
+
+def replaces_before_a_success(crash: Crash, job: str, succeeded: str | None) -> bool:
+    """Whether a Job without ``completions`` retried early, and counts each success once."""
+    last = crash.job(job)
+    pods = {w.name for w, pod in pod_states(crash.writes, job) if pod.status.phase == "Succeeded"}
+    if last is None or last.spec.completions is not None:
+        return False
+    return int(succeeded or last.status.succeeded) == len(pods) and retries_early(crash, job)
+
+
+def fails_late(crash: Crash, job: str) -> bool:
+    """Whether one more pod failed unobserved after the Job had exceeded its backoff limit."""
+    last = crash.job(job)
+    if last is None or not is_condition_true(last, "Failed") or deleted_pods(crash.writes, job):
+        return False
+    *_, decisive, latest = [0.0, 0.0, *failure_times(crash.after, job).values()]
+    synced = any(w.agent == JOB and decisive <= w.t < latest for w in crash.after)
+    one_more = len(failure_times(crash.writes, job)) == (last.spec.backoff_limit or 0) + 2
+    return decisive > 0 and one_more and not synced
 
 
 def deletes_a_delayed_pod(crash: Crash, job: str) -> bool:
@@ -172,12 +199,31 @@ EXPLAINED: tuple[Explanation, ...] = (
         "HPA's status. After a crash between those writes, the replica count is already correct, "
         "and upstream's reconcileAutoscaler also sets lastScaleTime only when it rescales.",
     ),
+    Explanation(
+        "early replacement in a work queue Job",
+        r"(?:Job/|Pod )(?P<job>\S+?)(?:: status\.succeeded=(?P<succeeded>\d+), not \d+"
+        r"|-\* is unexpected: .* phase=Succeeded scheduled)",
+        replaces_before_a_success,
+        "A restart resets the backoff, so a failed pod is replaced early. Without the restart, "
+        "another pod succeeds first, and upstream's manageJob then creates no more pods for a Job "
+        "without completions.",
+    ),
+    Explanation(
+        "pod fails before its failed Job deletes it",
+        r"Pod (?P<job>\S+)-\* is unexpected: .* phase=Failed scheduled",
+        fails_late,
+        "Until its informers have relisted, the controller cannot see that the Job has exceeded "
+        "its backoffLimit. The last running pod fails in that time, and stays, because upstream's "
+        "syncJob deletes only active pods.",
+        fault="drop",
+    ),
 )
 
 
 def explained_by(kind: str, what: str, text: str, trace: Trace) -> str:
     """Return the name of an anomaly's known cause, or an empty string if it has none."""
-    if (kind, what) != ("crash", "end"):
+    causes = [e for e in EXPLAINED if (e.fault, "end") == (kind, what)]
+    if not causes:
         return ""
     crash = Crash.of(trace)
-    return next((e.name for e in EXPLAINED if e.covers(text, crash)), "")
+    return next((e.name for e in causes if e.covers(text, crash)), "")

@@ -98,7 +98,7 @@ def table_document(rows: Sequence[Row], kinds: Sequence[str], before: str = "") 
         "explained": [
             {
                 "name": e.name,
-                "faults": ["crash"],
+                "faults": [e.fault],
                 "about": "end",
                 "reason": e.reason,
                 "points": used[e.name],
