@@ -1,7 +1,7 @@
 """Generate ``kcm_lite/api/_codec/fields.json``, whose notation ``fieldtable.py`` describes.
 
 Field numbers, serialization and merge strategies come from the Go types in a checkout of the
-current Kubernetes release. Required fields and the history of each field come from the OpenAPI
+newest supported release. Required fields and the history of each field come from the OpenAPI
 schemas of all releases, which the ``kubernetes-validate`` package contains.
 """
 
@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import CRD_SCHEMA, OLDEST_RELEASE
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
 
 TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "_codec" / "fields.json"
-FIRST, LAST = OLDEST_RELEASE[1], CURRENT_RELEASE[1]
+FIRST, LAST = OLDEST_RELEASE[1], NEWEST_RELEASE[1]
 """The minor releases that the table tells apart."""
 
 
@@ -214,8 +214,11 @@ class OpenAPI:
                 kind = UNIONS.get(path) or type_of(schema, known)
                 if path in ENUMS:
                     kind = kind.replace("string", ENUMS[path].replace(" ", "|"))
-                fields.setdefault((field, kind), set()).add(minor)
-                if minor == LAST and name in checked and field in known[name].get("required", ()):
+                minors = fields.setdefault((field, kind), set())
+                minors.add(minor)
+                # The default release decides, or the first one that has the field if it is newer.
+                decides = minor == max(CURRENT_RELEASE[1], min(minors))
+                if decides and name in checked and field in known[name].get("required", ()):
                     self.required.add(path)
 
 
@@ -277,7 +280,7 @@ class GoPackage:
         folder = root / GO_DIRECTORIES.get(group, f"api/{group}") / version
         self.home, self.text = home, ""
         self.names: dict[str, str] = {}
-        for file in sorted(folder.glob("types*.go")):
+        for file in sorted([*folder.glob("types*.go"), *folder.glob("group_version.go")]):
             text = file.read_text("utf-8")
             self.text += text
             for alias, other, number in IMPORT.findall(text):

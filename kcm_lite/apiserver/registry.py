@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from kcm_lite.api._custom.versions import as_stored
+from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.core import Namespace
@@ -247,7 +248,7 @@ def with_system_fields(reg: Registry, table: Table, meta: ObjectMeta) -> ObjectM
     """Fill in the server-managed metadata: generated name, UID and creation timestamp."""
     name = meta.name
     if not name and meta.generate_name:
-        for _ in range(GENERATE_NAME_ATTEMPTS):
+        for _ in range(GENERATE_NAME_ATTEMPTS if is_enabled("RetryGenerateName") else 1):
             name = generate_name(meta.generate_name, reg.rng)
             if key_of(meta.namespace, name) not in table.objects:
                 break

@@ -62,7 +62,7 @@ def main(args: argparse.Namespace) -> int:
         return print_error(str(error))
     except OSError as error:
         return print_error(f"{error.filename}: {error.strerror}")
-    notes = (*run.scenario.notes, *notices.skipped)
+    notes = (*run.scenario.notes, *notices.skipped, *notices.dropped)
     run = replace(run, scenario=replace(run.scenario, notes=notes))
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)

@@ -481,6 +481,6 @@ def build(context: ControllerContext) -> Run:
         lambda old, pod: _check_disruption_target(dc, pod),
     )
     budgets.add_event_handler(None, None, lambda gone: dc._trackers.pop(key_of(gone), None))
-    loop.add_workers(partial(_sync_budget, dc))
+    loop.add_workers(partial(_sync_budget, dc), context.setting("concurrent-disruption-syncs", 1))
     loop.add_workers(partial(sync_stale_pod, dc), queue=dc.stale)
     return loop.run

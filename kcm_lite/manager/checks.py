@@ -11,12 +11,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from kcm_lite._files import os_error as os_error
+from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api.golang import format_duration, quote
 from kcm_lite.manager.featuregates import (
     TODAY,
     FeatureGates,
     GateError,
     Release,
+    known_gates,
     parse_settings,
     parse_version,
     text_of,
@@ -223,9 +225,19 @@ def feature_gates(options: KubeControllerManagerOptions) -> FeatureGates:
         settings = parse_settings(",".join(text for _, text in requested.feature_gates))
         return FeatureGates(release, settings, minimum)
     except GateError as error:
-        raise InvalidOptions(Problem(text, flag) for text in error.problems) from None
+        raise InvalidOptions(
+            Problem(text, flag, _release_hint(text)) for text in error.problems
+        ) from None
     except ValueError as error:
         raise InvalidOptions([Problem(str(error), flag)]) from None
+
+
+def _release_hint(problem: str) -> str:
+    """Name the release that adds a rejected feature gate, if it is newer than the default."""
+    found = re.match(r"cannot set feature gate (\w+) to \w+, feature is PreAlpha", problem)
+    if found and (added := known_gates()[found[1]].specs[0].since) > TODAY:
+        return f"use --emulated-version={text_of(added)}"
+    return ""
 
 
 def _version(entries: list[str]) -> Release | None:
@@ -253,9 +265,10 @@ def _kube(component: str) -> None:
 def release_is_near(gates: FeatureGates) -> Iterator[Problem]:
     """Check that the emulated and minimum compatibility versions are at most three releases old."""
     release, minimum, floor = gates.release, gates.minimum, text_of(FLOOR)
-    if not FLOOR <= release <= TODAY:
+    if not FLOOR <= release <= NEWEST_RELEASE:
         text = f"emulation version {text_of(release)} is not between [{floor}, {text_of(TODAY)}.0]"
-        yield Problem(text, "emulated-version")
+        hint = f"kcm-lite also emulates {text_of(NEWEST_RELEASE)}" if release > TODAY else ""
+        yield Problem(text, "emulated-version", hint)
     if not FLOOR <= minimum <= release:
         text = f"minCompatibilityVersion version {text_of(minimum)} is not between"
         flag = "min-compatibility-version"

@@ -1,4 +1,4 @@
-"""Every flag of kube-controller-manager v1.36, declared in groups of settings.
+"""Every flag of kube-controller-manager v1.36 and v1.37, declared in groups of settings.
 
 Each setting has a field name, a flag, a default and help text. A group's ``section`` is the heading
 under which ``--help`` lists its flags. Settings without a flag are set in code. The groups follow
@@ -117,6 +117,10 @@ class DeploymentControllerConfiguration(Group, section="deployment-controller"):
 class DeviceTaintEvictionControllerConfiguration(Group, section="device-taint-eviction-controller"):
     """Settings for evicting pods that use tainted devices."""
     concurrent_syncs = int32("concurrent-device-taint-eviction-syncs", 8, "Number of workers that concurrently evict pods that use tainted devices")
+
+class _DisruptionControllerConfiguration(Group, section="disruption-controller"):
+    """Settings for the disruption controller, which Kubernetes 1.37 added."""
+    concurrent_syncs = int32("concurrent-disruption-syncs", 1, "Number of PodDisruptionBudgets that can be synced concurrently. Kubernetes added this flag in 1.37")
 
 class ResourceClaimControllerConfiguration(Group, section="resourceclaim-controller"):
     """Settings for creating ResourceClaims from templates."""
@@ -256,6 +260,7 @@ class KubeControllerManagerConfiguration(Group):
     daemon_set_controller: DaemonSetControllerConfiguration
     deployment_controller: DeploymentControllerConfiguration
     device_taint_eviction_controller: DeviceTaintEvictionControllerConfiguration
+    disruption_controller: _DisruptionControllerConfiguration
     resource_claim_controller: ResourceClaimControllerConfiguration
     stateful_set_controller: StatefulSetControllerConfiguration
     deprecated_controller: DeprecatedControllerConfiguration
@@ -376,9 +381,9 @@ SECTIONS = (
     "debugging", "leader-migration", "generic", "service-lb-controller", "secure serving",
     "authentication", "authorization", "persistentvolume-attach-detach-controller",
     "certificatesigningrequest-signing-controller", "deployment-controller",
-    "device-taint-eviction-controller", "resourceclaim-controller", "statefulset-controller",
-    "daemonset-controller", "deprecated", "endpoints-controller", "endpointslice-controller",
-    "endpointslice-mirroring-controller", "ephemeral-volume-controller",
+    "device-taint-eviction-controller", "disruption-controller", "resourceclaim-controller",
+    "statefulset-controller", "daemonset-controller", "deprecated", "endpoints-controller",
+    "endpointslice-controller", "endpointslice-mirroring-controller", "ephemeral-volume-controller",
     "garbage-collector-controller", "horizontal-pod-autoscaler-controller", "job-controller",
     "cronjob-controller", "legacy-serviceaccount-token-cleaner-controller",
     "namespace-controller", "node-ipam-controller", "node-lifecycle-controller",

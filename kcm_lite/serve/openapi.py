@@ -14,7 +14,7 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldtable import Field, fields_of, is_atomic, type_of
 from kcm_lite.api._custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
-from kcm_lite.api._kinds.catalog import LATEST, APIResource
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
 
 Schema = dict[str, Any]
 
@@ -102,7 +102,10 @@ def schema_of(kind: str, found: dict[str, Schema]) -> Schema:
 
 def _struct(kind: str, found: dict[str, Schema]) -> Schema:
     out: Schema = {"type": "object"}
-    items = fields_of(kind)
+    # A document describes the default release, or the first one that has the type.
+    first = min((item.releases.since for item in fields_of(kind).values()), default=CURRENT_RELEASE)
+    release = max(first, CURRENT_RELEASE)
+    items = {name: item for name, item in fields_of(kind).items() if item.releases.has(release)}
     if items:
         out["properties"] = {name: _field(item, found) for name, item in sorted(items.items())}
     if kind == "meta.v1.ObjectMeta":

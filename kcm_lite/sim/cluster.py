@@ -109,6 +109,8 @@ class Cluster:
         burst: The maximum burst of requests for each controller.
         controllers: The names of the controllers to run. ``*``, the default, stands for those that
             upstream enables by default and those that you register. ``-name`` excludes one.
+        release: The Kubernetes version to emulate, such as ``"1.37"``. It sets both ``gates`` and
+            ``api``.
         gates: Selects the Kubernetes version that the controllers emulate.
         api: The API server's version and feature gates. Fields of disabled features are dropped.
         start: The date and time at t=0, in UTC.
@@ -125,6 +127,7 @@ class Cluster:
 
     Raises:
         BadInput: The profile is invalid, or a controller name is unknown.
+        ValueError: ``release`` is not supported, or is combined with ``gates`` or ``api``.
 
     Attributes:
         clock: The virtual clock. ``clock.time()`` returns the seconds since the start.
@@ -154,6 +157,7 @@ class Cluster:
         qps: float = 20.0,
         burst: int = 30,
         controllers: Iterable[str] | None = None,
+        release: str | None = None,
         gates: Gates = TODAY,
         api: FeatureGates | None = None,
         start: datetime = START,
@@ -170,6 +174,13 @@ class Cluster:
     ) -> None:
         if not isinstance(profile, Profile):
             profile = parse_profile(profile)
+        if release is not None:
+            from kcm_lite.manager.start import gates_for  # most clusters need no manager options
+
+            if api is not None or gates is not TODAY:
+                raise ValueError("release sets both gates and api; pass either it or them")
+            api = FeatureGates.for_release(release)
+            gates = gates_for(api)
         wanted = controllers_named(controllers)
         self.namespace = namespace
         self.clock = VirtualClock(start if start.tzinfo else start.replace(tzinfo=UTC))

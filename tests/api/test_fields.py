@@ -117,8 +117,8 @@ def test_what_is_missing_and_what_no_word_is(spec: dict[str, Any], problems: lis
 @pytest.mark.parametrize(
     ("release", "problems"),
     [
-        ((1, 25), ["in 1.25: Kubernetes added it in 1.28"]),
-        ((1, 27), ["in 1.27: Kubernetes added it in 1.28"]),
+        ((1, 25), ['in 1.25: Kubernetes added it in 1.28; use Cluster(release="1.28")']),
+        ((1, 27), ['in 1.27: Kubernetes added it in 1.28; use Cluster(release="1.28")']),
         ((1, 28), []),
         ((1, 36), []),
         ((1, 20), []),  # not in the table: read as today

@@ -77,6 +77,7 @@ def test_on_delete_waits_for_somebody_to_delete() -> None:
 
 
 @pytest.mark.parametrize(("gate", "away"), [(False, 1), (True, 2)])
+@pytest.mark.filterwarnings("ignore:.*maxUnavailable is ignored")
 def test_an_update_takes_several_pods_at_a_time_only_with_its_gate(gate: bool, away: int) -> None:
     rolling = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
     gates = FeatureGates().set(f"MaxUnavailableStatefulSet={str(gate).lower()}")
@@ -305,6 +306,7 @@ def test_a_revision_that_only_lacks_defaults_starts_no_update(
 
 
 @pytest.mark.parametrize("gate", [False, True])
+@pytest.mark.filterwarnings("ignore:.*maxUnavailable is ignored")
 def test_unavailable_pods_are_measured_only_with_the_gate(gate: bool) -> None:
     gates = FeatureGates().set(f"MaxUnavailableStatefulSet={str(gate).lower()}")
     lab = Lab(gates=gates_for(gates), api=gates, profile={"neverReady": True})
@@ -356,6 +358,7 @@ def test_the_default_of_max_unavailable(version, default):
 
 @pytest.mark.parametrize(("version", "unavailable"), [("1.36", 1), ("1.37", 2)])
 @pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
+@pytest.mark.filterwarnings("ignore:.*maxUnavailable is ignored")
 def test_max_unavailable_limits_a_rolling_update(version, unavailable, policy):
     rolling = {"rollingUpdate": {"maxUnavailable": "50%"}}
     raw = manifest(4, updateStrategy=rolling, podManagementPolicy=policy)

@@ -60,7 +60,7 @@ def test_every_default_has_the_type_of_its_kind() -> None:
 
 def test_every_flag_is_in_one_place_and_says_what_it_means() -> None:
     names = [s.flag for _, s in KubeControllerManagerOptions().walk() if s.flag]
-    assert len(names) == len(set(names)) == 150
+    assert len(names) == len(set(names)) == 151
     for _, setting in KubeControllerManagerOptions().walk():
         if setting.flag:
             assert setting.help and setting.section in SECTIONS
@@ -368,6 +368,7 @@ def test_the_help_names_every_flag_of_the_table(columns: int) -> None:
     wanted = [f["flag"] for f in table if not f["hidden"] and not f["openshift_only"]]
     lines = help_lines(flags_of(new_options()), columns)
     shown = [m[1] for line in lines if (m := re.match(r" {2,6}(?:-\w, )?(--[\w-]+)", line))]
+    shown.remove("--concurrent-disruption-syncs")  # added in 1.37
     # The recording lacks the flags of the JSON log format, which only upstream's binary registers.
     assert [flag for flag in shown if not flag.startswith("--log-json-")] == wanted
     sections = [line[:-7].lower() for line in lines if line.endswith(" flags:")]

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
@@ -14,12 +15,18 @@ from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.input.releases import admission_of, api_note
+from kcm_lite.sim.input.releases import api_note
 from tests.support.manifests import job, manifest, service, stateful_set
 
 
 def cluster(release: str) -> Cluster:
     return Cluster(api=FeatureGates.for_release(release), controllers=[])
+
+
+def dropped_by(made: Cluster, what: Any) -> list[str]:
+    with collect() as notices:
+        made.apply(what)
+    return notices.dropped
 
 
 def stored_job(release: str, **spec: Any) -> Any:
@@ -39,7 +46,9 @@ def test_a_release_drops_fields_whose_gate_was_off() -> None:
         {"action": "Ignore", "onExitCodes": {"operator": "In", "values": [4]}},
     ]
     more: dict[str, Any] = {"backoffLimit": None, "podFailurePolicy": {"rules": rules}}
-    then = stored_job("1.28", backoffLimitPerIndex=1, maxFailedIndexes=1, **more)
+    with pytest.warns(UserWarning, match="JobBackoffLimitPerIndex is disabled in 1.28") as caught:
+        then = stored_job("1.28", backoffLimitPerIndex=1, maxFailedIndexes=1, **more)
+    assert len(caught) == 2, "no warning about podReplacementPolicy, which only a default sets"
     assert (then.backoff_limit_per_index, then.max_failed_indexes) == (None, None)
     assert then.backoff_limit == 6
     assert [rule.action for rule in then.pod_failure_policy.rules] == ["Ignore"]
@@ -60,7 +69,7 @@ def test_a_sidecar_was_an_init_container() -> None:
     found = {}
     for release in ("1.28", "1.29"):
         made = cluster(release)
-        made.apply(pod)
+        assert len(dropped_by(made, pod)) == (release == "1.28")
         found[release] = made.objects(Pod)[0].spec.init_containers[0].restart_policy
     assert found == {"1.28": None, "1.29": "Always"}
 
@@ -76,17 +85,16 @@ def test_claims_and_unready_pods_had_no_policies() -> None:
     found = {}
     for release in ("1.26", "1.27"):
         made = cluster(release)
-        made.apply([stateful_set(persistentVolumeClaimRetentionPolicy=policy), budget])
+        both = [stateful_set(persistentVolumeClaimRetentionPolicy=policy), budget]
+        assert len(dropped_by(made, both)) == (2 if release == "1.26" else 0)
         claims = made.objects(StatefulSet)[0].spec.persistent_volume_claim_retention_policy
         evictions = made.objects(PodDisruptionBudget)[0].spec.unhealthy_pod_eviction_policy
         found[release] = claims and claims.when_deleted, evictions
     assert found == {"1.26": ("Retain", None), "1.27": ("Delete", "AlwaysAllow")}
 
 
-def test_today_one_field_is_dropped_and_before_1_25_nobody_knows() -> None:
-    dropping, *others = admission_of(FeatureGates())
-    assert dropping.types == {StatefulSet}, "maxUnavailable, whose gate is off"
-    assert others == [*admission_of(FeatureGates.for_release("1.24"))]
+def test_before_1_25_the_api_server_has_the_fields_of_the_default_release() -> None:
+    assert stored_job("1.24", backoffLimitPerIndex=1).backoff_limit_per_index == 1
     assert not api_note("1.25")
     assert api_note("1.24") == ("only the controllers emulate 1.24; the API server emulates 1.36",)
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 from kcm_lite.api.carried import CARRIED
 
 from kcm_lite.api._codec.serial import DecodeError, decode, encode
+from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.errors import Cause
@@ -24,7 +25,6 @@ from kcm_lite.api.selectors import (
     parse_selector,
 )
 from kcm_lite.api.validation.field import aggregate
-from kcm_lite.apiserver.registry import Registry
 from kcm_lite.sim.input.releases import admission_of
 
 
@@ -87,9 +87,9 @@ DROPPING = admission_of(None)[0]
 def without_disabled(obj: Object) -> Object:
     """Drop the fields whose gates are off by default."""
     assert DROPPING.name == "DisabledFields" and DROPPING.admit is not None
-    if type(obj) not in DROPPING.types:
-        return obj
-    return DROPPING.admit(cast(Registry, None), cast(Request, None), obj, None)
+    with collect():  # a real API server does not warn
+        request = Request(verb="create", type=type(obj), body=obj)
+        return DROPPING.admit(None, request, obj, None)
 
 
 def other(error: DecodeError) -> dict[str, Any]:

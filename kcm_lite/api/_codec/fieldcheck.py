@@ -12,7 +12,6 @@ from typing import Any, NamedTuple, NoReturn
 
 from kcm_lite.api._codec.fieldtable import (
     CRD_SCHEMA,
-    OLDEST_RELEASE,
     SCHEMA_UNIONS,
     ReleaseRange,
     is_struct,
@@ -32,6 +31,7 @@ from kcm_lite.api._codec.scalars import (
     scalar_decoder,
 )
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api._kinds.releases import how_to_select
 from kcm_lite.api.golang import quote
 
 Check = Callable[[Any], Sequence[DecodeError]]
@@ -42,19 +42,23 @@ class Reading(NamedTuple):
     """Options for checking a manifest's fields.
 
     Attributes:
-        release: The Kubernetes release to check against.
+        release: The Kubernetes release to check against. None accepts the fields of the default
+            release and of all newer ones.
         strict: Report unknown fields. An API server drops them unless strict validation is
             requested.
         complete: Report missing required fields and unsupported enum values. This is unnecessary
             for kinds whose own validation reports them.
     """
 
-    release: Release = CURRENT_RELEASE
+    release: Release | None = None
     strict: bool = True
     complete: bool = False
 
 
 DEFAULT_READING = Reading()
+
+ADDED = "added it in"
+"""Part of the message about a field that only a newer release has."""
 
 MISSING = {"pathType": "Required value: pathType must be specified"}
 """Upstream's messages for missing fields, where they differ from the standard message."""
@@ -77,9 +81,9 @@ def check_fields(
 ) -> Sequence[DecodeError]:
     """Return errors for a manifest's unknown fields and values of the wrong type.
 
-    Only built-in kinds are checked. A release outside the table's range is treated as the latest.
+    Only built-in kinds are checked. A release outside the table's range is treated as the default.
     """
-    if not OLDEST_RELEASE <= reading.release <= CURRENT_RELEASE:
+    if reading.release and not ReleaseRange().has(reading.release):
         reading = reading._replace(release=CURRENT_RELEASE)
     name = type_of(raw["apiVersion"], raw["kind"])
     return type_checker(name, reading)(raw) if name else ()
@@ -153,7 +157,7 @@ def type_checker(name: str, reading: Reading) -> Check:
         if not isinstance(key, str):
             return mismatch("a string key", key)
         if (releases := elsewhere.get(key)) is not None:
-            problem = f"unknown field {_when(releases, release)}"
+            problem = f"unknown field {availability(releases, release or CURRENT_RELEASE)}"
             return DecodeError(problem, cause=UNKNOWN_FIELD).inside(key)
         return DecodeError("unknown field", choices=plan, cause=UNKNOWN_FIELD).inside(key)
 
@@ -177,11 +181,12 @@ def type_checker(name: str, reading: Reading) -> Check:
     return check
 
 
-def _when(releases: ReleaseRange, release: Release) -> str:
+def availability(releases: ReleaseRange, release: Release) -> str:
     """Describe when a field was added to or removed from Kubernetes."""
     now = f"in {release[0]}.{release[1]}: Kubernetes"
     if release < releases.since:
-        return f"{now} added it in {releases.since[0]}.{releases.since[1]}"
+        added = f"{now} {ADDED} {releases.since[0]}.{releases.since[1]}"
+        return f"{added}; {how_to_select(releases.since)}"
     return f"{now} last supported it in {releases.until[0]}.{releases.until[1]}"
 
 

@@ -24,7 +24,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Any, NamedTuple
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE, Release
 
 OLDEST_RELEASE: Release = (1, 25)
 """The oldest release that the table covers."""
@@ -55,10 +55,12 @@ class ReleaseRange(NamedTuple):
     """The releases that support a field or kind, from ``since`` to ``until`` inclusive."""
 
     since: Release = OLDEST_RELEASE
-    until: Release = CURRENT_RELEASE
+    until: Release = NEWEST_RELEASE
 
-    def has(self, release: Release) -> bool:
-        """Return whether a release is within this range."""
+    def has(self, release: Release | None) -> bool:
+        """Return whether a release is in this range. None is the default or any newer release."""
+        if release is None:
+            return self.until >= CURRENT_RELEASE
         return self.since <= release <= self.until
 
 
@@ -108,7 +110,7 @@ def _table() -> Mapping[str, Mapping[str, str]]:
 def _parse_releases(text: str) -> ReleaseRange:
     """Parse ``1.28``, ``-1.29`` or ``1.26-1.29``. An empty string means all releases."""
     since, _, until = text.partition("-")
-    return ReleaseRange(_release(since) or OLDEST_RELEASE, _release(until) or CURRENT_RELEASE)
+    return ReleaseRange(_release(since) or OLDEST_RELEASE, _release(until) or NEWEST_RELEASE)
 
 
 def _release(text: str) -> Release | None:
@@ -132,6 +134,11 @@ def type_of(api_version: str, kind: str) -> str:
     """Return a kind's type name, or an empty string if the table does not list its fields."""
     name, _ = kinds().get((api_version, kind), ("", None))
     return name if is_struct(name) else ""
+
+
+def has_kind(api_version: str, kind: str, release: Release) -> bool:
+    """Return whether a release has a built-in kind."""
+    return (found := kinds().get((api_version, kind))) is not None and found[1].has(release)
 
 
 def is_struct(kind: str) -> bool:
@@ -194,8 +201,8 @@ def manifest_fields(kind: str) -> tuple[Field, ...]:
 
 @cache
 def field_types(kind: str) -> Mapping[str, str]:
-    """Return the JSON type of each field that a manifest can have in the current release."""
-    return {f.name: f.json_type for f in manifest_fields(kind) if f.releases.has(CURRENT_RELEASE)}
+    """Return the JSON type of each field that the default release or a newer one has."""
+    return {f.name: f.json_type for f in manifest_fields(kind) if f.releases.has(None)}
 
 
 # --- Go's decoding and encoding, applied to raw JSON ---------------------------------------------
@@ -246,7 +253,7 @@ def canonical(value: Any, kind: str) -> Any:
     for name, item, kept, nested in _serialized_fields(kind):
         found = value.get(name)
         if found is None:
-            if item.always:
+            if item.always and item.releases.since <= CURRENT_RELEASE:
                 out[name] = empty(item)
         elif found or kept:
             out[name] = canonical(found, item.kind) if nested else found

@@ -6,12 +6,14 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import Reading, check_fields, type_checker
-from kcm_lite.api._codec.fieldtable import canonical, fields_of, kinds, type_of
+from kcm_lite.api._codec.fieldcheck import ADDED, Reading, check_fields, type_checker
+from kcm_lite.api._codec.fieldtable import canonical, fields_of, has_kind, kinds, type_of
 from kcm_lite.api._codec.scalars import UNKNOWN_FIELD, DecodeError
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._custom.schemas import unknown as unknown_fields
 from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api._kinds.releases import SERVED_RELEASE
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote, to_json
@@ -131,11 +133,17 @@ def field_errors(
     if (raw["apiVersion"], raw["kind"]) not in kinds():
         return [], []
     wrong, unknown = [], []
-    for error in check_fields(raw, Reading(strict=True)):
-        if error.cause == UNKNOWN_FIELD:
-            unknown.append(f"unknown field {quote(error.path)}")
-        else:
+    release = SERVED_RELEASE.get()
+    if release and not has_kind(raw["apiVersion"], raw["kind"], release):
+        release = CURRENT_RELEASE  # older releases serve the default release's kinds too
+    for error in check_fields(raw, Reading(release)):
+        name = f"unknown field {quote(error.path)}"
+        if error.cause != UNKNOWN_FIELD:
             wrong.append(error)
+        elif ADDED not in error.problem:
+            unknown.append(name)
+        elif not error.path.startswith("status."):  # our own components write newer status fields
+            unknown.append(error.problem.replace("unknown field", name))
     return wrong, unknown
 
 

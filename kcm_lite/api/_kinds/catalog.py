@@ -33,6 +33,7 @@ class APIResource(NamedTuple):
         returns_deleted: Whether a delete responds with the object instead of a Status.
         storage_version: The API version in which objects are stored, if it is another one.
         crd_version: For a custom resource, the item of its CRD's ``spec.versions``.
+        since: The first release that serves the kind, if it is newer than the default release.
     """
 
     api_version: str
@@ -49,6 +50,7 @@ class APIResource(NamedTuple):
     returns_deleted: bool = False
     storage_version: str = ""
     crd_version: Mapping[str, Any] | None = None
+    since: Release = (1, 0)
 
     @property
     def group(self) -> str:
@@ -121,6 +123,9 @@ batch/v1
 certificates.k8s.io/v1
   CertificateSigningRequest certificatesigningrequests cluster short=csr /approval /status
     field=spec.signerName
+  ClusterTrustBundle clustertrustbundles cluster field=spec.signerName since=1.37
+  PodCertificateRequest podcertificaterequests /status field=spec.signerName field=spec.podName
+    field=spec.nodeName since=1.37
 networking.k8s.io/v1
   IngressClass ingressclasses cluster generation
   Ingress ingresses short=ing /status generation
@@ -166,9 +171,12 @@ discovery.k8s.io/v1
   EndpointSlice endpointslices generation
 resource.k8s.io/v1
   DeviceClass deviceclasses cluster generation returns-deleted
+  DeviceTaintRule devicetaintrules cluster /status generation returns-deleted since=1.37
   ResourceClaim resourceclaims /status returns-deleted
   ResourceClaimTemplate resourceclaimtemplates returns-deleted
   ResourceSlice resourceslices cluster generation returns-deleted
+storagemigration.k8s.io/v1
+  StorageVersionMigration storageversionmigrations cluster /status since=1.37
 flowcontrol.apiserver.k8s.io/v1
   FlowSchema flowschemas cluster /status generation
   PriorityLevelConfiguration prioritylevelconfigurations cluster /status generation
@@ -228,6 +236,10 @@ def _values(words: list[str], prefix: str) -> tuple[str, ...]:
     return tuple(word.removeprefix(prefix) for word in words if word.startswith(prefix))
 
 
+def _minor(release: str) -> int:
+    return int(release.rpartition(".")[2])
+
+
 def _parse_served() -> Iterator[APIResource]:
     api_version = ""
     for row in _rows(_SERVED):
@@ -248,11 +260,12 @@ def _parse_served() -> Iterator[APIResource]:
             generation="generation" in words,
             returns_deleted="returns-deleted" in words,
             storage_version="".join(_values(words, "storage=")),
+            since=(1, max(map(_minor, _values(words, "since=")), default=0)),
         )
 
 
 BUILT_IN = {(entry.api_version, entry.kind): entry for entry in _parse_served()}
-"""The kinds that the current release serves by default, by API version and kind."""
+"""The kinds that the default release or a newer one serves, by API version and kind."""
 
 REMOVED_IN = {
     (api_version, kind): release
@@ -298,10 +311,6 @@ def no_match(api_version: str, kind: str, release: str = LATEST) -> str:
         hints += [f'did you mean "{names[name]}"?' for name in close]
     hint = f" ({', '.join(hints)})" if hints else ""
     return f'no matches for kind "{kind}" in version "{api_version}"{hint}'
-
-
-def _minor(release: str) -> int:
-    return int(release.rpartition(".")[2])
 
 
 TEMPLATE_PATHS: dict[str, str] = {

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-ENABLED_BY_DEFAULT = frozenset({"JobManagedBy", "StrictIPCIDRValidation"})
+ENABLED_BY_DEFAULT = frozenset({"JobManagedBy", "RetryGenerateName", "StrictIPCIDRValidation"})
 """Of the gates that `is_enabled` is called with, those that the default release enables."""
 
 _LOOKUP: ContextVar[Callable[[str], bool]] = ContextVar("feature gates")

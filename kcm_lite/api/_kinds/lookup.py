@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import ClassVar, NamedTuple, cast
 
-from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
+from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE, APIResource
 from kcm_lite.api._kinds.rawkinds import CLASSES
 from kcm_lite.api._rules.untyped import untyped_rules
 from kcm_lite.api.errors import StatusError
@@ -69,12 +69,14 @@ class Kinds:
         in_process: Whether the API server runs in this process and keeps `own` up to date.
         polled: Whether the kinds are known only as of the last `refresh`.
         failure: Why the last `refresh` failed, if it did.
+        release: The Kubernetes release. It does not serve the kinds of newer releases.
     """
 
     polled: ClassVar[bool] = False
 
     def __init__(self, *, in_process: bool = False) -> None:
         self.in_process = in_process
+        self.release = CURRENT_RELEASE
         self.own: list[Resource] = []
         self.failure: DiscoveryFailure | None = None
         self._waiting: list[weakref.ref[Signal]] = []
@@ -92,7 +94,7 @@ class Kinds:
             versions = (resource.api_version, *(e.api_version for e in resource._served or ()))
             if resource.kind == kind and api_version in versions:
                 return resource
-        if (entry := BUILT_IN.get(key)) is None:
+        if (entry := BUILT_IN.get(key)) is None or entry.since > self.release:
             return None
         return self.find(entry.storage_version, kind) if entry.storage_version else _untyped(entry)
 
@@ -128,13 +130,15 @@ class Kinds:
 
     def entries(self) -> list[APIResource]:
         """Return every served version of every kind, in discovery order."""
-        return [*BUILT_IN.values(), *self._custom_entries()]
+        built_in = (entry for entry in BUILT_IN.values() if entry.since <= self.release)
+        return [*built_in, *self._custom_entries()]
 
     def entry_at(self, api_version: str, plural: str) -> APIResource | None:
         """Return how the resource in a URL path is served, or None if it is not."""
         key = api_version, plural
         custom = (e for e in self._custom_entries() if (e.api_version, e.plural) == key)
-        return _BY_PLURAL.get(key) or next(custom, None)
+        entry = _BY_PLURAL.get(key)
+        return entry if entry and entry.since <= self.release else next(custom, None)
 
     def groups(self) -> dict[str, list[str]]:
         """Return the versions of each API group in discovery order. The core group is ""."""

@@ -17,10 +17,11 @@ class CheckSkippedWarning(UserWarning):
 
 
 class Notices(NamedTuple):
-    """The warnings that a real API server would send too, and the checks that were skipped."""
+    """The warnings for the client, the skipped checks, and the warnings about dropped fields."""
 
     warnings: list[str]
     skipped: list[str]
+    dropped: list[str]
 
 
 _current: ContextVar[Notices | None] = ContextVar("notices", default=None)
@@ -29,7 +30,7 @@ _current: ContextVar[Notices | None] = ContextVar("notices", default=None)
 @contextmanager
 def collect() -> Iterator[Notices]:
     """Collect the notices of the requests that are handled in this block."""
-    token = _current.set(notices := Notices([], []))
+    token = _current.set(notices := Notices([], [], []))
     try:
         yield notices
     finally:
@@ -40,6 +41,15 @@ def warn(text: str) -> None:
     """Add a warning to the response, if the caller collects warnings."""
     if (notices := _current.get()) is not None and text not in notices.warnings:
         notices.warnings.append(text)
+
+
+def warn_dropped(text: str) -> None:
+    """Report a dropped field. A caller that does not collect notices gets a Python warning."""
+    if (notices := _current.get()) is None:
+        warnings.warn(text, stacklevel=2)
+    elif text not in notices.dropped:
+        notices.dropped.append(text)
+        warn(text)
 
 
 def skip(text: str) -> None:

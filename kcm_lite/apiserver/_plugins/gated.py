@@ -1,6 +1,6 @@
-"""Feature-gated fields, which the API server silently drops when their gate is disabled.
+"""Drop the fields that a release does not have, or whose feature gate it disables.
 
-Only fields that affect a simulation are covered.
+A real API server does this silently. Here, the client gets a warning.
 
 See: kubernetes ``pkg/registry/batch/job`` (``PrepareForCreate``) and ``pkg/api/pod``
 (``dropDisabledFields``).
@@ -10,146 +10,203 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from functools import cache
+from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api.apps import (
-    DaemonSet,
-    DaemonSetSpec,
-    Deployment,
-    DeploymentSpec,
-    ReplicaSet,
-    ReplicaSetSpec,
-    RollingUpdateStatefulSet,
-    StatefulSet,
-    StatefulSetSpec,
-    StatefulSetUpdateStrategy,
+from kcm_lite.api._codec.fieldcheck import availability
+from kcm_lite.api._codec.fieldtable import (
+    CRD_SCHEMA,
+    ReleaseRange,
+    has_kind,
+    manifest_fields,
+    type_of,
 )
-from kcm_lite.api.autoscaling import (
-    HorizontalPodAutoscaler,
-    HorizontalPodAutoscalerBehavior,
-    HorizontalPodAutoscalerSpec,
-    HPAScalingRules,
-)
-from kcm_lite.api.batch import CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec
-from kcm_lite.api.core import (
-    Container,
-    Pod,
-    PodSpec,
-    PodTemplateSpec,
-    ReplicationController,
-    ReplicationControllerSpec,
-)
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api._kinds.notices import warn_dropped
+from kcm_lite.api._kinds.releases import SERVED_RELEASE
+from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.batch import JobSpec
+from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.chain import WRITE
-from kcm_lite.apiserver.registry import Plugin
+from kcm_lite.apiserver.registry import Plugin, Registry
 
-S = TypeVar("S", bound=msgspec.Struct)
+# A row has a feature gate and its fields. If v1.36 no longer has the gate, the row starts with the
+# release that enabled it by default.
+_TABLE = """
+1.26 JobSpec.podFailurePolicy
+1.27 PodDisruptionBudgetSpec.unhealthyPodEvictionPolicy StatefulSetSpec.ordinals
+1.27 StatefulSetSpec.persistentVolumeClaimRetentionPolicy
+1.31 ServiceSpec.trafficDistribution
+AtomicWriteVolumeUserFields ClusterTrustBundleProjection.user ConfigMapVolumeSource.defaultUser
+AtomicWriteVolumeUserFields DownwardAPIVolumeFile.user DownwardAPIVolumeSource.defaultUser
+AtomicWriteVolumeUserFields KeyToPath.user PodCertificateProjection.user
+AtomicWriteVolumeUserFields ProjectedVolumeSource.defaultUser SecretVolumeSource.defaultUser
+AtomicWriteVolumeUserFields ServiceAccountTokenProjection.user
+ClusterTrustBundleProjection VolumeProjection.clusterTrustBundle
+ContainerRestartRules Container.restartPolicyRules
+ContainerStopSignals Lifecycle.stopSignal
+DynamicResourceAllocation PodSpec.resourceClaims ResourceRequirements.claims
+EmptyDirVolumeMode EmptyDirVolumeSource.mode
+EvictionRequestAPI PodSpec.evictionResponders
+GRPCContainerProbeTLS GRPCAction.mode
+GenericWorkload PodSpec.schedulingGroup PodSpec.workloadRef
+H2CContainerProbe HTTPGetAction.protocol
+HPAConfigurableTolerance HPAScalingRules.tolerance
+HostnameOverride PodSpec.hostnameOverride
+InPlacePodVerticalScaling Container.resizePolicy
+InPlacePodVerticalScalingSchedulerPreemption NodeSpec.podPreemptionPolicy
+JobBackoffLimitPerIndex JobSpec.backoffLimitPerIndex JobSpec.maxFailedIndexes
+JobManagedBy JobSpec.managedBy
+JobPodReplacementPolicy JobSpec.podReplacementPolicy
+JobSuccessPolicy JobSpec.successPolicy
+MatchLabelKeysInPodAffinity PodAffinityTerm.matchLabelKeys PodAffinityTerm.mismatchLabelKeys
+MatchLabelKeysInPodTopologySpread TopologySpreadConstraint.matchLabelKeys
+MaxUnavailableStatefulSet RollingUpdateStatefulSetStrategy.maxUnavailable
+NodeInclusionPolicyInPodTopologySpread TopologySpreadConstraint.nodeAffinityPolicy
+NodeInclusionPolicyInPodTopologySpread TopologySpreadConstraint.nodeTaintsPolicy
+PodCertificateRequest VolumeProjection.podCertificate
+PodLevelResources PodSpec.resources
+PodSchedulingReadiness PodSpec.schedulingGates
+RecursiveReadOnlyMounts VolumeMount.recursiveReadOnly
+SELinuxChangePolicy PodSecurityContext.seLinuxChangePolicy
+SidecarContainers Container.restartPolicy
+SupplementalGroupsPolicy PodSecurityContext.supplementalGroupsPolicy
+UserNamespacesSupport PodSpec.hostUsers
+VolumeAttributesClass PersistentVolumeClaimSpec.volumeAttributesClassName
+VolumeAttributesClass PersistentVolumeSpec.volumeAttributesClassName
+VolumeBindMountOptions VolumeMount.bindMountOptions
+VolumeLimitScaling CSIDriverSpec.preventPodSchedulingIfMissing
+WorkloadWithJob JobSpec.scheduling
+"""
 
-GATED: Mapping[type[msgspec.Struct], Mapping[str, str]] = {
-    HPAScalingRules: {"tolerance": "HPAConfigurableTolerance"},
-    JobSpec: {
-        "backoff_limit_per_index": "JobBackoffLimitPerIndex",
-        "managed_by": "JobManagedBy",
-        "max_failed_indexes": "JobBackoffLimitPerIndex",
-        "pod_failure_policy": "1.26",
-        "pod_replacement_policy": "JobPodReplacementPolicy",
-        "success_policy": "JobSuccessPolicy",
-    },
-    PodSpec: {"scheduling_gates": "PodSchedulingReadiness"},
-    Container: {"restart_policy": "SidecarContainers"},
-    RollingUpdateStatefulSet: {"max_unavailable": "MaxUnavailableStatefulSet"},
-    StatefulSetSpec: {"persistent_volume_claim_retention_policy": "1.27"},
-    PodDisruptionBudgetSpec: {"unhealthy_pod_eviction_policy": "1.27"},
+FIELD_GATES: Mapping[str, str] = {
+    field: gate for gate, *fields in map(str.split, _TABLE.strip().splitlines()) for field in fields
 }
-"""Each field's feature gate, or the release that enabled it if v1.36 no longer has the gate."""
-
-WORKLOADS = (
-    CronJob,
-    DaemonSet,
-    Deployment,
-    Job,
-    Pod,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
-
-HOLDERS: Mapping[type[msgspec.Struct], tuple[type[Object], ...]] = {
-    HPAScalingRules: (HorizontalPodAutoscaler,),
-    JobSpec: (CronJob, Job),
-    PodSpec: WORKLOADS,
-    Container: WORKLOADS,
-    RollingUpdateStatefulSet: (StatefulSet,),
-    StatefulSetSpec: (StatefulSet,),
-    PodDisruptionBudgetSpec: (PodDisruptionBudget,),
-}
-"""The kinds that contain each struct with gated fields."""
-
-PARTS: Mapping[type[msgspec.Struct], tuple[str, ...]] = {
-    **dict.fromkeys(WORKLOADS, ("spec",)),
-    HorizontalPodAutoscaler: ("spec",),
-    PodDisruptionBudget: ("spec",),
-    HorizontalPodAutoscalerSpec: ("behavior",),
-    HorizontalPodAutoscalerBehavior: ("scale_up", "scale_down"),
-    CronJobSpec: ("job_template",),
-    JobTemplateSpec: ("spec",),
-    **dict.fromkeys(
-        (DaemonSetSpec, DeploymentSpec, JobSpec, ReplicaSetSpec, ReplicationControllerSpec),
-        ("template",),
-    ),
-    StatefulSetSpec: ("template", "update_strategy"),
-    StatefulSetUpdateStrategy: ("rolling_update",),
-    PodTemplateSpec: ("spec",),
-    PodSpec: ("containers", "init_containers"),
-}
-"""The fields to descend into when looking for gated fields."""
+"""The feature gate or release of each field, such as ``JobSpec.managedBy``."""
 
 DEFAULT_BACKOFF_LIMIT, NO_LIMIT = 6, 2**31 - 1
 
 
-def disabled_fields(is_on: Callable[[str], bool]) -> Plugin | None:
-    """Return an admission plugin that drops disabled fields, or None if all are enabled.
+class Drop(NamedTuple):
+    """A field to drop: its disabled feature gate, if that is the reason, and its releases."""
+
+    gate: str
+    releases: ReleaseRange
+
+
+Plan = Mapping[str, "Drop | Plan"]
+"""The fields of a type that are dropped, and those that contain dropped fields."""
+
+
+def disabled_fields(
+    is_on: Callable[[str], bool],
+    release: Release = CURRENT_RELEASE,
+    explain: Callable[[str], str] = "the feature gate {} is disabled".format,
+) -> Plugin:
+    """Return an admission plugin that drops unknown and disabled fields.
 
     Args:
         is_on: Takes a feature gate or release, and returns whether its features are enabled.
+        release: The release whose fields exist.
+        explain: Takes a feature gate or release, and returns why its fields are dropped.
     """
-    disabled = {
-        struct: [name for name, source in fields.items() if not is_on(source)]
-        for struct, fields in GATED.items()
-    }
-    kinds = frozenset(
-        kind for struct, names in disabled.items() if names for kind in HOLDERS[struct]
-    )
-    if not kinds:
-        return None
-    return Plugin(
-        "DisabledFields", WRITE, kinds, admit=lambda reg, request, new, old: _without(new, disabled)
-    )
+    disabled = frozenset(field for field, gate in FIELD_GATES.items() if not is_on(gate))
+
+    def admit(reg: Registry, request: Request, new: Object, old: Object | None) -> Object:
+        if isinstance(new, Pod) and _is_unaffected(new.spec, release, disabled):
+            return new
+        dropped: list[tuple[str, Drop]] = []
+        plan = _plan_for_kind(new.API_VERSION, new.KIND, release, disabled)
+        kept: Object = _without(new, plan, "", dropped)
+        subject = f"{new.KIND}/{new.metadata.name or new.metadata.generate_name}"
+        for path, drop in dropped:
+            sent = encode(request.body) if isinstance(request.body, Object) else request.body
+            if path.rpartition(".")[2] not in str(sent):
+                continue  # only defaulting has set the field
+            if drop.gate:
+                warn_dropped(f"{subject}: {path[1:]} is ignored, because {explain(drop.gate)}")
+            elif SERVED_RELEASE.get() is None:  # field validation reports it to an HTTP client
+                why = availability(drop.releases, release)
+                warn_dropped(f"{subject}: {path[1:]} is ignored, because it is unknown {why}")
+        return kept
+
+    return Plugin("DisabledFields", WRITE, admit=admit)
 
 
-def _without(part: S, disabled: Mapping[type[msgspec.Struct], list[str]]) -> S:
-    """Return a struct without its disabled fields, or the same instance if none are set."""
-    kind, changes = type(part), dict[str, Any]()
-    blank = kind()
-    for name in disabled.get(kind, ()):
-        if getattr(part, name) != getattr(blank, name):
-            changes[name] = getattr(blank, name)
-    for name in PARTS.get(kind, ()):
-        inner = getattr(part, name)
-        if isinstance(inner, tuple):
-            stripped: Any = tuple(_without(item, disabled) for item in inner)
-            same = all(map(operator.is_, stripped, inner))
+@by_identity  # the pods of a template share their spec
+def _is_unaffected(spec: PodSpec, release: Release, disabled: frozenset[str]) -> bool:
+    return _without(spec, _plan("core.v1.PodSpec", release, disabled), "", []) is spec
+
+
+@cache
+def _plan_for_kind(api_version: str, kind: str, release: Release, disabled: frozenset[str]) -> Plan:
+    if not has_kind(api_version, kind, release):
+        return {}
+    plan = _plan(type_of(api_version, kind), release, disabled)
+    return {name: step for name, step in plan.items() if name != "status"}
+
+
+@cache
+def _plan(type_name: str, release: Release, disabled: frozenset[str]) -> Plan:
+    fields = manifest_fields(type_name)
+    plan: dict[str, Drop | Plan] = {f.name: Drop("", f.releases) for f in fields}
+    for field in (f for f in fields if f.releases.has(release)):
+        key, inner = f"{type_name.rpartition('.')[2]}.{field.name}", field.kind.removeprefix("[]")
+        if key in disabled:
+            plan[field.name] = Drop(FIELD_GATES[key], field.releases)
+        elif inner != CRD_SCHEMA and (nested := _plan(inner, release, disabled)):  # it is recursive
+            plan[field.name] = nested
         else:
-            stripped = inner if inner is None else _without(inner, disabled)
-            same = stripped is inner
-        if not same:
-            changes[name] = stripped
-    if isinstance(part, JobSpec) and "backoff_limit_per_index" in disabled[JobSpec]:
-        changes |= _without_indexes(part, changes)
-    return replace(part, **changes) if changes else part
+            del plan[field.name]
+    return plan
+
+
+@cache
+def _attributes(struct: type[msgspec.Struct]) -> Mapping[str, tuple[str, Any]]:
+    """Return the attribute and the default of each field, by the field's name in JSON."""
+    blank, fields = struct(), msgspec.structs.fields(struct)
+    return {field.encode_name: (field.name, getattr(blank, field.name)) for field in fields}
+
+
+def _without(value: Any, plan: Plan, path: str, dropped: list[tuple[str, Drop]]) -> Any:
+    """Return a value without the planned fields, or the same instance if none of them are set."""
+    if isinstance(value, list | tuple):
+        items = [_without(item, plan, f"{path}[{i}]", dropped) for i, item in enumerate(value)]
+        if all(map(operator.is_, items, value)):
+            return value
+        return tuple(items) if isinstance(value, tuple) else items
+    typed = _attributes(type(value)) if isinstance(value, msgspec.Struct) else {}
+    raw = getattr(value, "extra", {}) if typed else value
+    if not isinstance(raw, Mapping):
+        return value  # validation reports the wrong type
+    changes: dict[str, Any] = {}
+    rest = raw
+    for field, step in plan.items():
+        name, blank = typed.get(field, ("", None))
+        inner = getattr(value, name) if name else raw.get(field)
+        if inner is blank or inner == blank:
+            continue
+        if isinstance(step, Drop):
+            dropped.append((f"{path}.{field}", step))
+            kept = blank
+        elif (kept := _without(inner, step, f"{path}.{field}", dropped)) is inner:
+            continue
+        if name:
+            changes[name] = kept
+        else:
+            rest = {k: v for k, v in {**rest, field: kept}.items() if k != field or v is not None}
+    if not typed:
+        return rest
+    if rest is not raw:
+        changes["extra"] = rest
+    if isinstance(value, JobSpec) and "backoffLimitPerIndex" in plan:
+        changes |= _without_indexes(value, changes)
+    return replace(value, **changes) if changes else value
 
 
 def _without_indexes(spec: JobSpec, changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -91,7 +91,13 @@ _add(
     "daemonset", "daemonset.sync", agent="daemon-set-controller", kind=DaemonSet, queue="daemonset"
 )
 _add("deployment", "deployment.sync", kind=Deployment, queue="deployment")
-_add("disruption", "disruption", kind=PodDisruptionBudget, queue="disruption")
+_add(
+    "disruption",
+    "disruption",
+    kind=PodDisruptionBudget,
+    queue="disruption",
+    flags="concurrent-disruption-syncs",
+)
 _add(
     "endpoints",
     "endpoints",

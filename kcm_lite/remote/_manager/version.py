@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import (
     TODAY,
@@ -38,8 +39,8 @@ def follow_server(
     elif server is None:
         reason = "because the server's version is unknown"
     else:
-        nearest = min(max(server, OLDEST), TODAY)
-        for minor in range(nearest[1], TODAY[1]):
+        nearest = min(max(server, OLDEST), NEWEST_RELEASE)
+        for minor in (nearest[1], *range(nearest[1] + 1, TODAY[1])):
             with suppress(GateError):
                 gates = FeatureGates.for_release(text_of((1, minor)), gates.settings)
                 break

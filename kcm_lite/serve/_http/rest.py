@@ -14,6 +14,7 @@ from kcm_lite.api._codec.wire import check_body, check_type_meta, read_object
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._kinds.conversion import to_storage_selector, to_storage_version
 from kcm_lite.api._kinds.lookup import Kinds, entry_of
+from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
 from kcm_lite.api._rules.options import check_options, reject_options, validate_initial_events
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Binding
@@ -120,13 +121,16 @@ async def dispatch(live: Live, call: Call) -> Reply:
     )
     if call.place.subresource not in ("", *(in_url or entry).subresources):
         raise NotFound(NOT_FOUND)
-    request, warnings = _parse(call)
+    release = live.server.kinds.release
+    with using(SERVED_RELEASE, release):
+        request, warnings = _parse(call)
     if is_review(request):
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
 
     def handle(request: Request) -> Response:
         live.snapshots.check(request)
-        return live.skipped.respond(live.server, request)
+        with using(SERVED_RELEASE, release):
+            return live.skipped.respond(live.server, request)
 
     response: Response = await live.call(request, handle)
     result = response.result

@@ -30,6 +30,7 @@ from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.manager.featuregates import FeatureGates, parse_release
 from kcm_lite.sim._manifests.rejections import described, refused, with_remedy, wrong_fields
+from kcm_lite.sim.input._gates import value_hint
 from kcm_lite.sim.input.check import BadInput, Problem, show
 
 T = TypeVar("T", bound=Object)
@@ -206,7 +207,7 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
             raise BadInput(problems)
         name = str(meta.get("name") or meta.get("generateName"))
         return Inert(version, kind, str(meta.get("namespace") or namespace), name, raw)
-    if release != LATEST and (problems := wrong_fields(raw, release)):
+    if problems := wrong_fields(raw, release):
         raise BadInput(problems)
     crd = definition_of(BY_KIND[version, kind].type, reversed(DEFINED.get()))
     if crd and (unknown := [*unknown_fields(raw, crd.schema)]):
@@ -214,13 +215,11 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
     try:
         decoded = as_written(decode(raw), raw) if crd else decode(raw, strict=True)
         obj = without_generated(in_namespace(decoded, namespace))
-    except DecodeError as error:  # decoding stops at the first error, so collect the rest
-        problems = wrong_fields(raw, release) or [Problem(error.path, described(error))]
-        raise BadInput(problems) from None
+    except DecodeError as error:
+        raise BadInput([Problem(error.path, described(error))]) from None
     with feature_gates(gates.enabled):
-        causes = would_be_refused(obj)
-    if causes:
-        raise BadInput([Problem(c.field, c.message) for c in causes])
+        if causes := would_be_refused(obj):
+            raise BadInput([Problem(c.field, c.message + value_hint(gates, c)) for c in causes])
     return obj
 
 

@@ -6,10 +6,12 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import Reading, check_fields
+from kcm_lite.api._codec.fieldcheck import Reading, availability, check_fields
+from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE, kinds
 from kcm_lite.api._codec.redaction import REDACTED, is_secret
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.yaml import RENDER
+from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api._rules.untyped import validate_stored
 from kcm_lite.manager.featuregates import parse_release
 from kcm_lite.sim.input.check import Problem, nearest, show
@@ -22,7 +24,12 @@ def wrong_fields(raw: Mapping[str, Any], release: str) -> list[Problem]:
 
 def refused(raw: Mapping[str, Any], release: str) -> list[Problem]:
     """Validate an object whose kind is stored but not simulated."""
-    if wrong := check_fields(raw, Reading(parse_release(release), complete=True)):
+    _, releases = kinds().get((raw["apiVersion"], raw["kind"]), ("", None))
+    if (selected := parse_release(release)) < OLDEST_RELEASE:
+        selected = CURRENT_RELEASE
+    if releases and selected < releases.since:
+        return [Problem("kind", f"unknown kind {availability(releases, selected)}")]
+    if wrong := check_fields(raw, Reading(selected, complete=True)):
         return _problems(wrong, raw)
     try:
         return [_problem(cause.field, cause.message, raw) for cause in validate_stored(raw)]

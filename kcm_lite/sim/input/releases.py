@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api._kinds.gates import feature_gates
+from kcm_lite.api.errors import Invalid
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
@@ -17,6 +17,7 @@ from kcm_lite.apiserver.registry import Plugin
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.manager.featuregates import FeatureGates, parse_release, text_of
+from kcm_lite.sim.input._gates import is_on, value_hint, why_disabled
 from kcm_lite.trace import Trace
 
 
@@ -32,28 +33,30 @@ def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
     """Return the admission plugins for the given feature gates."""
     gates = FeatureGates() if api is None else api
     if gates.release < OLDEST_RELEASE:
-        return ADMISSION
-    dropping = disabled_fields(
-        lambda source: gates.since(source) if source[0].isdigit() else gates.enabled(source)
-    )
-    return ADMISSION if dropping is None else (dropping, *ADMISSION)
+        gates = FeatureGates()
+    explain = partial(why_disabled, gates)
+    return disabled_fields(partial(is_on, gates), gates.release, explain), *ADMISSION
 
 
 def new_server(clock: Clock, trace: Trace, seed: int, api: FeatureGates | None) -> APIServer:
     """Create an API server with the given feature gates and seeded UIDs and generated names."""
-    rng = random.Random(f"{seed}/server")
-    if api is None or api == FeatureGates():
-        return APIServer(clock, trace=trace, rng=rng, admission=admission_of(api))
-    return _GatedServer(api.enabled, clock, trace=trace, rng=rng, admission=admission_of(api))
+    rng, gates = random.Random(f"{seed}/server"), api or FeatureGates()
+    return _GatedServer(gates, clock, trace=trace, rng=rng, admission=admission_of(api))
 
 
 class _GatedServer(APIServer):
-    """Defaults and validates objects with other feature gates than the default release has."""
+    """Serves, defaults and validates objects as a release with the given feature gates does."""
 
-    def __init__(self, enabled: Callable[[str], bool], clock: Clock, **options: Any) -> None:
-        self._enabled = cache(enabled)
+    def __init__(self, gates: FeatureGates, clock: Clock, **options: Any) -> None:
+        self._gates, self._enabled = gates, cache(gates.enabled)
         super().__init__(clock, **options)
+        self.kinds.release = gates.release
 
     def handle(self, request: Request) -> Any:
         with feature_gates(self._enabled):
-            return super().handle(request)
+            try:
+                return super().handle(request)
+            except Invalid as error:
+                if hint := "".join(value_hint(self._gates, cause) for cause in error.causes):
+                    raise Invalid(error.message + hint, causes=error.causes) from None
+                raise

@@ -38,6 +38,7 @@ from typing import Any
 
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
+from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
@@ -238,9 +239,10 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", text_of(TODAY))
     manifests, check = raw.get("objects", ()), partial(check_manifest, namespace=name, release=now)
-    objects = list_of(check)(manifests, "objects", problems)
-    with custom_kinds(manifests):
-        steps = _actions(raw.get("actions") or (), problems, name, now, document.source)
+    with using(RELEASE_OPTION, RELEASE_OPTION.get() if release else 'release: "{}"'):
+        objects = list_of(check)(manifests, "objects", problems)
+        with custom_kinds(manifests):
+            steps = _actions(raw.get("actions") or (), problems, name, now, document.source)
     faults = list_of(check_fault)(raw.get("faults", ()), "faults", problems)
     load = check_load(raw.get("load"), "load", problems)
     with custom_kinds([*manifests, *_untyped_manifests(steps)]):

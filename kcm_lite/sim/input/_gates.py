@@ -1,0 +1,41 @@
+"""Explain that a field or a value needs a feature gate, and which release enables that gate."""
+
+from __future__ import annotations
+
+from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._kinds.releases import how_to_select
+from kcm_lite.api.errors import Cause
+from kcm_lite.manager.featuregates import FeatureGates, known_gates, parse_release, text_of
+
+GATED_VALUES = {
+    ("spec.minReplicas", "Invalid value: 0:"): "HPAScaleToZero",
+    ("spec.updateStrategy", "Recreate"): "StatefulSetRecreateStrategy",
+}
+"""The feature gate that allows a value, by the field and a part of the validation error."""
+
+
+def is_on(gates: FeatureGates, source: str) -> bool:
+    """Whether a feature is enabled, given its gate or the release that enabled it."""
+    return gates.since(source) if source[0].isdigit() else gates.enabled(source)
+
+
+def why_disabled(gates: FeatureGates, source: str) -> str:
+    """Say that a feature is disabled and how to enable it, given its gate or its release."""
+    now = text_of(gates.release)
+    if source[0].isdigit():
+        return f"its feature gate is disabled in {now}; {how_to_select(parse_release(source))}"
+    gate, disabled = known_gates()[source], f"the feature gate {source} is disabled"
+    if gate.at(gates.release).default:
+        return disabled
+    if later := [spec.since for spec in gate.specs if spec.default and spec.since > gates.release]:
+        return f"{disabled} in {now}; {how_to_select(later[0])}"
+    added = text_of(gate.specs[0].since)
+    return f"{disabled}: Kubernetes added it in {added}, but no supported release enables it"
+
+
+def value_hint(gates: FeatureGates, cause: Cause) -> str:
+    """Return a suffix for a validation error if a disabled feature gate would allow the value."""
+    for (field, part), gate in GATED_VALUES.items():
+        if cause.field.startswith(field) and part in cause.message and not is_enabled(gate):
+            return f" ({why_disabled(gates, gate)})"
+    return ""
