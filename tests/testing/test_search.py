@@ -97,7 +97,7 @@ def test_a_missing_object():
     assert text == (
         "1 of 6 faults changed the outcome.\n\n"
         "With a crash after write 1 (update Service/db), after step 1:\n"
-        "  ConfigMap/settings is missing:\n"
+        "  ConfigMap/settings is missing\n"
         'To run only this fault, add replay="crash:1"'
     )
     assert report(marks_first, replay="crash:1") == text.replace("1 of 6", "1 of 1")

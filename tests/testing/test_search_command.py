@@ -37,7 +37,8 @@ def test_a_kopf_handler_that_is_not_idempotent():
     text = str(caught.value)
     assert "a crash after write 2 (create Secret/a)" in text and "ConfigMap/a is missing" in text
     assert "already exists" in text  # from the operator's log
-    assert "Secret/a data.password" in search_kopf("none", CREATE, replay="crash:2")
+    summary = search_kopf("none", CREATE, replay="crash:2")
+    assert summary.endswith("without faults:\n  Secret/a data.password")
 
 
 def test_a_kopf_operator_without_a_finalizer():

@@ -16,7 +16,7 @@ from collections.abc import Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from secrets import token_urlsafe
 from typing import Any
@@ -40,6 +40,12 @@ _GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 """Leads the operator's process group, and kills the group if this process dies without cleanup."""
 
 
+@cache
+def _certificate() -> tuple[bytes, bytes]:
+    """Return one certificate and key for all runs, because its CA appears in every namespace."""
+    return self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
+
+
 class ExternalRun(Run):
     """A command that reads ``KUBECONFIG``, in real time."""
 
@@ -52,7 +58,7 @@ class ExternalRun(Run):
         **options: Any,
     ) -> None:
         self._command, self._token = command, token_urlsafe()
-        chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
+        chain, key = _certificate()
         self._tls = server_tls_context(chain, key)
         self._ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
         skipped = SkippedChecks()

@@ -74,11 +74,10 @@ class Run:
 
     Attributes:
         starts: How often the operator has been started.
-        cleanup: Stops the operator and the cluster.
     """
 
     def __init__(self, cluster: Cluster, latency: Latency, cleanup: ExitStack) -> None:
-        self.cluster, self.cleanup, self.starts = cluster, cleanup, 0
+        self.cluster, self.starts = cluster, 0
         # The built-in controllers keep the old transport, so injected faults do not reach them.
         cluster.transport = self.wire = OperatorWire(cluster, latency, self.crash)
         cleanup.callback(cluster.close)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
-from textwrap import indent, shorten
+from textwrap import indent
 
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
@@ -16,7 +16,7 @@ from kcm_lite.testing._search.workload import Limits, OutOfTime, Player, RunFail
 _ATTEMPTS = 3
 """The runs in which a fault can fire. In real time, the number of writes can vary."""
 
-_SHOWN_LINES = 8
+_SHOWN_LINES, _SHOWN_COLUMNS = 8, 300
 
 
 class Inconclusive(Exception):
@@ -100,7 +100,7 @@ class Search:
 
     def _differences(self, player: Player, snapshots: Sequence[Snapshot]) -> str:
         found = self.baseline.differences(snapshots, self.kinds | player.kinds, player.secrets)
-        lines = [shorten(line, 240, placeholder=" ...") for line in found[:_SHOWN_LINES]]
+        lines = [_clipped(line.removesuffix(": ")) for line in found[:_SHOWN_LINES]]
         if more := found[_SHOWN_LINES:]:
             lines.append(f"and {len(more)} more")
         return "\n".join(lines)
@@ -164,8 +164,13 @@ class Search:
             return Outcome(what, step, problem, _output(player))
 
 
+def _clipped(line: str) -> str:
+    line = line.replace("\n", "\\n")  # a field's value can have several lines
+    return line if len(line) <= _SHOWN_COLUMNS else f"{line[:_SHOWN_COLUMNS]}..."
+
+
 def _output(player: Player) -> str:
     """Return the end of the operator's output, as a paragraph to append to a message."""
     lines = redact(player.run.output(), player.secrets).splitlines()[-_SHOWN_LINES:]
-    shown = [f"  | {line[:240]}" for line in lines]
+    shown = [f"  | {_clipped(line)}" for line in lines]
     return "\n".join(["", "The operator's last output:", *shown]) if lines else ""
