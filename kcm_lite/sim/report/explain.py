@@ -44,6 +44,7 @@ keep         GC                          the number of live owners and of remove
 orphan       GC                          the number of orphaned dependents
 unblock      GC                          the number of owners unblocked to break a cycle
 unknown      node lifecycle              the time since the node's last heartbeat
+wait         node lifecycle              why an expired Lease cannot be confirmed
 disruption   node lifecycle              the number of unhealthy nodes and the eviction rate
 eviction     taint eviction              the toleration period; why eviction runs or is canceled
 collected    pod GC                      why no kubelet will terminate the pod
