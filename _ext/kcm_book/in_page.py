@@ -16,6 +16,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.cli._parser import parser
 from kcm_lite.cli._simulate import options_of, simulate
 from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import findings, notes, verdicts
 from kcm_lite.sim._loader.inputs import read_input
 from kcm_lite.sim.input.check import BadInput
@@ -63,8 +64,12 @@ def _answer(arguments: Any) -> dict[str, Any]:
     run = simulate(read_input(options_of(arguments)))
     found = verdicts(run)
     lines = timeline(run.cluster.trace)
+    result = check(run, found)
+    problems = [f"{failure.check}: {failure.message}" for failure in result.failed]
+    problems += [f"{why}: {text}" for why, texts in result.others.items() for text in texts]
+    changes = [[change.line, *change.facts] for change in changes_of(run.cluster)]
     return {
-        "changes": [[change.line, *change.facts] for change in changes_of(run.cluster)],
+        "changes": [[result.headline, *problems], *changes] if result.headline else changes,
         "verdicts": [[answer.line, *answer.facts] for answer in found],
         "notes": [
             *findings(run, found),

@@ -34,8 +34,8 @@ examples:
   # Simulate a manifest until its workloads settle
   kcm-lite simulate web.yaml
 
-  # Simulate an upgrade, and fail if it hangs, is rejected or causes an outage
-  kcm-lite simulate old/ --apply new/ --fail-on any
+  # Simulate an upgrade, and fail if it breaks something
+  kcm-lite simulate old/ --apply new/ --fail-on regression
 
   # Simulate all manifests in a directory
   kcm-lite simulate k8s/ --until 5m --nodes 10
@@ -285,7 +285,8 @@ def _speed(text: str) -> float:
     return float(text)
 
 
-_CHECKS = ("stuck", "rejected", "outage")
+_ANY = ("stuck", "rejected", "outage")
+_CHECKS = ("regression", *_ANY, "damage")
 
 
 def _checks(text: str) -> list[str]:
@@ -293,7 +294,7 @@ def _checks(text: str) -> list[str]:
     names = [name.strip() for name in text.split(",")]
     if not {*names} <= {*_CHECKS, "any"}:
         raise ValueError(f'got "{text}", want any, or one or more of {", ".join(_CHECKS)}')
-    return [*_CHECKS] if "any" in names else names
+    return [check for name in names for check in (_ANY if name == "any" else (name,))]
 
 
 # ---- simulate
@@ -324,10 +325,12 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
     )
     add(
         "--fail-on CHECK[,CHECK...]",
-        "exit with status 1 if a check fails: stuck (a workload, drain or node upgrade does not "
-        "finish, a Job or hook fails, or pods are in a crash loop), rejected (the API server "
-        "rejects a change), outage (a Service loses all ready endpoints or never gets one, or a "
-        "workload loses all available pods), or any",
+        "exit with status 1 if a check fails. For pull requests, use regression: whatever --apply "
+        "breaks, by any of the following checks. stuck: a workload, drain or node upgrade does not "
+        "finish, a Job or hook fails, or pods are in a crash loop. rejected: the API server "
+        "rejects a change. outage: a Service or one of its ports loses all ready endpoints, or a "
+        "workload loses all available pods. any: these three. damage: after --apply, a restart, a "
+        "drain, an autoscaler or a route would fail",
         _checks,
         action="extend",
         default=[],
@@ -370,6 +373,10 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "overwritten only if it is a kcm-lite report",
     )
     add("--html FILE", "also write an HTML report with plots to FILE; use - for standard output")
+    add(
+        "--markdown FILE",
+        "also write a summary for a pull request or a CI job to FILE; use - for standard output",
+    )
     _add_node_options(sim)
     _add_what_if_options(sim)
 

@@ -11,6 +11,7 @@ from typing import TextIO
 
 from kcm_lite.cli._terminal import Styled, escape
 from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.checks import CheckResult, check, is_upgrade
 from kcm_lite.sim._analysis.results import (
     MAX_LINES,
     assertion_lines,
@@ -21,7 +22,7 @@ from kcm_lite.sim._analysis.results import (
     truncate,
     verdicts,
 )
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.wording import omitted
 from kcm_lite.sim.report.chart import chart, encodable
@@ -94,6 +95,9 @@ def detect_style(out: TextIO | None, environ: Mapping[str, str]) -> OutputStyle:
 MAX_TABLES = 12
 """Maximum number of final-state tables to print. There is one table per kind and namespace."""
 
+MAX_DETAILED = 3
+"""Above this many workloads, the report on an upgrade has one line for each healthy one."""
+
 TIMESTAMP_WIDTH = 9
 """Width of the timeline's timestamp column."""
 
@@ -101,12 +105,16 @@ TIMESTAMP_WIDTH = 9
 def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> list[str]:
     """Return the lines of a run's report, including outcomes, assertions and the timeline.
 
-    The outcomes come first on a terminal, and last in a pipe or file, where scripts read them.
+    The result of the checks is always first. The outcomes come next on a terminal, and last in a
+    pipe or file, where scripts read them. An upgrade has a timeline only with ``every_line``.
     """
     scenario, cluster = run.scenario, run.cluster
     title = f"{scenario.id}: {scenario.title}" if scenario.title else scenario.id
-    lines = timeline(cluster.trace)
     found = verdicts(run)
+    result = check(run, found)
+    if is_upgrade(run) and not every_line:
+        return _upgrade_report(run, found, result, look)
+    lines = timeline(cluster.trace)
     ending: list[str] = []
     for change in changes_of(cluster, every_line=every_line):
         ending += map(look.bold, look.wrapped(change.line))
@@ -126,7 +134,8 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     if len(tables) > MAX_TABLES and not every_line:
         state += ["", omitted(len(tables) - MAX_TABLES, "tables")]
     results = [line for part in (ending, assertions) if part for line in ("", *part)]
-    out = [look.bold(f"{title}  ({describe_settings(scenario)})")]
+    out = _result_lines(result, every_line, look)
+    out.append(look.bold(f"{title}  ({describe_settings(scenario)})"))
     if look.terminal:
         out += [*results, *remarks, *events, *state]
     else:
@@ -136,6 +145,44 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     if scenario.reference:
         out += ["", f"reported: {scenario.reference}"]
     return [escape(line) for line in out]
+
+
+def _result_lines(result: CheckResult, every_line: bool, style: OutputStyle) -> list[str]:
+    """Return whether the checks passed and the reasons, followed by an empty line."""
+    if not result.headline:
+        return []
+    lines = truncate([f"  {f.check}: {f.message}" for f in result.failed], every_line)
+    for heading, others in result.others.items():
+        # Many charts have a gap in several Services at every restart.
+        hidden = [] if every_line else [t for t in others if t.startswith("outage")][MAX_DETAILED:]
+        shown = truncate([text for text in others if text not in hidden], every_line)
+        shown += [omitted(len(hidden), "outages")] if hidden else []
+        lines += [f"{heading}:", *(f"  {text}" for text in shown)]
+    headline = style.paint(result.headline, GREEN if result.passed else RED)
+    return [headline, *_wrap_all(lines, style), ""]
+
+
+def _upgrade_report(
+    run: Run, found: Sequence[WorkloadOutcome], result: CheckResult, style: OutputStyle
+) -> list[str]:
+    """Return a report that fits on a screen for a typical chart."""
+    lines = [
+        line
+        for change in changes_of(run.cluster)
+        for line in (change.line, *(f"  {fact}" for fact in change.facts))
+    ]
+    since = upgrade_time(run.cluster) or 0.0  # earlier Jobs, such as install hooks, are left out
+    shown = [o for o in found if o.state != "Complete" or o.data["finished"] >= since]
+    many = len(shown) > SUMMARIZE_ABOVE
+    for outcome in () if many and style.terminal else shown:
+        healthy = common_state(outcome) == "finished" and "shortage" not in outcome.data
+        lines += [outcome.line] if healthy and len(shown) > MAX_DETAILED else outcome.lines()
+    lines += summary_lines(shown, PLAIN) if many else []
+    reported = "\n".join(_result_lines(result, True, PLAIN))
+    lines += [line for line in findings(run, found) if escape(line) not in reported]
+    lines += ["", *(line for paragraph in notes(run, brief=True) for line in paragraph)]
+    lines.append(f"{describe_settings(run.scenario)}; --all adds the timeline and the final state")
+    return [*_result_lines(result, False, style), *_wrap_all(lines, style)]
 
 
 def _wrap_all(lines: Iterable[str], style: OutputStyle, indent: int = 4) -> list[str]:

@@ -7,9 +7,10 @@ import json
 import os
 import sys
 import warnings
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import fields, replace
 from io import TextIOWrapper
+from itertools import combinations
 from pathlib import Path
 from typing import Any, TextIO
 
@@ -20,9 +21,10 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._custom.patterns import PatternSkippedWarning
 from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import StatusError
+from kcm_lite.cli._markdown import summary
 from kcm_lite.cli._report import detect_style, report
 from kcm_lite.cli._terminal import escape_json, escape_page, print_error
-from kcm_lite.sim._analysis.failures import failures_of
+from kcm_lite.sim._analysis.checks import REGRESSION, check
 from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._loader.whatif import WhatIf
@@ -50,7 +52,7 @@ def main(args: argparse.Namespace) -> int:
     """Run the simulation, write the reports, and return the exit code."""
     options = options_of(args)
     try:
-        targets = check_outputs(args.json, args.html)
+        targets = check_outputs(args.json, args.html, args.markdown)
         page = _html_renderer() if args.html is not None else None
         # The report has a note about the patterns that need a missing extra.
         ignore = warnings.catch_warnings(action="ignore", category=PatternSkippedWarning)
@@ -80,18 +82,20 @@ def main(args: argparse.Namespace) -> int:
         if error.filename is None:  # standard output, which main handles
             raise
         return print_error(f"{error.filename}: {error.strerror}")
-    failed = failed_checks(run, args.fail_on)
+    failed = failed_checks(run)
     if failed and sys.stdout is not None:
         sys.stdout.flush()  # keep the reasons below the report in a CI log
-    return print_error(*failed, code=0 if run.ok and not failed else 1)
+    code = 0 if run.ok and not failed else 1
+    return code if style.terminal else print_error(*failed, code=code)
 
 
-def failed_checks(run: Run, checks: Collection[str]) -> list[str]:
+def failed_checks(run: Run) -> list[str]:
     """Return a message for each finding that fails one of the checks of ``--fail-on``."""
-    found = failures_of(run, verdicts(run)) if checks else []
-    return truncate(
-        [f"--fail-on {f.check}: {f.message}" for f in found if f.check in checks], False
-    )
+    checks = run.scenario._checks
+    found = check(run, verdicts(run)).failed if checks else []
+    names = (f.check if f.check in checks else REGRESSION for f in found)
+    lines = [f"--fail-on {name}: {f.message}" for name, f in zip(names, found, strict=True)]
+    return truncate(lines, False)
 
 
 def _html_renderer() -> Callable[..., str]:
@@ -147,21 +151,21 @@ class Meter:
 # ---- output files
 
 
-def check_outputs(json_path: str | None, html_path: str | None) -> dict[str, str]:
+def check_outputs(
+    json_path: str | None, html_path: str | None, markdown_path: str | None = None
+) -> dict[str, str]:
     """Return the target of each flag that was given; ``-`` is standard output.
 
     Raises:
-        BadInput: Both flags name the same target.
+        BadInput: Two flags name the same target.
         OSError: A target cannot be written, or holds something other than a report.
     """
-    targets = {
-        flag: "-" if is_stdout(Path(path)) else path
-        for flag, path in (("--json", json_path), ("--html", html_path))
-        if path is not None
-    }
-    if len(targets) == 2 and same_target(*targets.values()):
-        text = f"the two options cannot both write to {json_path}; use different paths"
-        raise BadInput([Problem("--json and --html", text)])
+    paths = {"--json": json_path, "--html": html_path, "--markdown": markdown_path}
+    targets = {f: "-" if is_stdout(Path(p)) else p for f, p in paths.items() if p is not None}
+    for first, second in combinations(targets, 2):
+        if same_target(targets[first], targets[second]):
+            text = f"the two options cannot both write to {paths[first]}; use different paths"
+            raise BadInput([Problem(f"{first} and {second}", text)])
     for flag, target in targets.items():
         if target != "-":
             _check_output(flag, target)
@@ -179,6 +183,8 @@ def write_outputs(run: Run, targets: Mapping[str, str], page: Callable[[Run], st
         texts["--json"] = escape_json(json.dumps(as_json(run), indent=1, ensure_ascii=False)) + "\n"
     if page is not None:
         texts["--html"] = escape_page(page(run))
+    if "--markdown" in targets:
+        texts["--markdown"] = summary(run)
     for flag, text in texts.items():
         if targets[flag] != "-":
             _check_output(flag, targets[flag])  # the file may have appeared during a long run

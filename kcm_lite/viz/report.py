@@ -6,7 +6,7 @@ The report embeds plotly.js, so it works offline.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from html import escape
 from importlib.resources import files
 from typing import Any
@@ -15,13 +15,16 @@ from plotly.offline import get_plotlyjs
 
 from kcm_lite import __version__
 from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import (
     describe_settings,
     final_state,
     findings,
-    not_simulated,
+    notes,
+    title_of,
     verdicts,
 )
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run
@@ -34,7 +37,7 @@ MAX_ROWS = 2000  # the maximum number of rows per table
 
 def page(run: Run) -> str:
     """Return the HTML report for a run."""
-    title = run.scenario.title or run.scenario.id
+    title, found = title_of(run), verdicts(run)
     shown = list(pictures(run))
     data = _script_json({picture.key: picture.figure for picture in shown})
     return "\n".join(
@@ -45,8 +48,11 @@ def page(run: Run) -> str:
             '<link rel="icon" href="data:,">',
             f"<title>{escape(title)}</title>",
             f"<style>{_asset('report.css')}</style></head><body><main>",
-            *_head(run, title),
-            *_verdicts(run),
+            f"<h1>{escape(title)}</h1>",
+            f'<p class="sub">{escape(describe_settings(run.scenario))}</p>',
+            *_check_result(run, found),
+            *_tiles(run),
+            *_verdicts(run, found),
             *_expectations(run),
             *map(_plot, shown),
             *_final(run),
@@ -79,7 +85,24 @@ def _plot(picture: Picture) -> str:
     )
 
 
-def _head(run: Run, title: str) -> list[str]:
+def _list(lines: Iterable[str]) -> str:
+    items = "".join(f"<li>{escape(line)}</li>" for line in lines)
+    return items and f"<ul>{items}</ul>"
+
+
+def _check_result(run: Run, found: Sequence[WorkloadOutcome]) -> list[str]:
+    """Return the result of the checks, and the assumptions that it rests on."""
+    result, out = check(run, found), []
+    if result.headline:
+        out.append(f'<h2 class="{"good" if result.passed else "bad"}">{result.headline}</h2>')
+        out.append(_list(f"{failure.check}: {failure.message}" for failure in result.failed))
+    assumed = [line for paragraph in notes(run, brief=True) for line in paragraph]
+    for heading, lines in {**result.others, "assumptions and notes": assumed}.items():
+        out += [f"<h3>{heading[0].upper()}{heading[1:]}</h3>", _list(lines)] if lines else []
+    return out
+
+
+def _tiles(run: Run) -> list[str]:
     scenario, trace = run.scenario, run.cluster.trace
     pods = rows.pod_states(trace, end=scenario.until).named()
     ready = sum(pod["state"] == "ready" and pod["end"] >= scenario.until for pod in pods)
@@ -93,12 +116,10 @@ def _head(run: Run, title: str) -> list[str]:
     if run.outcomes:
         passed = sum(o.ok for o in run.outcomes)
         tiles.append((f"{passed} of {len(run.outcomes)}", "assertions passed"))
-    sub = describe_settings(scenario)
     return [
-        f'<h1>{escape(title)}</h1><p class="sub">{escape(sub)}</p><div class="tiles">',
+        '<div class="tiles">',
         *(f'<div class="tile"><b>{escape(n)}</b><span>{t}</span></div>' for n, t in tiles),
         "</div>",
-        *(f"<p>{escape(line[0].upper() + line[1:])}</p>" for line in not_simulated(run.cluster)),
     ]
 
 
@@ -115,14 +136,12 @@ def _expectations(run: Run) -> list[str]:
     return [*out, "</ul>"]
 
 
-def _verdicts(run: Run) -> list[str]:
-    out, found = [], verdicts(run)
+def _verdicts(run: Run, found: Sequence[WorkloadOutcome]) -> list[str]:
+    out = []
     changes = changes_of(run.cluster, every_line=True)
     for line, facts in [*((c.line, c.facts) for c in changes), *((a.line, a.facts) for a in found)]:
-        items = "".join(f"<li>{escape(fact)}</li>" for fact in facts)
-        out.append(f'<p class="verdict">{escape(line)}</p>')
-        out += [f"<ul>{items}</ul>"] if items else []
-    out += [f"<p>{escape(line)}</p>" for line in (*findings(run, found), *run.scenario.notes)]
+        out += [f'<p class="verdict">{escape(line)}</p>', _list(facts)]
+    out += [f"<p>{escape(line)}</p>" for line in findings(run, found)]
     return ["<h2>Verdict</h2>", *out] if out else []
 
 

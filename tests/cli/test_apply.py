@@ -22,13 +22,9 @@ from tests.support.manifests import (
     stateful_set,
     widget,
 )
-from tests.support.simulate import container, edited, save, simulate
+from tests.support.simulate import container, edited, save, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
-
-
-def upgrade(old, new, *options):
-    return simulate(old, "--apply", save("new.yaml", new), *options)
 
 
 def results(report):
@@ -236,7 +232,7 @@ def test_bad_input(new, options, message):
 def test_an_unknown_check_lists_the_known_ones(capsys):
     with pytest.raises(SystemExit):
         main(["simulate", "example:web", "--fail-on", "stuk"])
-    assert 'got "stuk", want any, or one or more of stuck, rejected' in capsys.readouterr().err
+    assert 'got "stuk", want any, or one or more of regression, stuck' in capsys.readouterr().err
 
 
 def test_a_service_that_never_worked_fails_the_check_only_if_it_is_new():

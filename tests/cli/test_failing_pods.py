@@ -100,7 +100,7 @@ def test_old_manifests_may_rely_on_objects_that_only_the_new_ones_contain():
     old = container(deployment(), **FROM_CONFIG)
     old["spec"]["template"]["spec"]["priorityClassName"] = "a"
     priority = manifest("scheduling.k8s.io/v1", "PriorityClass", value=5)
-    report = simulate([old], "--apply", save("new.yaml", [old, config_map(), priority]))
+    report = simulate([old], "--apply", save("new.yaml", [old, config_map(), priority]), "--all")
     assert "00:02.0  ReplicaSet" in report.out
     assert "not found" not in report.out and "rejected" not in report.out
 

@@ -386,7 +386,7 @@ def test_the_page_is_one_file_without_requests(tmp_path: Path, capsys: Capture) 
     ]
     for text in ("Pods", "Replicas", "API writes", "Work queues", "Timeline", "Decisions"):
         assert f"<h2>{text}</h2>" in page
-    assert "0 of 1" in page and "Stored, not simulated: Secret/web" in page
+    assert "0 of 1" in page and "stored, not simulated: Secret/web" in page
 
 
 def test_html_without_the_extra_says_what_to_install(

@@ -48,3 +48,14 @@ def container(workload, **fields):
     spec = out["spec"].get("jobTemplate", out)["spec"]
     spec["template"]["spec"]["containers"][0] |= fields
     return out
+
+
+def upgrade(old, new, *options):
+    return simulate(old, "--apply", save("new.yaml", new), *options)
+
+
+def pod_spec(workload, **fields):
+    """Return a workload with more fields in its pod spec."""
+    out = copy.deepcopy(workload)
+    out["spec"].get("jobTemplate", out)["spec"]["template"]["spec"] |= fields
+    return out

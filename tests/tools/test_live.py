@@ -143,7 +143,8 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_before_and_an_after_are_an_upgrade() -> None:
     found = json.loads(in_page.answer(MANIFEST, "[]", after=MANIFEST.replace("shop:1", "shop:2")))
-    assert found["changes"][0][0] == "applied after.yaml at 00:30.0: 1 changed"
+    assert found["changes"][0] == ["PASSED (regression)"]
+    assert found["changes"][1][0] == "applied after.yaml at 00:30.0: 1 changed"
     assert found["command"] == "kcm-lite simulate manifest.yaml --apply=after.yaml"
     assert json.loads(in_page.answer(MANIFEST, "[]", after=" \n"))["changes"] == []
     (problem,) = json.loads(in_page.answer(MANIFEST, "[]", after="a: ["))["problems"]

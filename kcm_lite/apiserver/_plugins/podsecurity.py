@@ -25,6 +25,7 @@ from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.store import listing
 
 _PREFIX = "pod-security.kubernetes.io/"
+ENFORCE_LABEL = f"{_PREFIX}enforce"
 _VERSION = re.compile(r"latest|v1\.(0|[1-9][0-9]*)")
 
 
@@ -44,7 +45,7 @@ def _check(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
         return
     namespace = reg.store.tables[Namespace].objects.get(obj.metadata.namespace)
     labels = namespace.metadata.labels if namespace else {}
-    if f"{_PREFIX}enforce" not in labels and f"{_PREFIX}warn" not in labels:
+    if ENFORCE_LABEL not in labels and f"{_PREFIX}warn" not in labels:
         return
     if isinstance(obj, Pod):
         if isinstance(old, Pod) and _images(obj) == _images(old):
@@ -56,7 +57,7 @@ def _check(reg: Registry, request: Request, obj: Object, old: Object | None) -> 
 
 
 def _enforced(labels: Mapping[str, str]) -> _Policy:
-    level, version = (labels.get(f"{_PREFIX}enforce{suffix}") for suffix in ("", "-version"))
+    level, version = (labels.get(ENFORCE_LABEL + suffix) for suffix in ("", "-version"))
     return _Policy(level or "privileged", version or "latest")
 
 

@@ -17,12 +17,14 @@ from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.meta import replace
+from kcm_lite.apiserver._plugins.podsecurity import ENFORCE_LABEL
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import defect_of, run_as, unsafe_sysctls
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._scheduler.scoring import HOSTNAME
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
@@ -51,8 +53,6 @@ ADMISSION_REFERENCES = {
     "serviceAccountName": ("ServiceAccount", ("default",)),
 }
 """Objects that must exist for a pod to be admitted, as (kind, built-in names) pairs."""
-
-ENFORCE_LABEL = "pod-security.kubernetes.io/enforce"
 
 CLUSTER_SCOPED = {"PriorityClass"}
 """The cluster-scoped kinds in `ADMISSION_REFERENCES`."""
@@ -155,7 +155,6 @@ def assumption_lines(cluster: Cluster) -> list[str]:
 # ---- volume attachment
 
 
-HOSTNAME = "kubernetes.io/hostname"
 SINGLE_NODE_MODES = {"ReadWriteOnce", "ReadWriteOncePod"}
 
 

@@ -23,9 +23,11 @@ from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.scenario._actions.helm import Hook, Operation, is_hook
 from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
 from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result
+from kcm_lite.trace import ApiWrite, Note
 
 MAX_LISTED = 10
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
@@ -61,7 +63,7 @@ def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
 def _change(
     applied: AppliedRelease,
     operations: Sequence[Operation],
-    users: Mapping[Ref, list[Ref]],
+    users: Mapping[Ref, list[tuple[Ref, bool]]],
     every_line: bool,
 ) -> Change:
     release, results = applied.release, applied.results
@@ -81,13 +83,18 @@ def _change(
 
     entries = [_entry(result) for result in results]
     groups: dict[str, list[str]] = {outcome: [] for outcome in OUTCOMES}
+    changed: list[str] = []  # a new chart version changes a label of every object
     for result, entry in zip(results, entries, strict=True):
-        fields = f" ({listed(entry['fields'])})" if entry["fields"] else ""
-        groups[entry["result"]].append(label(ref_of(result)) + fields)
+        groups[entry["result"]].append(name := label(ref_of(result)))
+        if fields := [f for f in entry["fields"] if every_line or f != "metadata.labels"]:
+            changed.append(f"{name} ({listed(fields)})")
     if release.helm:
         groups["deleted"] = [label(key[1:]) for key in operations[-1].deleted]
     counts = ", ".join(f"{len(names)} {outcome}" for outcome, names in groups.items() if names)
-    facts = [f"{o}: {listed(groups[o])}" for o in ("created", "changed", "unchanged") if groups[o]]
+    shown = {"created": groups["created"], "changed": changed, "unchanged": groups["unchanged"]}
+    facts = [f"{outcome}: {listed(names)}" for outcome, names in shown.items() if names]
+    if relabeled := len(groups["changed"]) - len(changed):
+        facts.append(f"changed only in labels: {counted(relabeled, 'object')}")
     facts += [
         f"rejected: {label(ref_of(r))} ({r.document.where}): {_why(r)}" for r in results if r.error
     ]
@@ -105,7 +112,8 @@ def _change(
         if ref[0] in CONFIGURATION and any(
             f.startswith(("data", "binary")) for f in entry["fields"]
         ):
-            stale = [label(user) for user in users.get(ref, ()) if user not in restarting]
+            # A restart would hang if the change has removed a key, which is reported as damage.
+            stale = [label(u) for u, fine in users.get(ref, ()) if fine and u not in restarting]
             if stale:
                 warnings.append(
                     f"{label(ref)} changed, but the pods that use it do not restart: "
@@ -136,8 +144,9 @@ def _change(
         for name, heading in HELM_HEADINGS.items():
             if keys[name]:
                 facts.append(f"{heading}: {listed([label(key[1:]) for key in keys[name]])}")
-        for event in dict.fromkeys(hook.event for hook in hooks):
-            names = listed([_hook_text(hook) for hook in hooks if hook.event == event])
+        notable = [h for h in hooks if every_line or _is_notable(h)]
+        for event in dict.fromkeys(hook.event for hook in notable):
+            names = listed([_hook_text(hook) for hook in notable if hook.event == event])
             facts.append(f"{event} hooks: {names}")
         if install.error:
             text = f"the old manifests were installed although their {abridged(install.error)}"
@@ -199,6 +208,12 @@ def _subject(key: Key) -> dict[str, Any]:
     return {"subject": f"{key[1]}/{key[3]}", "namespace": key[2]}
 
 
+def _is_notable(hook: Hook) -> bool:
+    """Return whether a hook has not succeeded, or has run a pod in the upgrade."""
+    runs_a_pod = hook.key[1] in ("Job", "Pod") and hook.event.endswith("upgrade")
+    return runs_a_pod or hook.state != "succeeded"
+
+
 def _hook_text(hook: Hook) -> str:
     return f"{_subject(hook.key)['subject']} ({hook.state}{', deleted' * hook.deleted})"
 
@@ -206,6 +221,27 @@ def _hook_text(hook: Hook) -> str:
 def _hook_entry(hook: Hook) -> dict[str, Any]:
     names = "event", "state", "started", "ended", "deleted"
     return _subject(hook.key) | {name: getattr(hook, name) for name in names}
+
+
+def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
+    """Return the objects that existed when ``--apply`` began; none in a run without it."""
+    objects: dict[Ref, Object] = {}
+    for record in cluster.trace.records:
+        if isinstance(record, ApiWrite) and record.code < 300:
+            if (new := record.new) is not None:
+                objects[new.KIND, record.namespace, new.metadata.name] = new
+            elif (old := record.old) is not None:
+                objects.pop((old.KIND, record.namespace, old.metadata.name), None)
+        applied = record.data if isinstance(record, Note) else None
+        if isinstance(applied, AppliedRelease) and applied.release.where == "--apply":
+            return objects
+    return {}
+
+
+def changed_objects(cluster: Cluster) -> set[Ref]:
+    """Return the objects that applying files has created or changed."""
+    results = (r for applied in noted(cluster.trace, AppliedRelease) for r in applied.results)
+    return {ref_of(r) for r in results if _entry(r)["result"] in ("created", "changed")}
 
 
 def ref_of(result: Result) -> Ref:
@@ -293,9 +329,9 @@ def _keeps_pods(result: Result) -> str:
     return ""
 
 
-def _configuration_users(cluster: Cluster) -> dict[Ref, list[Ref]]:
-    """Return the long-running workloads and the bare pods that use each ConfigMap or Secret."""
-    out: dict[Ref, list[Ref]] = {}
+def _configuration_users(cluster: Cluster) -> dict[Ref, list[tuple[Ref, bool]]]:
+    """Return the workloads and pods that use each ConfigMap or Secret, and if they can restart."""
+    out: dict[Ref, list[tuple[Ref, bool]]] = {}
     for kind in (*LONG_RUNNING, Pod):
         objects: Iterable[Any] = cluster.objects(kind, namespace="")
         for obj in objects:
@@ -303,6 +339,7 @@ def _configuration_users(cluster: Cluster) -> dict[Ref, list[Ref]]:
                 continue
             namespace, spec = obj.metadata.namespace, (pod_template(obj) or obj).spec
             used = {(ref.kind, namespace, ref.name) for ref in references(spec)}
+            fine = not cluster.kubelets.config.problem(namespace, references(spec))
             for ref in used:
-                out.setdefault(ref, []).append((obj.KIND, namespace, obj.metadata.name))
+                out.setdefault(ref, []).append(((obj.KIND, namespace, obj.metadata.name), fine))
     return out

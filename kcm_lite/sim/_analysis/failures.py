@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.blockers import (
     FinalState,
     drain_reports,
@@ -12,46 +13,67 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import Ref, abridged, changes_of, helm_status
+from kcm_lite.sim._analysis.changes import (
+    abridged,
+    changed_objects,
+    helm_status,
+    objects_before_upgrade,
+)
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes, noted
+from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.helm import Operation
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import Refusal
 
 BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
+RESTART = "restart of the old version"
+"""Marks the actions that take the place of an upgrade when a run is checked for regressions."""
 
 
 class Failure(NamedTuple):
-    """A finding and the check that it fails: ``stuck``, ``rejected`` or ``outage``."""
+    """A finding and the check that it fails.
+
+    Attributes:
+        check: ``stuck``, ``rejected``, ``outage`` or ``damage``.
+        key: Identifies a finding that is no regression if a restart of the old version has it too.
+    """
 
     check: str
     message: str
+    key: object = None
+
+    def as_json(self) -> dict[str, str]:
+        """Return the finding as JSON-compatible data."""
+        return {"check": self.check, "message": self.message}
 
 
 def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
-    """Return everything that fails a check, given the outcomes of the run's workloads."""
+    """Return everything that fails ``--fail-on any``, given the outcomes of the run's workloads."""
     cluster = run.cluster
-    outages = [*_service_outages(cluster)]
-    outages += filter(None, (_unavailable(outcome, cluster.now) for outcome in found))
-    messages = {
-        "stuck": [*_stuck_hooks(cluster), *_stuck(cluster, found)],
-        "rejected": [f"{r.action} at {stamp(r.t)}: {abridged(r.text)}" for r in run.refused],
-        "outage": outages,
-    }
-    return [Failure(check, text) for check, texts in messages.items() for text in texts]
+    rejected = (f"{r.action} at {stamp(r.t)}: {abridged(r.text)}" for r in run.refused)
+    return [
+        *(Failure("stuck", text) for text in _stuck_hooks(cluster)),
+        *_stuck(run, found),
+        *(Failure("rejected", text) for text in rejected),
+        *_service_outages(cluster),
+        *filter(None, (_unavailable(outcome, cluster.now) for outcome in found)),
+    ]
 
 
-def _service_outages(cluster: Cluster) -> Iterator[str]:
+def _service_outages(cluster: Cluster) -> Iterator[Failure]:
     """Yield the outages, except those of Services that never worked even before ``--apply``."""
     since = upgrade_time(cluster) or 0.0
     for outage in service_outages(cluster):
-        if outage.served or outage.periods[0][0] >= since:
-            yield outage.line()
+        earlier = outage.periods[0][0] < since
+        if outage.served or not earlier:
+            key = "Service", outage.namespace, outage.name, outage.port
+            ended = outage.periods[-1][1] is not None
+            yield Failure("outage", outage.line(), key if ended or earlier else None)
 
 
 def _stuck_hooks(cluster: Cluster) -> Iterator[str]:
@@ -64,60 +86,58 @@ def _stuck_hooks(cluster: Cluster) -> Iterator[str]:
             yield helm_status(operation)
 
 
-def _stuck(cluster: Cluster, found: Sequence[WorkloadOutcome]) -> Iterator[str]:
-    excused = _already_failing(cluster)
+def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Iterator[Failure]:
+    """Yield what has not finished, unless it was unhealthy before ``--apply`` and is unchanged."""
+    cluster = run.cluster
+    before = objects_before_upgrade(cluster)
+    unhealthy = {ref for ref, obj in before.items() if verdict_of(obj) not in (None, "complete")}
+    restarted = any(step.where == RESTART for step in run.scenario.actions)
+    excused = unhealthy - changed_objects(cluster) if unhealthy and not restarted else set()
     for outcome in found:
         kind, _, name = outcome.subject.partition("/")
-        data = outcome.data
-        if kind == "HorizontalPodAutoscaler" or (kind, data["namespace"], name) in excused:
-            continue
-        if data.get("crashLoop"):
-            yield f"{outcome.label} has pods in a crash loop"
-        elif outcome.state in BAD_STATES:
-            yield outcome.line
-        elif "shortage" in data and data["shortage"]["to"] is None and outcome.course is not None:
-            if outcome.course.gone is None:
-                yield f"{outcome.label} has not recovered all of its pods"
-        elif data.get("heldUpBy") and kind == "CronJob":
-            yield f"{outcome.label} has a Job that cannot start"
-    yield from stuck_pods(FinalState(cluster), lambda pod: ("Pod", *pod) not in excused)
-    yield from (f"{d['node']} is not drained" for d in drain_reports(cluster) if not d["drained"])
-    yield from (u["text"] for u in upgrade_reports(cluster) if u["state"] != "finished")
-    yield from terminating_namespaces(cluster)
+        ref = kind, outcome.data["namespace"], name
+        if kind != "HorizontalPodAutoscaler" and ref not in excused and (text := _problem(outcome)):
+            yield Failure("stuck", text, ref if ref in unhealthy else _lack_of_nodes(run, outcome))
+    others = stuck_pods(FinalState(cluster), lambda pod: ("Pod", *pod) not in excused)
+    others += (f"{d['node']} is not drained" for d in drain_reports(cluster) if not d["drained"])
+    others += (u["text"] for u in upgrade_reports(cluster) if u["state"] != "finished")
+    yield from (Failure("stuck", text) for text in (*others, *terminating_namespaces(cluster)))
 
 
-def _already_failing(cluster: Cluster) -> set[Ref]:
-    """Return the workloads that were unhealthy before ``--apply``, and that it did not change."""
-    since = upgrade_time(cluster)
-    if since is None:
-        return set()
-    before = {
-        (obj.KIND, w.namespace, obj.metadata.name): obj
-        for w, obj in accepted_writes(cluster.trace)
-        if w.t < since and w.new is not None
-    }
-    touched = {
-        (entry["subject"], entry["namespace"])
-        for change in changes_of(cluster)
-        for entry in change.data["applied"]
-        if entry["result"] in ("created", "changed")
-    }
-    return {
-        (kind, namespace, name)
-        for (kind, namespace, name), obj in before.items()
-        if verdict_of(obj) not in (None, "complete")
-        and (f"{kind}/{name}", namespace) not in touched
-    }
+def _problem(outcome: WorkloadOutcome) -> str:
+    """Say how a workload has missed its desired state, if it has."""
+    data, course = outcome.data, outcome.course
+    if data.get("crashLoop"):
+        return f"{outcome.label} has pods in a crash loop"
+    if outcome.state in BAD_STATES:  # a Deployment's condition does not name the cause
+        named = bare(outcome.reason) in bare(outcome.line)
+        return outcome.line if named else f"{outcome.line.rstrip('.')}; {outcome.reason}"
+    if "shortage" in data and data["shortage"]["to"] is None and course is not None:
+        return "" if course.gone else f"{outcome.label} has not recovered all of its pods"
+    if data.get("heldUpBy") and outcome.subject.startswith("CronJob/"):
+        return f"{outcome.label} has a Job that cannot start"
+    return ""
 
 
-def _unavailable(outcome: WorkloadOutcome, end: float) -> str:
+def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> object:
+    """Identify a rollout that only waits for nodes, if the user has not described the nodes."""
+    cluster, namespace = run.cluster, outcome.data["namespace"]
+    pods = (cluster.server.get(Pod, namespace, n) for n in outcome.data.get("notAvailable", ()))
+    diagnoses = [cluster._scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]
+    if not (run.scenario._nodes_assumed and diagnoses and all(diagnoses)):
+        return None
+    return outcome.subject, namespace, frozenset(r for d in diagnoses if d for r in d.reasons)
+
+
+def _unavailable(outcome: WorkloadOutcome, end: float) -> Failure | None:
     """Report the first time that a workload lost all of its available pods, if it did."""
     course, was_available = outcome.course, False
     if course is None:
-        return ""
+        return None
     stop = end if course.gone is None else course.gone[0]
     for point in course.points:
         if was_available and point.wanted and not point.available and point.t < stop:
-            return f"{outcome.label} had no available pod at {stamp(point.t)}"
+            text = f"{outcome.label} had no available pod at {stamp(point.t)}"
+            return Failure("outage", text, (outcome.subject, outcome.data["namespace"]))
         was_available = bool(point.wanted and point.available)
-    return ""
+    return None

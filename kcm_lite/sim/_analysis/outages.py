@@ -18,6 +18,7 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes
 
 MAX_PERIODS = 3
+WHOLE_SERVICE = 0  # in place of a port number
 
 ServiceKey = tuple[str, str]  # namespace, name
 
@@ -31,6 +32,7 @@ class Outage:
         periods: The start and end of each period. The last end is None if it never recovered.
         seconds: The total length of the periods.
         served: Whether the Service ever had a ready endpoint.
+        port: The port that had no endpoint, or `WHOLE_SERVICE`.
     """
 
     namespace: str
@@ -39,6 +41,7 @@ class Outage:
     periods: list[tuple[float, float | None]]
     seconds: float
     served: bool
+    port: int = WHOLE_SERVICE
 
     def line(self) -> str:
         """Describe the outage."""
@@ -50,7 +53,10 @@ class Outage:
         ]
         if more := len(self.periods) - len(spans):
             spans.append(f"and {more} more")
-        return f"{self.label} had no ready endpoint for {self.seconds:.1f} s, {', '.join(spans)}"
+        subject = f"port {self.port} of {self.label}" if self.port else self.label
+        if len(spans) == 1 and self.periods[0][1] is None:  # its length is only that of the run
+            return f"{subject} had no ready endpoint {spans[0]}"
+        return f"{subject} had no ready endpoint for {self.seconds:.1f} s, {', '.join(spans)}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the outage as JSON-compatible data."""
@@ -59,56 +65,68 @@ class Outage:
             "namespace": self.namespace,
             "seconds": round(self.seconds, 3),
             "periods": [[*period] for period in self.periods],
+            "port": self.port or None,
         }
 
 
 def service_outages(cluster: Cluster) -> list[Outage]:
     """Return the outages of a run, as the EndpointSlices show them to kube-proxy.
 
-    The wait for a Service's first ready endpoint is an outage only if it never ends.
+    The wait for a Service's first ready endpoint is an outage only if it never ends. A port has an
+    outage of its own if it loses its endpoints at other times than the whole Service.
     """
-    serving: dict[ServiceKey, set[str]] = {}  # each existing Service's slices that can serve
+    serving: dict[ServiceKey, dict[int, set[str]]] = {}  # the slices that serve each port
+    numbers: dict[ServiceKey, dict[str, int]] = {}  # slices refer to a port by its name
     starting: dict[ServiceKey, float] = {}  # when each Service that never served was created
     reconciled: set[ServiceKey] = set()  # the Services that have had an EndpointSlice
-    down: dict[ServiceKey, float] = {}
-    periods: dict[ServiceKey, list[tuple[float, float | None]]] = {}
+    down: dict[tuple[ServiceKey, int], float] = {}
+    periods: dict[tuple[ServiceKey, int], list[tuple[float, float | None]]] = {}
     namespaces: dict[str, set[str]] = {}
 
-    def recover(key: ServiceKey, t: float) -> None:
-        if (start := down.pop(key, t)) < t:
-            periods.setdefault(key, []).append((start, t))
+    def recover(key: ServiceKey, port: int, t: float) -> None:
+        if (start := down.pop((key, port), t)) < t:
+            periods.setdefault((key, port), []).append((start, t))
 
     for w, obj in accepted_writes(cluster.trace):
         if isinstance(obj, Service):
             key = w.namespace, obj.metadata.name
             namespaces.setdefault(key[1], set()).add(key[0])
+            numbers.setdefault(key, {}).update((p.name, p.port) for p in obj.spec.ports)
+            previous = serving.pop(key, {})
             if w.new is None or obj.spec.type == "ExternalName":  # it needs no endpoints
-                serving.pop(key, None)
                 starting.pop(key, None)
-                recover(key, w.t)
-            elif key not in serving:
-                serving[key], starting[key] = set(), w.t
+            else:
+                ports = WHOLE_SERVICE, *(p.port for p in obj.spec.ports)
+                serving[key] = {port: previous.pop(port, set()) for port in dict.fromkeys(ports)}
+                if not isinstance(w.old, Service) or w.old.spec.type == "ExternalName":
+                    starting[key] = w.t
+            for port in previous:
+                recover(key, port, w.t)
         elif isinstance(obj, EndpointSlice):
             key = w.namespace, obj.metadata.labels.get(SERVICE_NAME, "")
-            if (slices := serving.get(key)) is None:
+            if key not in serving:
                 continue
             reconciled.add(key)
+            served: set[int | None] = set()
             if w.new is not None and _serves(obj, w.agent):
-                slices.add(obj.metadata.uid)
+                served = {WHOLE_SERVICE, *(numbers[key].get(p.name or "") for p in obj.ports or ())}
                 starting.pop(key, None)
-                recover(key, w.t)
-            elif obj.metadata.uid in slices:
-                slices.remove(obj.metadata.uid)
-                if not slices:
-                    down[key] = w.t
+            for port, slices in serving[key].items():
+                if port in served:
+                    slices.add(obj.metadata.uid)
+                    recover(key, port, w.t)
+                elif obj.metadata.uid in slices:
+                    slices.remove(obj.metadata.uid)
+                    if not slices:
+                        down[key, port] = w.t
     pods = index_pods(_expected_pods(cluster) if starting else ())
     never = {
-        key: t
+        (key, WHOLE_SERVICE): t
         for key, t in starting.items()
         if key in reconciled and pods_of(cluster.server.get(Service, *key), pods)
     }
-    for key, start in (down | never).items():
-        periods.setdefault(key, []).append((start, None))
+    for target, start in (down | never).items():
+        periods.setdefault(target, []).append((start, None))
     return [
         Outage(
             namespace,
@@ -116,9 +134,11 @@ def service_outages(cluster: Cluster) -> list[Outage]:
             f"Service/{name}" + (f" in {namespace}" if len(namespaces[name]) > 1 else ""),
             spans,
             sum((cluster.now if stop is None else stop) - start for start, stop in spans),
-            len(spans) > 1 or (namespace, name) not in never,
+            len(spans) > 1 or ((namespace, name), port) not in never,
+            port,
         )
-        for (namespace, name), spans in sorted(periods.items())
+        for ((namespace, name), port), spans in sorted(periods.items())
+        if not port or {*spans} - {*periods.get(((namespace, name), WHOLE_SERVICE), ())}
     ]
 
 

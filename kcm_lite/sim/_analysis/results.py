@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from math import inf
 from typing import Any
 
@@ -28,6 +28,8 @@ from kcm_lite.sim._analysis.blockers import (
     upgrade_reports,
 )
 from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
+from kcm_lite.sim._analysis.checks import check, is_upgrade, regressions
+from kcm_lite.sim._analysis.damage import damage_of
 from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
@@ -40,7 +42,7 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.nodes.machines import Machine
-from kcm_lite.sim.report._common.wording import counted, omitted
+from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario.expect import Outcome
@@ -89,11 +91,11 @@ def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:
     return [*diagnostics(run.cluster, found), *run.scenario._warnings]
 
 
-def notes(run: Run) -> list[Sequence[str]]:
+def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
     """Return paragraphs that describe what the simulation assumed or skipped."""
     scenario, cluster = run.scenario, run.cluster
     out = list[Sequence[str]]()
-    if lines := not_simulated(cluster):
+    if lines := not_simulated(cluster, brief=brief):
         out.append(lines)
     skipped = {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}
     if skipped := skipped.difference(scenario.notes):
@@ -116,13 +118,21 @@ def notes(run: Run) -> list[Sequence[str]]:
     return out
 
 
-def not_simulated(cluster: Cluster) -> list[str]:
+def not_simulated(cluster: Cluster, *, brief: bool = False) -> list[str]:
     """List the applied objects that no controller acts on, and those that could not be stored."""
     idle = (i for i in cluster.inert if i.kind not in SIMULATED_KINDS)
     stored = dict.fromkeys(str(i) for i in idle if cluster._serves(i))
     skipped = dict.fromkeys(str(i) for i in cluster.inert if not cluster._serves(i))
     groups = {"stored, not simulated": stored, "skipped, because the CRD is missing": skipped}
-    return [f"{heading}: {', '.join(names)}" for heading, names in groups.items() if names]
+    return [f"{heading}: {_listed(names, brief)}" for heading, names in groups.items() if names]
+
+
+def _listed(names: Collection[str], brief: bool) -> str:
+    """List objects, or count them by kind if there are many and the report is brief."""
+    if not brief or len(names) <= MAX_NAMES:
+        return ", ".join(names)
+    kinds = dict.fromkeys(name.partition("/")[0] for name in names)
+    return f"{len(names)} objects ({', '.join(kinds)})"
 
 
 def _unknown_nodes(run: Run) -> list[str]:
@@ -148,6 +158,14 @@ def _unchecked_intervals(scenario: Scenario) -> list[str]:
         for e in scenario.expect
         if e.mode == "always" and scenario.until < e.end < inf
     ]
+
+
+def title_of(run: Run) -> str:
+    """Return a report's title: the scenario's, or else the names of the input."""
+    scenario = run.scenario
+    if scenario.id != "default" or scenario.title:
+        return scenario.title or scenario.id
+    return f"{'Upgrade' if is_upgrade(run) else 'Simulation'} of {scenario.source}"
 
 
 def describe_settings(scenario: Scenario) -> str:
@@ -231,6 +249,7 @@ JSON_VERSION = 1
 def as_json(run: Run) -> dict[str, Any]:
     """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
     cluster, found = run.cluster, verdicts(run)
+    failures, damage = failures_of(run, found), damage_of(cluster, found)
     objects = [
         encode(obj)
         for resource in RESOURCES
@@ -242,13 +261,16 @@ def as_json(run: Run) -> dict[str, Any]:
         "scenario": run.scenario.id,
         **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
         "ok": run.ok,
+        "passed": check(run, found).passed if run.scenario._checks else run.ok,
         "verdicts": [
             {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data} for a in found
         ],
         "changes": [change.data for change in changes_of(cluster)],
         "outages": [outage.as_json() for outage in service_outages(cluster)],
         "nodeUpgrades": upgrade_reports(cluster),
-        "failures": [failure._asdict() for failure in failures_of(run, found)],
+        "failures": [failure.as_json() for failure in failures],
+        "damage": [failure.message for failure in damage],
+        "regressions": [failure.as_json() for failure in regressions(run, [*failures, *damage])],
         "warnings": [line.strip() for line in run.scenario._warnings],
         "skipped": [{"path": item.path, "reason": item.reason} for item in run.scenario._skipped],
         "notes": [line.strip() for paragraph in notes(run) for line in paragraph],

@@ -10,9 +10,10 @@ from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.services import Service
+from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.client.informer import Cache
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.servicepods import find_port, pods_of
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
@@ -28,12 +29,10 @@ def service_warnings(cluster: Cluster) -> list[str]:
     """
     pods = index_pods(_representative_pods(cluster))
     namespaces = {pod.metadata.namespace for pod in pods.list()}
-    services: dict[str, dict[str, Service]] = {}  # by namespace and name
     custom = {i.namespace for i in cluster.inert if (i.api_version, i.kind) not in kinds()}
     out: list[str] = []
     for service in cluster.objects(Service, namespace=""):
         namespace, selector = service.metadata.namespace, service.spec.selector
-        services.setdefault(namespace, {})[service.metadata.name] = service
         if namespace not in namespaces or not selector or service.spec.type == "ExternalName":
             continue
         if found := pods_of(service, pods):
@@ -45,10 +44,64 @@ def service_warnings(cluster: Cluster) -> list[str]:
             out.append(
                 f"Service/{service.metadata.name} has no endpoints: no pod has {selected}{hint}"
             )
-    ingresses = cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace="")
-    for ingress in ingresses:
-        out += _ingress_warnings(ingress, services.get(ingress.metadata.namespace, {}))
-    return out
+    return out + [text for _, text in ingress_warnings(cluster)]
+
+
+def ingress_warnings(cluster: Cluster) -> Iterator[tuple[object, str]]:
+    """Yield each Ingress backend with an unknown port, or a deleted or misspelled Service."""
+    services: dict[str, dict[str, Service]] = {}  # by namespace and name
+    for service in cluster.objects(Service, namespace=""):
+        services.setdefault(service.metadata.namespace, {})[service.metadata.name] = service
+    for obj in cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace=""):
+        ingress, namespace = f"Ingress/{obj.metadata.name}", obj.metadata.namespace
+        spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
+        by_name = services.get(namespace, {})
+        for name, port in dict.fromkeys(_backends(spec)):
+            backend = namespace, name, port
+            if name not in by_name:  # unless it is deleted or misspelled, it is in other manifests
+                hint = nearest(name, by_name)
+                if hint or (Service.KIND, namespace, name) in cluster.kubelets.config.absent:
+                    yield backend, f"{ingress} routes to Service {name}, which does not exist{hint}"
+            elif not any(port in (own.port, own.name) for own in by_name[name].spec.ports):
+                ports = by_name[name].spec.ports
+                has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
+                text = f"{ingress} routes to unknown port {port} of Service {name}"
+                yield backend, f"{text} (ports: {has or 'none'})"
+
+
+def abandoned_ports(
+    cluster: Cluster, before: Mapping[tuple[str, str, str], Object]
+) -> Iterator[tuple[object, str]]:
+    """Yield each Service port whose target was a container port before an upgrade, but is not now.
+
+    Such a port keeps its endpoints, because a container need not declare the ports that it opens.
+    """
+    old_pods = index_pods(o for o in before.values() if isinstance(o, Pod) and is_pod_active(o))
+    new_pods = index_pods(filter(is_pod_active, cluster.objects(Pod, namespace="")))
+    for service in cluster.objects(Service, namespace=""):
+        meta = service.metadata
+        if not isinstance(old := before.get((Service.KIND, meta.namespace, meta.name)), Service):
+            continue
+        previous, pods = pods_of(old, old_pods), pods_of(service, new_pods)
+        worked = {p.port for p in old.spec.ports if any(_declares(pod, p) for pod in previous)}
+        for port in service.spec.ports if pods else ():
+            target, declared = find_port(pods[0], port), _container_ports(pods[0])
+            if port.port in worked and target and not any(_declares(pod, port) for pod in pods):
+                yield (
+                    (meta.namespace, meta.name, port.port),
+                    f"Service/{meta.name} sends port {port.port} to {target}, which its pods do "
+                    f"not declare (ports: {', '.join(map(str, declared)) or 'none'}); correct "
+                    "targetPort, or add the containerPort",
+                )
+
+
+def _container_ports(pod: Pod) -> list[int]:
+    containers = (*pod.spec.containers, *pod.spec.init_containers)
+    return [port.container_port for container in containers for port in container.ports]
+
+
+def _declares(pod: Pod, port: ServicePort) -> bool:
+    return find_port(pod, port) in _container_ports(pod)
 
 
 def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
@@ -62,24 +115,6 @@ def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
 def pod_from_template(template: PodTemplateSpec, namespace: str) -> Pod:
     """Return a pod like those that a workload in this namespace creates."""
     return Pod(metadata=replace(template.metadata, namespace=namespace), spec=template.spec)
-
-
-def _ingress_warnings(obj: Object, by_name: Mapping[str, Service]) -> Iterator[str]:
-    """Yield a warning for each backend with a misspelled Service name or an unknown port."""
-    ingress = f"Ingress/{obj.metadata.name}"
-    spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
-    for name, port in dict.fromkeys(_backends(spec)):
-        if name not in by_name:
-            if hint := nearest(name, by_name):  # otherwise it may well be in other manifests
-                yield f"{ingress} routes to Service {name}, which does not exist{hint}"
-            continue
-        ports = by_name[name].spec.ports
-        if not any(port in (own.port, own.name) for own in ports):
-            has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
-            yield (
-                f"{ingress} routes to unknown port {port} of Service {name} (ports: "
-                f"{has or 'none'})"
-            )
 
 
 def _backends(spec: Mapping[str, Any]) -> Iterator[tuple[str, int | str]]:

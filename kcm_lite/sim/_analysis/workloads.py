@@ -43,6 +43,7 @@ from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.release import AppliedRelease
+from kcm_lite.sim.scenario._setup.autoscalers import METRICS_DELAY, lacks_metrics
 from kcm_lite.trace import ApiWrite
 
 
@@ -532,11 +533,17 @@ def autoscaler_outcomes(cluster: Cluster) -> list[WorkloadOutcome]:
         if w.subresource == "scale" and w.code < 300 and old is not None and new is not None:
             key = (new.KIND, w.namespace, w.name)
             steps.setdefault(key, [old.spec.replicas or 0]).append(new.spec.replicas or 0)
-    return [_autoscaler_outcome(hpa, steps) for hpa in autoscalers]
+    since = cluster.clock.now() - timedelta(seconds=METRICS_DELAY)
+    starts = ((p, p.status.start_time) for p in cluster.objects(Pod, namespace="") if autoscalers)
+    starting = {pod.metadata.namespace for pod, start in starts if start and start > since}
+    return [
+        _autoscaler_outcome(hpa, steps, new_pods=hpa.metadata.namespace in starting)
+        for hpa in autoscalers
+    ]
 
 
 def _autoscaler_outcome(
-    hpa: HorizontalPodAutoscaler, steps: Mapping[tuple[str, str, str], list[int]]
+    hpa: HorizontalPodAutoscaler, steps: Mapping[tuple[str, str, str], list[int]], *, new_pods: bool
 ) -> WorkloadOutcome:
     meta, ref, status = hpa.metadata, hpa.spec.scale_target_ref, hpa.status
     subject, target = f"{hpa.KIND}/{meta.name}", f"{ref.kind}/{ref.name}"
@@ -544,7 +551,7 @@ def _autoscaler_outcome(
     data = {"subject": subject, "namespace": meta.namespace, "target": target, "sizes": sizes}
     required = (c for c in status.conditions if c.type in (ABLE_TO_SCALE, SCALING_ACTIVE))
     bad = next((c for c in required if c.status == "False"), None)
-    if bad is not None:
+    if bad is not None and not (new_pods and lacks_metrics(hpa)):
         reason = _condition_text(bad)
         line = f"{subject} cannot scale {target}: {reason}"
         return WorkloadOutcome(subject, "stuck", line, (), data | {"state": "stuck"}, reason)
@@ -556,4 +563,5 @@ def _autoscaler_outcome(
         line = f"{subject} scaled {target} {times}: {span}"
     else:
         line = f"{subject} kept {target} at {counted(status.current_replicas)}"
+    line += "; the newest pods have no metrics yet" if bad is not None else ""
     return WorkloadOutcome(subject, "scaling", line, data={**data, "state": "scaling"})

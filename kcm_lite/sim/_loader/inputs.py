@@ -11,12 +11,14 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.sim._loader import examples
+from kcm_lite.sim._loader.assumednodes import with_assumed_nodes
 from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
 from kcm_lite.sim._loader.upgrade import (
     duplicate_warnings,
     is_rendered_hook,
     read_upgrade,
+    release_namespace,
     tool_warnings,
     with_helm,
 )
@@ -65,6 +67,7 @@ class Options:
         node_label: Node label keys, each with values to assign round-robin.
         apply: The paths of the manifests to apply once those in ``paths`` have settled.
         apply_with: The tool that applies them: ``kubectl``, which is the default, or ``helm``.
+        fail_on: The checks that decide the exit code.
     """
 
     paths: tuple[str, ...]
@@ -82,6 +85,7 @@ class Options:
     node_label: tuple[tuple[str, tuple[str, ...]], ...] = ()
     apply: tuple[str, ...] = ()
     apply_with: str | None = None
+    fail_on: tuple[str, ...] = ()
 
 
 def _resolve_example(path: str) -> str:
@@ -103,6 +107,10 @@ def read_input(options: Options) -> Scenario:
         raise BadInput([Problem("--apply", text)])
     if options.apply_with and not options.apply:
         raise BadInput([Problem("--apply-with", "this option requires --apply")])
+    for name in () if options.apply else ("regression", "damage"):
+        if name in options.fail_on:
+            text = f"the check {name} compares two versions, so it requires --apply"
+            raise BadInput([Problem("--fail-on", text)])
     documents, unread = read_files(tuple(map(_resolve_example, options.paths)))
     skipped = skip_notes(unread)
     scenarios = [d for d in documents if is_scenario(d.raw)]
@@ -137,14 +145,21 @@ def read_input(options: Options) -> Scenario:
     scenario = replace(scenario, **chosen, node=_node_shape(scenario.node, options))
     if late := expected_too_late(scenario.expect, scenario.until):
         raise BadInput(late)
-    manifests = read_documents(plain, scenario.namespace, release=scenario.release)
+    paths = tuple(map(_resolve_example, options.apply))
+    files, helm = read_files(paths), options.apply_with == "helm"
+    namespace = (helm and release_namespace(plain, files[0])) or scenario.namespace
+    manifests = read_documents(plain, namespace, release=scenario.release)
     running = [*zip(manifests, plain, strict=True)]
-    if helm := options.apply_with == "helm":  # it creates each hook at its event, if at all
+    if helm:  # it creates each hook at its event, if at all
         manifests = [obj for obj, d in running if not is_rendered_hook(d)]
         plain = [d for d in plain if not is_rendered_hook(d)]
     typed = [obj for obj in manifests if isinstance(obj, Object)]
     described = [obj for obj in typed if isinstance(obj, Node)]
     named: list[Node] = []
+    if options.apply and not described:
+        scenario = with_assumed_nodes(scenario, typed, fixed=options.nodes is not None)
+        sizes = options.nodes, options.node_cpu, options.node_memory, options.node_pods
+        scenario = replace(scenario, _nodes_assumed=all(size is None for size in sizes))
     if not scenarios and options.nodes is None:
         if not described:
             least, where = scenario.nodes, scenario.namespace
@@ -158,8 +173,7 @@ def read_input(options: Options) -> Scenario:
     previous = dict(last_applied(manifests, plain))
     if not scenarios:
         fixed_end = options.until is not None
-        paths = tuple(map(_resolve_example, options.apply))
-        upgrade = read_upgrade(paths, manifests, scenario) if paths else None
+        upgrade = read_upgrade(paths, files, manifests, scenario, namespace) if paths else None
         targets = [obj for obj in objects if isinstance(obj, Object)]
         if upgrade and helm:
             upgrade = with_helm(upgrade, running)
@@ -194,13 +208,14 @@ def read_input(options: Options) -> Scenario:
         scenario,
         objects=(*objects, *scenario.objects),
         load=(*scenario.load, *loads),
-        notes=(*skipped, *lines, *scenario.notes, *assumed),
+        notes=(*skipped, *lines, *scenario.notes, *(n for n in assumed if n not in skipped)),
         _skipped=(*unread, *(item for release in releases for item in release.skipped)),
         _last_applied=tuple(previous.items()) if releases else (),
         _warnings=(
             *(() if options.apply else duplicate_warnings(manifests, plain)),
             *tool_warnings([d for _, d in running], upgrade),
         ),
+        _checks=tuple(dict.fromkeys(options.fail_on)),
         places=_locations(objects, manifests, plain),
         live=any(obj.metadata.uid for obj in typed),
     )

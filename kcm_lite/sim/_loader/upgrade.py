@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._manifests.exported import owners_of
 from kcm_lite.sim._manifests.files import HELM_HOOK
@@ -18,7 +19,14 @@ from kcm_lite.sim.scenario._actions.helm import (
     is_hook,
     runs_at,
 )
-from kcm_lite.sim.scenario._actions.release import HelmPlan, Item, Release, is_export, read_release
+from kcm_lite.sim.scenario._actions.release import (
+    Files,
+    HelmPlan,
+    Item,
+    Release,
+    is_export,
+    read_release,
+)
 from kcm_lite.sim.scenario.parse import Scenario
 
 NOT_RELEASED = {"Node", "Event"}
@@ -27,19 +35,38 @@ NOT_RELEASED = {"Node", "Event"}
 ARGO_CD = {"argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"}
 
 
-def read_upgrade(paths: Sequence[str], running: Sequence[Loaded], scenario: Scenario) -> Release:
-    """Read the manifests of ``--apply``.
+def release_namespace(*versions: Sequence[Document]) -> str:
+    """Return the namespace of a Helm release, or an empty string if its versions do not show it.
+
+    ``helm template`` adds no namespace, so only some objects of a chart may name it.
+    """
+    fields = "metadata.namespace", "kind", "metadata.name"
+    found = [[[value_at(d.raw, f) for f in fields] for d in version] for version in versions]
+    named = {own for rows in found for own, *_ in rows if own and isinstance(own, str)}
+    named = named - {"kube-system"} or named  # many charts put a RoleBinding there
+    if len(named) != 1:
+        return ""
+    for rows in found:  # a chart may repeat a Role in a namespace that it watches
+        there = {str(rest) for own, *rest in rows if own and str(own) in named}
+        if any(not own and str(rest) in there for own, *rest in rows):
+            return ""
+    return named.pop()
+
+
+def read_upgrade(
+    paths: Sequence[str], files: Files, running: Sequence[Loaded], scenario: Scenario, default: str
+) -> Release:
+    """Validate the manifests of ``--apply``.
 
     An export names its namespace, but the manifests that it came from often do not. If all running
-    objects are in one namespace, it is therefore the default.
+    objects are in one namespace, it therefore replaces ``default``.
 
     Raises:
-        ManifestError: A file cannot be read.
         BadInput: A manifest is invalid, or there is none.
     """
     namespaces = {o.metadata.namespace for o in running if isinstance(o, Object)} - {""}
-    namespace = namespaces.pop() if len(namespaces) == 1 else scenario.namespace
-    release = read_release(paths, "--apply", namespace=namespace, release=scenario.release)
+    namespace = namespaces.pop() if len(namespaces) == 1 else default
+    release = read_release(paths, files, "--apply", namespace=namespace, release=scenario.release)
     notes = release.notes
     if namespace != scenario.namespace and any(
         _identity(obj)[2] and not d.raw["metadata"].get("namespace") for obj, d in release.items

@@ -120,6 +120,7 @@ def _non_manifest_reason(document: Document) -> str:
 
 _JSON_KEYS = {"scenario", "ok", "verdicts", "timeline", "expect", "objects"}
 _HTML_START = b"<!doctype html>"
+MARKDOWN_START = "<!--kcm-lite-->"  # as long as `_HTML_START`
 _HTML_END = re.compile(
     rb'<footer>kcm-lite [^<]*</footer></main>\s*<script type="application/json" id="figures">'
 )
@@ -130,6 +131,8 @@ def is_report(path: Path) -> bool:
     try:
         with path.open("rb") as file:
             start = file.read(len(_HTML_START))
+            if start == MARKDOWN_START.encode():
+                return True
             if start == _HTML_START:
                 return _HTML_END.search(file.read()) is not None
             return start.startswith(b"{") and json.loads(start + file.read()).keys() >= _JSON_KEYS

@@ -31,12 +31,12 @@ class NodeShape(Struct, frozen=True, kw_only=True):
 
     Attributes:
         allocatable: The allocatable quantity of each resource.
-        labels: The values of each label, assigned to nodes round-robin.
+        labels: The values of each label, assigned to nodes round-robin. None omits the label.
         taints: The taints on every node.
     """
 
     allocatable: Mapping[str, str | int | float] = {}
-    labels: Mapping[str, tuple[str, ...]] = {}
+    labels: Mapping[str, tuple[str | None, ...]] = {}
     taints: tuple[Taint, ...] = ()
 
     def capacity(self) -> Mapping[str, str | int | float]:
@@ -45,7 +45,8 @@ class NodeShape(Struct, frozen=True, kw_only=True):
 
     def labels_of(self, number: int) -> dict[str, str]:
         """Return the labels for the node with the given number. Nodes are numbered from 1."""
-        return {key: values[(number - 1) % len(values)] for key, values in self.labels.items()}
+        own = {key: values[(number - 1) % len(values)] for key, values in self.labels.items()}
+        return {key: value for key, value in own.items() if value is not None}
 
 
 PLAIN = NodeShape()

@@ -149,6 +149,8 @@ class Scenario:
     _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
     _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
+    _checks: tuple[str, ...] = ()  # the checks of --fail-on
+    _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
 
     @property
     def namespace(self) -> str:

@@ -9,6 +9,7 @@ from datetime import datetime
 from functools import partial
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
 from kcm_lite.apiserver._plugins.serviceaddresses import reserve
@@ -20,12 +21,14 @@ from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._manifests.reading import after_their_crds, key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
+from kcm_lite.sim.nodes.load import SCRAPE
 from kcm_lite.sim.report._common.history import is_owned_by, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions import helm
 from kcm_lite.sim.scenario._actions.release import restore_last_applied
 from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
 from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
+from kcm_lite.sim.scenario._setup.autoscalers import METRICS_DELAY, lacks_metrics
 from kcm_lite.sim.scenario._setup.restore import put_from, restore
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
@@ -125,6 +128,8 @@ def run_scenario(
     settled = scenario.settle and cluster.now < scenario.until
     if scenario._limit is not None and not settled and not _is_quiet(cluster):
         settled = _run_overtime(cluster, scenario._limit, progress)
+    if scenario._limit is not None and any(step.where == "--apply" for step in scenario.actions):
+        _wait_for_metrics(cluster)
     end = replace(scenario, until=cluster.now)
     outcomes = tuple(evaluate(scenario.expect, cluster.trace, end.until))
     return Run(end, cluster, outcomes, settled)
@@ -255,6 +260,15 @@ def _run_overtime(cluster: Cluster, limit: float, progress: Progress | None) -> 
         if cluster.now < limit:
             return True
     return False
+
+
+def _wait_for_metrics(cluster: Cluster) -> None:
+    """Give the autoscalers time to measure the new pods, which shows whether they still work."""
+    deadline = cluster.now + METRICS_DELAY
+    while cluster.now < deadline and any(
+        map(lacks_metrics, cluster.objects(HorizontalPodAutoscaler, namespace=""))
+    ):
+        cluster.run_for(SCRAPE)
 
 
 def _is_quiet(cluster: Cluster) -> bool:

@@ -17,7 +17,6 @@ from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._manifests.files import (
     Skipped,
     is_scenario,
-    read_files,
     skip_notes,
     without_test_hooks,
 )
@@ -100,20 +99,26 @@ class AppliedRelease(NamedTuple):
     results: list[Result]
 
 
-def read_release(paths: Sequence[str], where: str, *, namespace: str, release: str) -> Release:
-    """Read and validate the manifests in files and directories.
+Files = tuple[list[Document], list[Skipped]]
+"""The result of `read_files`."""
+
+
+def read_release(
+    paths: Sequence[str], files: Files, where: str, *, namespace: str, release: str
+) -> Release:
+    """Validate the manifests in files and directories.
 
     Args:
         paths: The files and directories.
+        files: Their content.
         where: The option or action that applies them.
         namespace: The default namespace.
         release: The Kubernetes version to validate against.
 
     Raises:
-        ManifestError: A file cannot be read.
         BadInput: A manifest is invalid, or there is none.
     """
-    documents, unread = read_files(paths)
+    documents, unread = files
     notes = skip_notes(unread)
     source = ", ".join(paths)
     if scenario := next((d for d in documents if is_scenario(d.raw)), None):

@@ -17,6 +17,7 @@ from kcm_lite.api._codec.redaction import REDACTED, is_secret
 from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.errors import StatusError
+from kcm_lite.sim._manifests.files import read_files
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim._manifests.reading import check_manifest
 from kcm_lite.sim.cluster import Cluster
@@ -133,7 +134,9 @@ def _read_files(
         ]
     else:
         try:
-            return read_release(paths, path, namespace=namespace, release=release)
+            return read_release(
+                paths, read_files(paths), path, namespace=namespace, release=release
+            )
         except BadInput as error:
             errors = error.lines()
         except ManifestError as error:

@@ -1,0 +1,65 @@
+"""The Markdown summary of a run, for a pull request or a GitHub job."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from kcm_lite.cli._terminal import escape
+from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.checks import check
+from kcm_lite.sim._analysis.results import (
+    describe_settings,
+    findings,
+    notes,
+    title_of,
+    truncate,
+    verdicts,
+)
+from kcm_lite.sim._manifests.files import MARKDOWN_START
+from kcm_lite.sim.scenario.run import Run
+
+MAX_LINE_LENGTH = 1000
+_PLAIN_WORD = re.compile(r"\(?(?!www\.|gh-)[a-z0-9][a-z0-9/=.,%'-]*[).,:;]*|--[a-z-]+[).,;]*", re.I)
+
+
+def summary(run: Run) -> str:
+    """Return the result of the checks, followed by folded details."""
+    found = verdicts(run)
+    result = check(run, found)
+    changes = changes_of(run.cluster)
+    reasons = [f"{failure.check}: {failure.message}" for failure in result.failed]
+    reasons += [f"assertion: {o.expectation.text}" for o in run.outcomes if not o.ok]
+    reported = {failure.message for failure in result.failed} | {*run.scenario._warnings}
+    sections = {
+        **result.others,
+        "changes": [line for change in changes for line in (change.line, *change.facts)],
+        "workloads": ["; ".join((outcome.line, *outcome.facts)) for outcome in found],
+        "other findings": [line for line in findings(run, found) if line not in reported],
+        "assumptions and notes": [line for lines in notes(run, brief=True) for line in lines],
+    }
+    warnings = [*run.scenario._warnings, *(f for c in changes for f in c.facts if "warning:" in f)]
+    out = [MARKDOWN_START, f"### kcm-lite: {result.headline or 'no checks were selected'}", ""]
+    out += [_as_text(f"{title_of(run)} ({describe_settings(run.scenario)})"), ""]
+    out += _items([*reasons, *warnings])
+    for heading, lines in sections.items():
+        if lines:
+            label = heading[0].upper() + heading[1:]
+            out += [f"<details><summary>{label}</summary>", "", *_items(lines), "</details>", ""]
+    return "\n".join(out)
+
+
+def _items(lines: Iterable[str]) -> list[str]:
+    items = [f"- {_as_text(line)}" for line in truncate([*lines], False)]
+    return [*items, ""] if items else []
+
+
+def _as_text(line: str) -> str:
+    """Put each word that could be markup, a link or a mention into a code span."""
+    line = escape(line if len(line) <= MAX_LINE_LENGTH else f"{line[:MAX_LINE_LENGTH]}...")
+    return " ".join(w if _PLAIN_WORD.fullmatch(w) else _code_span(w) for w in line.split())
+
+
+def _code_span(word: str) -> str:
+    ticks = "`" * (max(map(len, re.findall("`+", word)), default=0) + 1)
+    return f"{ticks} {word} {ticks}" if "`" in word else f"`{word}`"

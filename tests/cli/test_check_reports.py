@@ -1,0 +1,144 @@
+"""Every form of the report opens with the result of the checks."""
+
+import os
+import subprocess
+import sys
+from html.parser import HTMLParser
+from pathlib import Path
+
+import pytest
+import yaml
+from markdown_it import MarkdownIt
+
+from tests.support.manifests import annotated, config_map, deployment, secret, service
+from tests.support.programs import require
+from tests.support.simulate import container, edited, save, simulate, upgrade
+from tests.support.tools import ROOT
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+PROBED = container(deployment(), readinessProbe={"tcpSocket": {"port": 80}})
+BROKEN = [PROBED], [container(PROBED, image="app:")], "--fail-on", "regression"
+
+
+def chart(version):
+    names = ("web", "api", "worker", "cache", "proxy")
+    objects = [deployment(1, n, f"app:{version}", strategy={"type": "Recreate"}) for n in names]
+    objects += [service(name, selector={"app": name}) for name in names]
+    objects += [source(name) for name in names for source in (secret, config_map)]
+    return [edited(raw, "metadata", labels={"helm.sh/chart": f"shop-{version}"}) for raw in objects]
+
+
+def test_the_report_on_a_chart_fits_on_a_screen_and_all_has_the_rest():
+    brief = upgrade(chart(1), chart(2), "--apply-with", "helm").out
+    assert len(brief.splitlines()) <= 24
+    assert "  changed only in labels: 15 objects\n" in brief
+    assert "  ... 7 outages omitted; use --all to show them\n" in brief
+    assert "stored, not simulated: 5 objects (Secret)\n" in brief
+    full = upgrade(chart(1), chart(2), "--apply-with", "helm", "--all").out
+    assert full.startswith("PASSED (regression)\n") and full.count("  outage: ") == 10
+    assert "Secret/proxy (metadata.labels)" in full and "\n00:02.0  ReplicaSet/" in full
+
+
+def test_a_run_without_an_upgrade_has_a_result_only_if_it_has_checks():
+    stuck = [deployment(image="app:")]
+    assert simulate(stuck).out.startswith("default  (")
+    assert simulate(stuck, "--fail-on", "any").out.startswith(
+        "FAILED (stuck, rejected, outage): 1 finding\n  stuck: Deployment/web"
+    )
+    assert simulate(stuck, "--fail-on", "outage").out.startswith(
+        "PASSED (outage)\nfound by checks that are not selected:\n  stuck: Deployment/web"
+    )
+
+
+def test_a_failed_assertion_is_never_headed_passed():
+    scenario = {"id": "a", "until": 5, "expect": [{"pods": {}, "count": 9}]}
+    report = simulate([scenario, deployment()], "--fail-on", "rejected", "--markdown", "out.md")
+    assert (report.code, report.data["passed"]) == (1, False)
+    assert report.out.startswith("FAILED (rejected): 1 failed assertion\n")
+    assert "- assertion: " in Path("out.md").read_text()
+
+
+def test_the_page_opens_with_the_failed_checks_and_the_assumptions():
+    pytest.importorskip("plotly")
+    upgrade(*BROKEN, "--html", "out.html")
+    top = Path("out.html").read_text(encoding="utf-8").partition('<div class="tiles">')[0]
+    assert "<title>Upgrade of in.yaml</title>" in top
+    assert '<h2 class="bad">FAILED (regression): 1 finding</h2>' in top
+    assert "InvalidImageName" in top and "<li>assumed: probes succeed</li>" in top
+
+
+def test_the_summary_has_the_reasons_above_the_folded_details():
+    for _ in range(2):  # it may replace itself
+        assert upgrade(*BROKEN, "--markdown", "out.md").code == 1
+    top, _, folded = Path("out.md").read_text().partition("<details>")
+    assert "\n### kcm-lite: FAILED (regression): 1 finding\n" in top
+    assert "\n- stuck: Deployment/web is stuck: " in top
+    assert "- assumed: probes succeed\n" in folded and "- restarts: Deployment/web\n" in folded
+
+
+def test_the_summary_replaces_no_other_file():
+    Path("README.md").write_text("# Mine\n")
+    assert upgrade(*BROKEN, "--markdown", "README.md").code == 2
+    assert Path("README.md").read_text() == "# Mine\n"
+    report = upgrade(*BROKEN, "--markdown", "out.json")
+    assert "--json and --markdown: the two options cannot both write to out.json" in report.err
+
+
+class Page(HTMLParser):
+    def __init__(self, markdown):
+        super().__init__()
+        self.tags, self.text, self.prose, self._last = set(), "", "", ""
+        self.feed(MarkdownIt().enable("strikethrough").render(markdown))
+
+    def handle_starttag(self, tag, attrs):
+        self.tags.add(tag)
+        self._last = tag
+
+    def handle_endtag(self, tag):
+        self._last = ""
+
+    def handle_data(self, data):
+        self.text += data
+        self.prose += data if self._last != "code" else ""
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "<img src=x> </details> <!--",
+        "[a](b) ![a](b) *a* _a_ ~~a~~ &amp;",
+        "`a ``b`` ` <b>",
+        "@team #12 GH-12 :tada: $a$ https://a.example www.a.example",
+    ],
+)
+def test_a_manifests_text_stays_text_in_the_summary(text):
+    upgrade([deployment()], [deployment(image=f"a {text} a")], "--markdown", "out.md")
+    page = Page(Path("out.md").read_text())
+    assert page.tags == {"h3", "p", "ul", "li", "code", "details", "summary"}
+    assert text in page.text
+    assert not any(link in page.prose for link in ("@", "#", "GH-", ":tada", "$", "://", "www."))
+
+
+def test_a_warning_is_not_folded_in_the_summary():
+    hooked = [annotated(deployment(), {"argocd.argoproj.io/sync-wave": "1"})]
+    upgrade(hooked, hooked, "--markdown", "out.md")
+    assert "sync waves are ignored" in Path("out.md").read_text().partition("<details>")[0]
+
+
+@pytest.mark.parametrize(("image", "code"), [("app:2", 0), ("app:", 1)])
+def test_the_example_workflow_checks_a_pull_request(image, code, tmp_path):
+    workflow = yaml.safe_load((ROOT / "examples/rollout_check/rollouts.yml").read_text())
+    (step,) = (s for s in workflow["jobs"]["dip"]["steps"] if "simulate" in s.get("run", ""))
+    save("deploy/web.yaml", [deployment()])
+    identity = "-c", "user.name=test", "-c", "user.email=test@example.com"
+    for words in (["init"], ["add", "."], ["commit", "-m", "first"]):
+        subprocess.run([require("git"), *identity, *words], check=True, capture_output=True)
+    save("deploy/web.yaml", [deployment(image=image)])
+    (summary := tmp_path / "summary").touch()
+    env = {"BASE": "HEAD", "MANIFESTS": "deploy", "RUNNER_TEMP": str(tmp_path / "runner")}
+    env |= {"GITHUB_STEP_SUMMARY": str(summary), "PYTHONPATH": str(ROOT)}
+    script = step["run"].replace("kcm-lite ", f'"{sys.executable}" -m kcm_lite ')
+    done = subprocess.run(["sh", "-ec", script], env=os.environ | env, capture_output=True)
+    assert done.returncode == code, done.stderr
+    assert ("FAILED" if code else "PASSED") in summary.read_text()

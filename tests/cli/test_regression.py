@@ -1,0 +1,218 @@
+"""``--fail-on regression``: what a change breaks, as opposed to what every restart does."""
+
+import copy
+
+import pytest
+
+from tests.support.manifests import deployment, job, service, stateful_set
+from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+REGRESSION = ("--fail-on", "regression")
+RECREATE = {"strategy": {"type": "Recreate"}}
+ALL_AT_ONCE = {"strategy": {"rollingUpdate": {"maxUnavailable": "100%"}}}
+ONE_POD = service(selector={"statefulset.kubernetes.io/pod-name": "web-0"})
+HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+
+
+def updated(workload):
+    return container(workload, image="app:2")
+
+
+def checks(report):
+    return [finding["check"] for finding in report.data["regressions"]]
+
+
+def apart(key):
+    term = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": "web"}}}
+    return {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+
+
+@pytest.mark.parametrize("tool", ["kubectl", "helm"])
+@pytest.mark.parametrize(
+    ("workload", "front"),
+    [
+        (stateful_set(1, "web"), service()),
+        (deployment(**RECREATE), service()),
+        (deployment(**ALL_AT_ONCE), service()),
+        (stateful_set(3, "web"), ONE_POD),
+    ],
+)
+def test_a_gap_that_every_restart_has_is_reported_and_passes(workload, front, tool):
+    versions = [workload, front], [updated(workload), front], "--apply-with", tool
+    report = upgrade(*versions, *REGRESSION)
+    assert (report.code, report.err, report.data["passed"]) == (0, "", True)
+    assert report.out.startswith("PASSED (regression)\nnot a regression, because the old version")
+    assert "  outage: Service/web had no ready endpoint for " in report.out
+    assert upgrade(*versions, "--fail-on", "any").code == 1
+
+
+def versioned(version):
+    workload = deployment(image=f"app:{version}")
+    workload["spec"]["template"]["metadata"] = {"labels": {"app": "web", "version": version}}
+    return [workload, service(selector={"app": "web", "version": version})]
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (versioned("1"), versioned("2")),
+        ([deployment(), service()], [deployment(image="app:2", **RECREATE), service()]),
+        ([stateful_set(2, "web"), service()], [updated(stateful_set(1, "web")), service()]),
+        (
+            [stateful_set(1, "web"), service()],
+            [stateful_set(1, "web"), service(selector={"a": "b"})],
+        ),
+    ],
+    ids=["version label", "new strategy", "fewer replicas", "never ends"],
+)
+def test_a_gap_that_the_change_introduces_fails(old, new):
+    report = upgrade(old, new, *REGRESSION)
+    assert (report.code, report.data["passed"], report.data["ok"]) == (1, False, True)
+    assert report.err.startswith("kcm-lite: --fail-on regression: Service/web had no ready")
+    assert set(checks(report)) == {"outage"}
+
+
+def test_a_stuck_rollout_fails_and_names_its_cause():
+    report = upgrade([deployment()], [deployment(image="app:")], *REGRESSION)
+    assert report.code == 1
+    headline, reason = report.out.splitlines()[:2]
+    assert headline == "FAILED (regression): 1 finding"
+    assert reason.startswith("  stuck: Deployment/web is stuck") and "InvalidImageName" in reason
+
+
+def test_a_rejection_fails():
+    report = upgrade([job()], [updated(job())], *REGRESSION)
+    assert (report.code, checks(report)) == (1, ["rejected"])
+
+
+def test_a_workload_that_was_already_stuck_passes_even_if_it_changes():
+    old = deployment(image="app:")
+    report = upgrade([old], [edited(old, "metadata", labels={"chart": "2"})], *REGRESSION)
+    assert (report.code, checks(report)) == (0, [])
+    assert "old version has it too:\n  stuck: Deployment/web is stuck" in report.out
+
+
+def test_a_first_rollout_that_is_still_in_progress_excuses_nothing():
+    report = upgrade([deployment()], [deployment(image="app:")], *REGRESSION, "--at", "1")
+    assert (report.code, checks(report)) == (1, ["stuck"])
+
+
+def test_other_actions_happen_to_the_old_version_too():
+    old, new = [deployment(1), service()], [deployment(1, image="app:2"), service()]
+    action = "--do", "deleteOwned, kind: Pod, at: 60"
+    assert upgrade(old, new, *action, "--fail-on", "outage").code == 1
+    assert upgrade(old, new, *action, *REGRESSION).code == 0
+
+
+def test_a_rollout_that_needs_a_spare_node_fails_only_if_the_nodes_are_known():
+    old = pod_spec(deployment(), affinity=apart(HOSTNAME))
+    assert upgrade([old], [updated(old)], *REGRESSION).code == 0
+    assert upgrade([old], [updated(old)], *REGRESSION, "--nodes", "3").code == 1
+    assert upgrade([deployment()], [old], *REGRESSION).code == 1
+    assert upgrade([old], [pod_spec(old, nodeSelector={"a": "b"})], *REGRESSION).code == 1
+
+
+def test_without_the_option_the_report_gives_the_answer_but_the_exit_code_is_zero():
+    report = upgrade([deployment()], [deployment(image="app:")])
+    assert (report.code, report.err, report.data["passed"]) == (0, "", True)
+    assert report.out.startswith("FAILED (regression): 1 finding; to exit with status 1, add --")
+
+
+@pytest.mark.parametrize("name", ["regression", "damage"])
+def test_a_check_that_compares_versions_requires_apply(name):
+    report = simulate([deployment()], "--fail-on", f"any,{name}")
+    assert report.code == 2
+    assert (
+        f"--fail-on: the check {name} compares two versions, so it requires --apply" in report.err
+    )
+
+
+# ---- the nodes of the running version
+
+
+def nodes(report):
+    return {o["metadata"]["name"]: o for o in report.data["objects"] if o["kind"] == "Node"}
+
+
+def required(key, operator, *values):
+    term = {"matchExpressions": [{"key": key, "operator": operator, "values": [*values]}]}
+    terms = {"nodeSelectorTerms": [term]}
+    return {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+
+
+def spread(key, **fields):
+    selector = {"labelSelector": {"matchLabels": {"app": "web"}}}
+    own = {"maxSkew": 1, "topologyKey": key, "whenUnsatisfiable": "DoNotSchedule"}
+    return [own | selector | fields]
+
+
+@pytest.mark.parametrize(
+    "workloads",
+    [
+        [
+            pod_spec(
+                deployment(), nodeSelector={"pool": "a"}, topologySpreadConstraints=spread("rack")
+            )
+        ],
+        [pod_spec(deployment(), topologySpreadConstraints=spread(ZONE, minDomains=4))],
+        [pod_spec(deployment(), affinity=required(ZONE, "In", "eu-1a", "eu-1b"))],
+        [pod_spec(deployment(), nodeSelector={"kubernetes.io/arch": "arm64"})],
+        [pod_spec(stateful_set(3, "web"), affinity=apart(ZONE))],
+        [pod_spec(deployment(5), affinity=apart(HOSTNAME))],
+        [
+            pod_spec(deployment(), nodeSelector={"pool": "a", "disk": "ssd"}),
+            pod_spec(deployment(name="api"), nodeSelector={"pool": "b", "disk": "hdd"}),
+        ],
+        [
+            pod_spec(deployment(), affinity=required("gpu", "DoesNotExist")),
+            pod_spec(deployment(name="api"), affinity=required("gpu", "Exists")),
+        ],
+    ],
+)
+def test_the_nodes_suit_the_running_version_and_the_report_says_so(workloads):
+    report = upgrade(workloads, [*map(updated, workloads)], "--fail-on", "any")
+    assert (report.code, report.err) == (0, "")
+    assert ", which the running version needs; to change this" in report.out
+    assert any(note.startswith("assumed ") for note in report.data["notes"])
+
+
+def test_a_label_that_only_the_new_version_needs_is_not_assumed():
+    old = pod_spec(deployment(), nodeSelector={"pool": "general"})
+    report = upgrade([old], [pod_spec(old, nodeSelector={"pool": "genral"})], *REGRESSION)
+    assert (report.code, checks(report)) == (1, ["stuck"])
+    assert "assumed 3 nodes with the labels pool=general," in report.out
+
+
+def test_the_users_nodes_and_labels_take_precedence():
+    old = pod_spec(deployment(), nodeSelector={"pool": "a", "disk": "ssd"})
+    report = upgrade([old], [updated(old)], "--nodes", "2", "--node-label", "pool=a,b")
+    labels = [node["metadata"]["labels"] for node in nodes(report).values()]
+    assert [(own["pool"], own["disk"]) for own in labels] == [("a", "ssd"), ("b", "ssd")]
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "mine"}}
+    assert "assumed 3" not in upgrade([old, node], [updated(old)]).out
+    assert simulate([old], "--fail-on", "stuck").code == 1  # nothing says that this one runs
+
+
+# ---- the namespace of a Helm release
+
+
+def in_namespace(raw, namespace):
+    return edited(copy.deepcopy(raw), "metadata", namespace=namespace)
+
+
+def test_objects_without_a_namespace_join_those_that_name_the_releases():
+    old = [deployment(), service(), in_namespace(service("dns"), "kube-system")]
+    new = [in_namespace(deployment(image="app:2"), "shop"), *old[1:]]
+    report = upgrade(old, new, "--apply-with", "helm", "--fail-on", "any")
+    assert report.code == 0
+    assert "applied new.yaml with Helm at 00:30.0: 1 changed, 2 unchanged\n" in report.out
+    assert report.object("Service", "web")["metadata"]["namespace"] == "shop"
+
+
+def test_a_namespace_in_which_a_chart_repeats_an_object_is_not_the_releases():
+    chart = [service(), in_namespace(service(), "watched")]
+    report = upgrade(chart, chart, "--apply-with", "helm")
+    found = [o["metadata"]["namespace"] for o in report.data["objects"] if o["kind"] == "Service"]
+    assert sorted(found) == ["default", "watched"]
