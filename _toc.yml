@@ -79,6 +79,7 @@ parts:
           - file: book/reference/scenario_file
           - file: book/reference/json_output
           - file: book/reference/pytest_plugin
+          - file: book/reference/kubernetes_versions
           - file: book/reference/all_52_controllers
           - file: book/reference/defaults_and_limits
           - file: book/reference/conditions_and_reasons

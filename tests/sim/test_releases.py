@@ -95,6 +95,9 @@ def test_claims_and_unready_pods_had_no_policies() -> None:
 
 def test_before_1_25_the_api_server_has_the_fields_of_the_default_release() -> None:
     assert stored_job("1.24", backoffLimitPerIndex=1).backoff_limit_per_index == 1
+    alpha = Cluster(api=FeatureGates.for_release("1.24", {"MaxUnavailableStatefulSet": True}))
+    rolling = {"rollingUpdate": {"maxUnavailable": 2}}
+    assert not dropped_by(alpha, stateful_set(updateStrategy=rolling))
     assert not api_note("1.25")
     assert api_note("1.24") == ("only the controllers emulate 1.24; the API server emulates 1.36",)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from contextlib import nullcontext
 from functools import cache, partial
 from typing import Any
 
@@ -32,10 +33,15 @@ def api_note(release: str) -> tuple[str, ...]:
 def admission_of(api: FeatureGates | None) -> tuple[Plugin, ...]:
     """Return the admission plugins for the given feature gates."""
     gates = FeatureGates() if api is None else api
+    overrides = gates.settings
     if gates.release < OLDEST_RELEASE:
         gates = FeatureGates()
-    explain = partial(why_disabled, gates)
-    return disabled_fields(partial(is_on, gates), gates.release, explain), *ADMISSION
+    dropping = disabled_fields(
+        lambda source: overrides.get(source) or is_on(gates, source),
+        gates.release,
+        partial(why_disabled, gates),
+    )
+    return dropping, *ADMISSION
 
 
 def new_server(clock: Clock, trace: Trace, seed: int, api: FeatureGates | None) -> APIServer:
@@ -48,12 +54,15 @@ class _GatedServer(APIServer):
     """Serves, defaults and validates objects as a release with the given feature gates does."""
 
     def __init__(self, gates: FeatureGates, clock: Clock, **options: Any) -> None:
-        self._gates, self._enabled = gates, cache(gates.enabled)
+        self._gates = gates
+        # Setting the gates for each request costs time, and the defaults apply without it.
+        scope = partial(feature_gates, cache(gates.enabled))
+        self._scope = nullcontext if gates == FeatureGates() else scope
         super().__init__(clock, **options)
         self.kinds.release = gates.release
 
     def handle(self, request: Request) -> Any:
-        with feature_gates(self._enabled):
+        with self._scope():
             try:
                 return super().handle(request)
             except Invalid as error:
