@@ -76,7 +76,7 @@ def test_a_newer_field_names_its_release_in_simulate_and_in_a_scenario(tmp_path,
 
 def test_an_alpha_field_is_dropped_unless_its_gate_is_enabled():
     default = cluster("1.37")
-    with pytest.warns(UserWarning, match="EvictionRequestAPI is disabled: .* no supported release"):
+    with pytest.warns(UserWarning, match="EvictionRequestAPI is disabled: .* no release enables"):
         default.apply(RESPONDERS)
     assert "evictionResponders" not in wire_form(default.objects(Pod)[0])["spec"]
     gates = FeatureGates.for_release("1.37", {"EvictionRequestAPI": True})

@@ -30,7 +30,7 @@ def why_disabled(gates: FeatureGates, source: str) -> str:
     if later := [spec.since for spec in gate.specs if spec.default and spec.since > gates.release]:
         return f"{disabled} in {now}; {how_to_select(later[0])}"
     added = text_of(gate.specs[0].since)
-    return f"{disabled}: Kubernetes added it in {added}, but no supported release enables it"
+    return f"{disabled}: Kubernetes added it in {added}, but no release enables it by default"
 
 
 def value_hint(gates: FeatureGates, cause: Cause) -> str:
