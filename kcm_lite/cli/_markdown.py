@@ -20,7 +20,9 @@ from kcm_lite.sim._manifests.files import MARKDOWN_START
 from kcm_lite.sim.scenario.run import Run
 
 MAX_LINE_LENGTH = 1000
-_PLAIN_WORD = re.compile(r"\(?(?!www\.|gh-)[a-z0-9][a-z0-9/=.,%'-]*[).,:;]*|--[a-z-]+[).,;]*", re.I)
+_PLAIN_WORD = re.compile(
+    r"""[("]*(\d+:\d\d\.\d|(--)?(?!www\.|gh-)[a-z0-9][a-z0-9/=.%'-]*)[)".,:;]*""", re.IGNORECASE
+)
 
 
 def summary(run: Run) -> str:
@@ -34,7 +36,7 @@ def summary(run: Run) -> str:
     sections = {
         **result.others,
         "changes": [line for change in changes for line in (change.line, *change.facts)],
-        "workloads": ["; ".join((outcome.line, *outcome.facts)) for outcome in found],
+        "workloads": ["; ".join((outcome.line.rstrip("."), *outcome.facts)) for outcome in found],
         "other findings": [line for line in findings(run, found) if line not in reported],
         "assumptions and notes": [line for lines in notes(run, brief=True) for line in lines],
     }

@@ -82,6 +82,11 @@ def test_a_stuck_rollout_fails_and_names_its_cause():
     assert reason.startswith("  stuck: Deployment/web is stuck") and "InvalidImageName" in reason
 
 
+def test_a_gap_that_never_ends_is_not_excused_by_one_that_does():
+    report = upgrade([deployment(**RECREATE)], [deployment(image="app:", **RECREATE)], *REGRESSION)
+    assert checks(report) == ["stuck", "outage"]
+
+
 def test_a_rejection_fails():
     report = upgrade([job()], [updated(job())], *REGRESSION)
     assert (report.code, checks(report)) == (1, ["rejected"])

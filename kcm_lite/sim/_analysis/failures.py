@@ -55,19 +55,19 @@ class Failure(NamedTuple):
 def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Failure]:
     """Return everything that fails ``--fail-on any``, given the outcomes of the run's workloads."""
     cluster = run.cluster
+    since = upgrade_time(cluster) or 0.0
     rejected = (f"{r.action} at {stamp(r.t)}: {abridged(r.text)}" for r in run.refused)
     return [
         *(Failure("stuck", text) for text in _stuck_hooks(cluster)),
         *_stuck(run, found),
         *(Failure("rejected", text) for text in rejected),
-        *_service_outages(cluster),
-        *filter(None, (_unavailable(outcome, cluster.now) for outcome in found)),
+        *_service_outages(cluster, since),
+        *filter(None, (_unavailable(outcome, since, cluster.now) for outcome in found)),
     ]
 
 
-def _service_outages(cluster: Cluster) -> Iterator[Failure]:
+def _service_outages(cluster: Cluster, since: float) -> Iterator[Failure]:
     """Yield the outages, except those of Services that never worked even before ``--apply``."""
-    since = upgrade_time(cluster) or 0.0
     for outage in service_outages(cluster):
         earlier = outage.periods[0][0] < since
         if outage.served or not earlier:
@@ -129,7 +129,7 @@ def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> object:
     return outcome.subject, namespace, frozenset(r for d in diagnoses if d for r in d.reasons)
 
 
-def _unavailable(outcome: WorkloadOutcome, end: float) -> Failure | None:
+def _unavailable(outcome: WorkloadOutcome, since: float, end: float) -> Failure | None:
     """Report the first time that a workload lost all of its available pods, if it did."""
     course, was_available = outcome.course, False
     if course is None:
@@ -138,6 +138,8 @@ def _unavailable(outcome: WorkloadOutcome, end: float) -> Failure | None:
     for point in course.points:
         if was_available and point.wanted and not point.available and point.t < stop:
             text = f"{outcome.label} had no available pod at {stamp(point.t)}"
-            return Failure("outage", text, (outcome.subject, outcome.data["namespace"]))
+            key = outcome.subject, outcome.data["namespace"]
+            ended = course.points[-1].available or course.gone
+            return Failure("outage", text, key if ended or point.t < since else None)
         was_available = bool(point.wanted and point.available)
     return None
