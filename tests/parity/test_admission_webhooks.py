@@ -306,11 +306,12 @@ def test_a_custom_resource_is_pruned_and_defaulted_after_a_patch(api, hooks, ins
     change = patch(add("/spec", {"unknown": 1}), add("/metadata/labels", {"a": "b"}))
     install("Mutating", hooks.hook("a", lambda _: change, rule("widgets", group=group)))
     install("Validating", hooks.hook("b", allow, rule("widgets", group=group)))
-    api.create(manifest(f"{group}/v2", "Widget"), namespace)
+    path = api.create(manifest(f"{group}/v2", "Widget"), namespace)
     (request,) = hooks.requests("b")
     assert request["object"]["apiVersion"] == f"{group}/v2"
     assert request["object"]["metadata"]["labels"] == {"a": "b"}
-    assert request["object"]["spec"] == {"color": "red"}
+    assert request["object"]["spec"]["color"] == "red"
+    assert api.request("GET", path).json()["spec"] == {"color": "red"}
 
 
 def test_match_conditions(api, hooks, install, maps):

@@ -23,7 +23,7 @@ JSON = Mapping[str, Any]
 
 PHASES = ("Mutating", "Validating")
 _VERSION = "admissionregistration.k8s.io/v1"
-_TYPES = {
+TYPES = {
     phase + kind: untyped(_VERSION, phase + kind)
     for phase in PHASES
     for kind in ("WebhookConfiguration", "AdmissionPolicy", "AdmissionPolicyBinding")
@@ -43,7 +43,7 @@ def configured(server: APIServer, request: Request, kind: str) -> Mapping[str, O
     """Return the webhook configurations, policies or bindings that may apply, by name."""
     if request.type.API_VERSION == _VERSION:  # exempt, so that they can always be repaired
         return {}
-    return server.store.tables[_TYPES[kind]].objects
+    return server.store.tables[TYPES[kind]].objects
 
 
 @by_identity

@@ -15,9 +15,9 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, obj
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.apiserver._plugins.chain import WRITE, enable
-from kcm_lite.apiserver._plugins.matching import configured
+from kcm_lite.apiserver._plugins.matching import PHASES, TYPES
 from kcm_lite.apiserver.deletion import begin, check_preconditions
-from kcm_lite.apiserver.extensions import AGENT
+from kcm_lite.apiserver.extensions import AGENT, DEFINITIONS
 from kcm_lite.apiserver.registry import Plugin, Registry, chain, key_of
 from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.subresources import scale_of, with_replicas
@@ -75,6 +75,8 @@ class Webhooks:
         self.client = WebhookClient()
         self._progress: Progress | None = None
         self._admission: Admission | None = None
+        kinds = *(TYPES[f"{phase}WebhookConfiguration"] for phase in PHASES), DEFINITIONS.type
+        self._tables = [server.store.tables[kind] for kind in kinds]
         self._next = server.handle
         server.handle = self._handle  # type: ignore[method-assign]
         enable(
@@ -97,10 +99,11 @@ class Webhooks:
         """Whether a request could need a webhook. `in_version` converts what is only read."""
         if request.verb in ("get", "list"):
             return request.subresource == "scale" and self.converter(request.type) is not None
+        mutating, validating, definitions = self._tables  # this runs for every write
         return bool(
-            configured(self._server, request, "MutatingWebhookConfiguration")
-            or configured(self._server, request, "ValidatingWebhookConfiguration")
-            or self.converter(request.type)
+            mutating.objects
+            or validating.objects
+            or (definitions.objects and self.converter(request.type))
         )
 
     def begin(self, request: Request) -> Progress:
