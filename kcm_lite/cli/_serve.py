@@ -129,7 +129,7 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         settings = Settings(
             args.port, args.speed, args.kubeconfig, controllers, args.disable, args.skipped_checks
         )
-        settings = replace(settings, webhook_services=webhook_services_of(args.webhook_service))
+        settings = replace(settings, _webhook_services=webhook_services_of(args.webhook_service))
         asyncio.run(run(scenario, settings, say))
     except OSError as error:
         where = f"--port {args.port}" if args.port and error.filename is None else error.filename

@@ -68,8 +68,6 @@ class Settings:
         disabled: The components to turn off, as ``--disable`` names them.
         skipped_checks: ``warn`` or ``error``: how to respond to a request that a webhook, an
             admission policy or another check that kcm-lite does not run would apply to.
-        webhook_services: The local ports at which to call the webhooks of Services, by
-            ``namespace/name``.
     """
 
     port: int = 0
@@ -78,7 +76,7 @@ class Settings:
     controllers: Sequence[str] | None = None
     disabled: Sequence[str] = ()
     skipped_checks: str = "warn"
-    webhook_services: Mapping[str, int] = field(default_factory=dict)
+    _webhook_services: Mapping[str, int] = field(default_factory=dict)  # ports by namespace/name
 
 
 def begin(
@@ -162,7 +160,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
     chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
     root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
     token, reject = token_urlsafe(), settings.skipped_checks == "error"
-    skipped = SkippedChecks(reject=reject, services=settings.webhook_services)
+    skipped = SkippedChecks(reject=reject, services=settings._webhook_services)
     with interruptible():  # a large scenario is slow to load
         cluster = begin(
             scenario,

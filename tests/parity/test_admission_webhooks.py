@@ -311,7 +311,7 @@ def test_a_custom_resource_is_pruned_and_defaulted_after_a_patch(api, hooks, ins
     assert request["object"]["apiVersion"] == f"{group}/v2"
     assert request["object"]["metadata"]["labels"] == {"a": "b"}
     assert request["object"]["spec"]["color"] == "red"
-    assert api.request("GET", path).json()["spec"] == {"color": "red"}
+    assert api.request("GET", path).json()["spec"] == {}  # v1 is stored, and has no color
 
 
 def test_match_conditions(api, hooks, install, maps):
