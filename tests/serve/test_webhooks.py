@@ -182,6 +182,7 @@ def test_advancing_the_clock_waits_for_webhooks(hooks):
 
 def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hooks, tmp_path):
     crd = converted_crd("example.com", hooks.client_config("convert", convert))
+    crd["spec"]["versions"][1]["selectableFields"] = [{"jsonPath": ".spec.color"}]
     initial = manifest("example.com/v2", "Widget", "initial", spec={"replicas": 1})
     (tmp_path / "start.yaml").write_text("\n---\n".join(map(json.dumps, [crd, initial])))
     conditions = [{"name": "a", "expression": "authorizer.path('/').check('get').allowed()"}]
@@ -199,10 +200,14 @@ def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hook
         created = api.request("POST", widgets("v2"), initial | {"metadata": {"generateName": "x"}})
         api.create(manifest("v1", "Service", spec={"ports": [{"port": 80}]}))  # and an IPAddress
         items = api.request("GET", widgets("v1")).json()["items"]
+        selected = api.request("GET", f"{widgets('v2')}?fieldSelector=spec.color=red")
+        by_name = api.request("GET", f"{widgets('v2')}?fieldSelector=metadata.name=initial")
         unevaluated = api.request("DELETE", api.create(config_map()))
     widget, _ = hooks.requests("a")
     assert (widget["name"], widget["dryRun"]) == (created.json()["metadata"]["name"], False)
     assert [item["spec"] for item in items] == [{"size": 1}] * 2
+    assert (selected.status, "for a field selector" in selected.text) == (500, True)
+    assert [item["spec"]["replicas"] for item in by_name.json()["items"]] == [1]
     assert (unevaluated.status, "match condition" in unevaluated.text) == (500, True)
 
 
