@@ -882,6 +882,7 @@ fault.stallWatch:
       resource: pods
       at: 1
       for: 20s
+      openOnly: true
 
 fault.dropWatch:
   text: >-

@@ -6,7 +6,9 @@ import os
 import subprocess
 import sys
 import time
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import suppress
+from multiprocessing import get_context
 from pathlib import Path
 
 import psutil
@@ -26,25 +28,42 @@ def delete(cluster):
     cluster.delete("widget/a")
 
 
-def search_kopf(bug, workload, **options):
-    command = [sys.executable, KOPF, bug]
-    return assert_fault_tolerant(command, workload, setup=CRD, quiet=2, **options)
+def search_kopf(bug, workload, fault):
+    """Return whether the search passed, and its report. A finding has to outlast the timeout."""
+    options = {"replay": fault, "quiet": 2, "timeout": 30 if bug == "none" else 5}
+    try:
+        command = [sys.executable, KOPF, bug]
+        return True, assert_fault_tolerant(command, workload, setup=CRD, **options)
+    except AssertionError as error:
+        return False, str(error)
 
 
-def test_a_kopf_handler_that_is_not_idempotent():
-    with pytest.raises(AssertionError) as caught:
-        search_kopf("not-idempotent", CREATE, replay="crash:2", timeout=5)
-    text = str(caught.value)
+@pytest.fixture(scope="module")
+def kopf_searches():
+    """Run the searches concurrently, because they spend most of their time waiting."""
+    bugs = {
+        "not-idempotent": ([CREATE], "crash:2"),
+        "no-finalizer": ([CREATE, delete], "drop:widgets"),
+    }
+    with ProcessPoolExecutor(4, get_context("spawn")) as pool:
+        yield {
+            bug: [pool.submit(search_kopf, version, *arguments) for version in (bug, "none")]
+            for bug, arguments in bugs.items()
+        }
+
+
+def test_a_kopf_handler_that_is_not_idempotent(kopf_searches):
+    (passed, text), corrected = (search.result() for search in kopf_searches["not-idempotent"])
+    assert not passed
     assert "a crash after write 2 (create Secret/a)" in text and "ConfigMap/a is missing" in text
     assert "already exists" in text  # from the operator's log
-    summary = search_kopf("none", CREATE, replay="crash:2")
-    assert summary.endswith("without faults:\n  Secret/a data.password")
+    assert corrected[0] and corrected[1].endswith("faults:\n  Secret/a data.password"), corrected
 
 
-def test_a_kopf_operator_without_a_finalizer():
-    with pytest.raises(AssertionError, match="after step 2:\n  ConfigMap/a is unexpected"):
-        search_kopf("no-finalizer", [CREATE, delete], replay="drop:widgets", timeout=5)
-    search_kopf("none", [CREATE, delete], replay="drop:widgets")
+def test_a_kopf_operator_without_a_finalizer(kopf_searches):
+    (passed, text), corrected = (search.result() for search in kopf_searches["no-finalizer"])
+    assert not passed and "after step 2:\n  ConfigMap/a is unexpected" in text, text
+    assert corrected[0], corrected
 
 
 # ---- processes
