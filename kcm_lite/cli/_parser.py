@@ -27,7 +27,7 @@ try:
 Run "kcm-lite COMMAND --help" for more information about a command.
 """
 
-_RELEASE_HELP = "Kubernetes version to emulate, 1.20 or later (default: the latest supported)"
+_RELEASE_HELP = "Kubernetes version to emulate, 1.20 to 1.37 (default: 1.36)"
 
 SIMULATE_EPILOG = """\
 examples:
