@@ -33,6 +33,12 @@ _BACKLOG_GRACE_PERIOD = 5.0
 _STALLED = 30.0
 """Seconds after which a client that accepts no data is disconnected, whatever its backlog."""
 
+_STORAGE_WRITE = 0.01
+"""Seconds between the two events of a pod that is deleted without a grace period.
+
+A real server writes to etcd in between, which lets a controller see that the pod is terminating.
+"""
+
 Show = Callable[[WatchEvent], bytes | Awaitable[bytes]]
 """Encodes an event, which may have to wait for a conversion webhook."""
 
@@ -112,6 +118,13 @@ async def stream(
         watch.stop()
 
 
+def _ends_with_removal(events: list[WatchEvent]) -> bool:
+    """Return whether the last two events mark an object as terminating and then remove it."""
+    if [event.type for event in events[-2:]] != ["MODIFIED", "DELETED"]:
+        return False
+    return events[-2].object.metadata.uid == events[-1].object.metadata.uid
+
+
 async def _send_ready(
     watch: Watch, encode: Show, send: Callable[[bytes], Awaitable[None]], end: float
 ) -> None:
@@ -138,8 +151,10 @@ async def _send_ready(
         timer = loop.call_later(_BACKLOG_GRACE_PERIOD, check, math.inf)
         try:
             while watch.ready and last_sent < end:
-                batch = iter(watch.ready.popleft())
+                batch = iter(events := watch.ready.popleft())
                 for event in batch:
+                    if event is events[-1] and not watch.ready and _ends_with_removal(events):
+                        await asyncio.sleep(_STORAGE_WRITE)  # skipped if there is a backlog
                     line = encode(event)
                     await send(line if isinstance(line, bytes) else await line)
                     last_sent = time.monotonic()
