@@ -118,6 +118,8 @@ def disabled_fields(
     disabled = frozenset(field for field, gate in FIELD_GATES.items() if not is_on(gate))
 
     def admit(reg: Registry, request: Request, new: Object, old: Object | None) -> Object:
+        if not has_kind(new.API_VERSION, new.KIND, release):
+            return new  # the caches below would keep a custom kind alive after its CRD is deleted
         if isinstance(new, Pod) and _is_unaffected(new.spec, release, disabled):
             return new
         dropped: list[tuple[str, Drop]] = []
@@ -145,8 +147,6 @@ def _is_unaffected(spec: PodSpec, release: Release, disabled: frozenset[str]) ->
 
 @cache
 def _plan_for_kind(api_version: str, kind: str, release: Release, disabled: frozenset[str]) -> Plan:
-    if not has_kind(api_version, kind, release):
-        return {}
     plan = _plan(type_of(api_version, kind), release, disabled)
     return {name: step for name, step in plan.items() if name != "status"}
 
