@@ -359,6 +359,8 @@ async def asynchronous(cluster):
         ({"workload": lambda cluster: None, "setup": str(widget("a"))}, "its CRD is missing"),
         ({"workload": asynchronous}, "cannot be asynchronous"),
         ({"workload": Path("missing.yaml")}, "missing.yaml"),
+        ({"workload": [SERVICE, "a: [b"]}, "(?s)line 2.*This happened in step 2 "),
+        ({"setup": "a: [b"}, "This happened in setup "),
     ],
 )
 def test_invalid_arguments(options, message):

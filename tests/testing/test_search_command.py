@@ -14,7 +14,9 @@ from pathlib import Path
 import psutil
 import pytest
 
+from kcm_lite.api.errors import StatusError
 from kcm_lite.testing import assert_fault_tolerant
+from tests.support import webhooks
 from tests.support.manifests import crd, widget
 
 pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
@@ -130,3 +132,70 @@ def test_a_command_that_fails_to_start():
         assert_fault_tolerant(["sh", "-c", "echo no flag; exit 3"], [])
     with pytest.raises(FileNotFoundError, match="no-such-operator"):
         assert_fault_tolerant(["./no-such-operator"], [])
+
+
+def test_the_output_of_a_go_program_shows_its_error():
+    frames = "main.reconcile(0x1)\n\t/src/main.go:42 +0x1d\n" * 10
+    log = f"ERROR {'context ' * 100}error: spec.network is nil\n{frames}"
+    with pytest.raises(AssertionError, match=r"\| ERROR context .*\.\.\..*spec.network is nil$"):
+        assert_fault_tolerant(["sh", "-c", 'printf %s "$0"; exit 2', log], [])
+
+
+# ---- webhooks
+
+COPIER = """
+import os, sys, threading, time
+from pathlib import Path
+from kcm_lite.testing._server.admin import Admin
+
+api, maps = Admin(Path(os.environ["KUBECONFIG"])), "/api/v1/namespaces/default/configmaps"
+threading.Thread(target=api.request, args=("GET", "/api/v1/pods?watch=true")).start()
+while not (found := api.request("GET", f"{maps}?labelSelector=defaulted")["items"]):
+    time.sleep(0.05)
+if len(found) == 1:
+    api.request("POST", maps, {"metadata": {"name": "copy"}})
+Path(sys.argv[1]).touch()
+time.sleep(600)
+"""
+DEFAULTED = webhooks.patch(webhooks.add("/metadata/labels", {"defaulted": "yes"}))
+
+
+def config_map(name):
+    return json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}})
+
+
+def search_with_webhook(answer, workload, ready, setup=(), **options):
+    with webhooks.webhook_server() as server:
+        hook = server.hook("default", answer, webhooks.rule("configmaps"), failurePolicy="Ignore")
+        configuration = json.dumps(webhooks.configuration("default", "Mutating", hook))
+        command, setup = [sys.executable, "-c", COPIER, ready], [configuration, *setup]
+        return assert_fault_tolerant(command, workload, setup=setup, quiet=0.1, **options)
+
+
+def test_a_step_waits_for_the_webhook_of_a_restarted_operator(tmp_path):
+    """The webhook fails for b until the operator has outlived the write that a causes."""
+    ready = tmp_path / "ready"
+
+    def answer(request):
+        return webhooks.Raw(404) if request["name"] == "b" and not ready.exists() else DEFAULTED
+
+    def check(cluster):
+        cluster.run_for(1)
+        cluster.patch("configmap/b", {"metadata": {"labels": None}})
+        assert cluster.object("configmap/b").metadata.labels == {"defaulted": "yes"}
+
+    workload = [f"{config_map('a')}\n---\n{config_map('b')}", check]
+    setup = [lambda cluster: ready.unlink(missing_ok=True)]
+    summary = search_with_webhook(answer, workload, ready, setup, replay="crash:1")
+    assert "crashes: 1" in summary
+
+
+def test_a_webhook_that_never_answers_and_one_that_denies(tmp_path):
+    message = "in step 1, a webhook did not answer within 0.1 s: .*could not find"
+    with pytest.raises(AssertionError, match=message):
+        search_with_webhook(lambda _: webhooks.Raw(404), config_map("a"), tmp_path, timeout=0.1)
+    with (
+        pytest.warns(UserWarning, match='did not call the webhook .* for a write by "user"'),
+        pytest.raises(StatusError, match=r"(?s)denied the request: no.*in step 1"),
+    ):
+        search_with_webhook(lambda _: webhooks.deny(), config_map("a"), tmp_path, [config_map("s")])

@@ -102,8 +102,8 @@ def assert_fault_tolerant(
     except Inconclusive as error:
         unfinished = str(error)
     except OutOfTime:
-        done = f"{len(outcomes)} of {len(faults)} faults" if faults else "no faults"
-        unfinished = f"its budget of {budget:g} s ran out after {done}; increase budget"
+        when = f"after {len(outcomes)} of {len(faults)} faults" if faults else "before any fault"
+        unfinished = f"its budget of {budget:g} s ran out {when}; increase budget"
     finally:
         progress.clear()
     if report := _failures(outcomes, unfinished):

@@ -11,23 +11,28 @@ import os
 import signal
 import subprocess
 import tempfile
+import time
 import warnings
-from collections.abc import Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from datetime import UTC, datetime
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from secrets import token_urlsafe
 from typing import Any
+from unittest.mock import patch
 
 from aiohttp import web
 
+from kcm_lite.api.request import Request
 from kcm_lite.apiserver._auth.tokens import sign
 from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._http.handler import ApiHandler
+from kcm_lite.serve._webhooks.client import CallError
+from kcm_lite.serve._webhooks.exchange import Response, Suspended
 from kcm_lite.serve.command import HOST, begin
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
@@ -39,34 +44,22 @@ _TICK = 0.05
 _GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 """Leads the operator's process group, and kills the group if this process dies without cleanup."""
 
-
-@cache
-def _certificate() -> tuple[bytes, bytes]:
-    """Return one certificate and key for all runs, because its CA appears in every namespace."""
-    return self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
+_CHAIN, _KEY = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
+_CA = _CHAIN[_CHAIN.rindex(b"-----BEGIN CERTIFICATE-----") :]
+"""All runs share one CA, because it appears in every namespace."""
 
 
 class ExternalRun(Run):
     """A command that reads ``KUBECONFIG``, in real time."""
 
-    def __init__(
-        self,
-        command: Sequence[str | Path],
-        cleanup: ExitStack,
-        *,
-        controllers: Sequence[str] | None,
-        **options: Any,
-    ) -> None:
-        self._command, self._token = command, token_urlsafe()
-        chain, key = _certificate()
-        self._tls = server_tls_context(chain, key)
-        self._ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
-        skipped = SkippedChecks()
+    def __init__(self, command: Sequence[str | Path], cleanup: ExitStack, **options: Any) -> None:
+        self._command, self._token = [*map(str, command)], token_urlsafe()
+        controllers, skipped = options.pop("controllers"), SkippedChecks()
         cleanup.callback(_warn_of, skipped)
         cluster = begin(
             Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], **options),
             controllers,
-            root_ca=self._ca,
+            root_ca=_CA,
             _token_signer=partial(sign, self._token),
             _skipped=skipped,
         )
@@ -86,16 +79,16 @@ class ExternalRun(Run):
     def _wait_for(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         return self._thread.submit(self._loop.run, coroutine).result()
 
-    async def _listen(self) -> web.AppRunner:
+    async def _listen(self, path: Path) -> web.AppRunner:
         handler = ApiHandler(self._live, self._token, cluster=self.cluster)
         server = web.AppRunner(
             handler.application(), access_log=None, shutdown_timeout=0.01, handler_cancellation=True
         )
         await server.setup()
-        await web.TCPSite(server, HOST, 0, ssl_context=self._tls).start()
+        await web.TCPSite(server, HOST, 0, ssl_context=server_tls_context(_CHAIN, _KEY)).start()
         handler.address = f"{HOST}:{server.addresses[0][1]}"
-        text = kubeconfig(f"https://{handler.address}", self._ca, self._token)
-        write_private(self._folder / f"kubeconfig-{self.starts}", text)
+        text = kubeconfig(f"https://{handler.address}", _CA, self._token)
+        write_private(path, text)
         return server
 
     def start(self) -> None:
@@ -103,10 +96,9 @@ class ExternalRun(Run):
         cleanup = self._process_cleanup
         cleanup.close()
         super().start()
-        server = self._wait_for(self._listen())
+        server = self._wait_for(self._listen(path := self._folder / f"kubeconfig-{self.starts}"))
         cleanup.callback(lambda: self._wait_for(server.cleanup()))
         variables = {k: v for k, v in os.environ.items() if k not in cluster_variables()}
-        variables["KUBECONFIG"] = str(self._folder / f"kubeconfig-{self.starts}")
         guard = subprocess.Popen(_GUARD, stdin=subprocess.PIPE, process_group=0)
         self._group = cleanup.enter_context(guard).pid
         self._process = subprocess.Popen(
@@ -114,7 +106,7 @@ class ExternalRun(Run):
             stdin=subprocess.DEVNULL,
             stdout=self._log,
             stderr=self._log,
-            env=variables,
+            env=variables | {"KUBECONFIG": str(path)},
             process_group=self._group,
         )
         cleanup.enter_context(self._process)
@@ -126,6 +118,35 @@ class ExternalRun(Run):
         with suppress(ProcessLookupError, PermissionError):  # the group has only zombies
             os.killpg(self._group, signal.SIGKILL)
         self._process.kill()  # in case it has left the group
+
+    def calling_webhooks(self, wait: Callable[[str, float], None]) -> AbstractContextManager[Any]:
+        """Intercept the requests of a step, which calls the API server directly."""
+        server, handle = self.cluster.server, self.cluster.server.handle
+
+        def intercept(request: Request) -> Any:
+            if self.cluster.clock.is_running():  # the step is advancing time
+                return handle(request)
+            started = time.monotonic()
+            with patch.object(server, "handle", handle):  # other clients go on meanwhile
+                while True:
+                    try:
+                        return self._admit(request)
+                    except CallError as error:
+                        wait(str(error), time.monotonic() - started)
+
+        return patch.object(server, "handle", intercept)
+
+    def _admit(self, request: Request) -> Any:
+        """Handle a request. A failed call raises `CallError`, whatever the failure policy is."""
+        webhooks = self._live.skipped.webhooks
+        progress = webhooks.begin(request)
+        while True:
+            try:
+                return webhooks.attempt(progress, self.cluster.server.handle, request)
+            except Suspended as suspended:
+                self._wait_for(progress.send(webhooks.client, suspended.calls))
+                for call in suspended.calls:
+                    progress.response(call, Response)
 
     def tick(self) -> float:
         """Serve requests briefly. Time that a busy machine adds to the tick does not count."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from copy import copy
 from functools import partial
 from typing import Any
@@ -28,7 +28,7 @@ class OperatorWire(FaultyWire):
 
     Attributes:
         written: A description of each write that changed an object.
-        kinds: The kinds of those objects.
+        kinds: The kinds of those objects, and of the workload's. Only these are compared.
         watched: The resources that the current process has watched.
         process: Identifies the current process. It is None while the operator is down.
         crash_after: The number of the write after which `crash` is called.
@@ -90,6 +90,10 @@ class Run:
     def crash(self) -> None:
         """Stop the operator immediately. Its requests that are still in flight are lost."""
         self.wire.process = None
+
+    def calling_webhooks(self, wait: Callable[[str, float], None]) -> AbstractContextManager[Any]:
+        """Pass direct writes to webhooks. ``wait`` gets each failed call and the seconds so far."""
+        return nullcontext()
 
     def tick(self) -> float:
         """Let a short time pass, and return its length in seconds."""

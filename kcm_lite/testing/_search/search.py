@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, replace
 from textwrap import indent
+from typing import NamedTuple
 
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
@@ -17,14 +18,14 @@ _ATTEMPTS = 3
 """The runs in which a fault can fire. In real time, the number of writes can vary."""
 
 _SHOWN_LINES, _SHOWN_COLUMNS = 8, 300
+_GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
 
 
 class Inconclusive(Exception):
     """The runs without faults provide nothing to compare with."""
 
 
-@dataclass(frozen=True)
-class Outcome:
+class Outcome(NamedTuple):
     """The result of a run with a fault.
 
     Attributes:
@@ -90,9 +91,13 @@ class Search:
                     if step is not None:
                         player.perform(step)
                     player.settle(lambda snapshots: len(snapshots) - 1 != last_step)
-            except RunFailed as error:
-                where = f"without any fault, in {step_name(len(player.snapshots))}"
-                raise Inconclusive(f"{where}, {error}{_output(player)}") from None
+            except Exception as error:
+                where = step_name(len(player.snapshots)) if player.run.starts else "setup"
+                if isinstance(error, RunFailed):
+                    message = f"without any fault, in {where}, {error}{_output(player)}"
+                    raise Inconclusive(message) from None
+                error.add_note(f"This happened in {where} of a run without faults.")
+                raise
             if last_step is None and not player.run.wire.written:
                 hint = "check that the workload creates objects that it reconciles"
                 raise Inconclusive(f"the operator wrote nothing; {hint}{_output(player)}")
@@ -133,7 +138,7 @@ class Search:
         limits, seconds = self._limits, self._limits.quiet / 2
         if kind != "crash":  # each write may have to wait for a delayed event
             timeout = limits.timeout + seconds * self._writes
-            limits = replace(limits, quiet=limits.quiet + seconds, timeout=timeout)
+            limits = limits._replace(quiet=limits.quiet + seconds, timeout=timeout)
         with self._player(0, limits, restarts=True) as player:
             cluster, wire, step, problem = player.run.cluster, player.run.wire, 0, ""
             wire.crash_after = int(target) if kind == "crash" else 0
@@ -165,12 +170,13 @@ class Search:
 
 
 def _clipped(line: str) -> str:
-    line = line.replace("\n", "\\n")  # a field's value can have several lines
-    return line if len(line) <= _SHOWN_COLUMNS else f"{line[:_SHOWN_COLUMNS]}..."
+    """Omit the middle of a long line, because a structured log has the error at the end."""
+    line, half = line.replace("\n", "\\n"), _SHOWN_COLUMNS // 2  # a value can have several lines
+    return line if len(line) <= _SHOWN_COLUMNS else f"{line[:half]}...{line[-half:]}"
 
 
 def _output(player: Player) -> str:
     """Return the end of the operator's output, as a paragraph to append to a message."""
-    lines = redact(player.run.output(), player.secrets).splitlines()[-_SHOWN_LINES:]
-    shown = [f"  | {_clipped(line)}" for line in lines]
+    lines = _GO_STACK_FRAME.sub("", redact(player.run.output(), player.secrets)).splitlines()
+    shown = [f"  | {_clipped(line)}" for line in lines[-_SHOWN_LINES:]]
     return "\n".join(["", "The operator's last output:", *shown]) if lines else ""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from inspect import iscoroutine
 from pathlib import Path
+from typing import NamedTuple
 
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
@@ -34,8 +34,7 @@ class OutOfTime(Exception):
     """The search has used up its budget."""
 
 
-@dataclass(frozen=True)
-class Limits:
+class Limits(NamedTuple):
     """How long to wait.
 
     Attributes:
@@ -54,15 +53,13 @@ class Player:
 
     Attributes:
         snapshots: The objects after the operator's startup, and after each step so far.
-        kinds: The kinds that the operator or the workload has written. Only these are compared.
         changed: The resources that have changed since the setup.
         secrets: Every value that a Secret has had.
     """
 
     def __init__(self, run: Run, limits: Limits, *, restarts: bool) -> None:
-        self.run, self.limits = run, limits
+        self.run, self.limits, self.kinds = run, limits, run.wire.kinds
         self.snapshots: list[Snapshot] = []
-        self.kinds: set[str] = set()
         self.changed: set[str] = set()
         self.secrets: set[str] = set()
         self._max_starts = 1 + restarts * _MAX_RESTARTS
@@ -71,32 +68,38 @@ class Player:
     def set_up(self, steps: Sequence[Step]) -> None:
         """Perform steps, and then start the operator for the first time."""
         for step in steps:
-            self.perform(step)
+            _perform(step, self.run.cluster)
         self._tick()  # lets the cluster finish its own startup
         self._read_changes()
         self.kinds.clear()
         self.changed.clear()
-        self._start(set())
+        self._start()
 
     def perform(self, step: Step) -> None:
-        """Apply manifests, or call a function."""
-        cluster = self.run.cluster
-        if callable(step):
-            if iscoroutine(result := step(cluster)):
-                result.close()
-                raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
-            return
-        what = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
-        for line in cluster.apply(what).lines:
-            if line.endswith("its CRD is missing"):
-                raise ValueError(f"{line}; add the CRD to the setup argument")
+        """Perform a step of the workload."""
+        with self.run.calling_webhooks(self._wait_for_webhook):
+            _perform(step, self.run.cluster)
 
-    def _start(self, watches: set[str]) -> None:
-        """Start the operator, and wait until it watches the given resources, or at least one.
+    def _wait_for_webhook(self, error: str, waited: float) -> None:
+        """Let the operator start to listen. It can also crash between two writes of a step."""
+        self._tick()
+        if not self._restart_if_down() and waited > self.limits.timeout:
+            raise RunFailed(f"a webhook did not answer within {self.limits.timeout:g} s: {error}")
+
+    def _restart_if_down(self) -> bool:
+        run = self.run
+        if down := run.wire.process is None or bool(run.exit_reason()):
+            if run.starts >= self._max_starts:
+                raise RunFailed(run.exit_reason())
+            self._start()
+        return down
+
+    def _start(self) -> None:
+        """Start the operator, and wait until it has its earlier watches, or at least one.
 
         Until then, the operator may be loading its code or waiting for its predecessor's Lease.
         """
-        run, waited = self.run, 0.0
+        run, watches, waited = self.run, self.run.wire.watched, 0.0
         run.start()
         while run.wire.process and not (run.wire.watched and watches <= run.wire.watched):
             if run.exit_reason() or (waited >= self.limits.timeout and run.wire.watched):
@@ -120,10 +123,7 @@ class Player:
             waited, quiet = waited + passed, quiet + passed
             if self._read_changes():
                 quiet, checked = 0.0, False
-            if run.wire.process is None or run.exit_reason():
-                if run.starts >= self._max_starts:
-                    raise RunFailed(run.exit_reason())
-                self._start(run.wire.watched)
+            if self._restart_if_down():
                 waited, quiet = 0.0, 0.0
             elif quiet >= limits.quiet and not checked and _is_idle(run.cluster):
                 checked = True
@@ -145,7 +145,6 @@ class Player:
     def _read_changes(self) -> bool:
         """Read the new trace records, and return whether an object has changed."""
         records, found = self.run.cluster.trace.records, False
-        self.kinds |= self.run.wire.kinds
         for write in records[self._records_read :]:
             if not isinstance(write, ApiWrite) or write.old is write.new:
                 continue
@@ -164,6 +163,19 @@ class Player:
     def _snapshot(self) -> Snapshot:
         tables = self.run.cluster.server.store.tables.values()
         return [o for t in tables if t.resource.kind not in ROUTINE for o in t.objects.values()]
+
+
+def _perform(step: Step, cluster: Cluster) -> None:
+    """Apply manifests, or call a function."""
+    if callable(step):
+        if iscoroutine(result := step(cluster)):
+            result.close()
+            raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
+        return
+    what = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
+    for line in cluster.apply(what).lines:
+        if line.endswith("its CRD is missing"):
+            raise ValueError(f"{line}; add the CRD to the setup argument")
 
 
 def _is_idle(cluster: Cluster) -> bool:
