@@ -287,6 +287,18 @@ def test_an_operator_that_does_not_start(seconds, message):
         assert_fault_tolerant(lambda connection: asyncio.sleep(seconds), SERVICE)
 
 
+def test_a_secret_in_a_json_log_is_hidden_even_before_the_first_watch(monkeypatch):
+    async def main(connection):
+        await asyncio.sleep(1000)
+
+    def create_later(cluster):
+        cluster.clock.call_later(5, cluster.create, secret("late", "hunter2\nlate"))
+
+    monkeypatch.setattr(command.VirtualRun, "output", lambda run: r'{"key": "hunter2\nlate"}')
+    with pytest.raises(AssertionError, match=r"(?s)opened no watch.*key.*<redacted>"):
+        assert_fault_tolerant(main, [], setup=create_later)
+
+
 def test_an_operator_that_never_settles():
     async def sync(loop, service):
         await loop.clock.sleep(5)

@@ -106,8 +106,8 @@ class Exchange:
                 raise InvalidResponse(f"expected webhook response of {expected}, got {got}")
         return response
 
-    async def send(self, client: WebhookClient, calls: Sequence[Call]) -> None:
-        """Call the webhooks, and record their answers."""
+    async def send(self, client: WebhookClient, calls: Sequence[Call]) -> list[CallError]:
+        """Call the webhooks, record their answers, and return the errors of the failed calls."""
 
         async def send_one(call: Call) -> None:
             request = {"uid": (uid := str(uuid4())), **call.request}
@@ -119,6 +119,7 @@ class Exchange:
                 self._answers[call.key] = error
 
         await asyncio.gather(*map(send_one, calls))
+        return [a for call in calls if isinstance(a := self._answers[call.key], CallError)]
 
 
 def review_version(accepted: Sequence[str]) -> str:

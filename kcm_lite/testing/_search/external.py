@@ -31,8 +31,7 @@ from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._http.handler import ApiHandler
-from kcm_lite.serve._webhooks.client import CallError
-from kcm_lite.serve._webhooks.exchange import Response, Suspended
+from kcm_lite.serve._webhooks.exchange import Suspended
 from kcm_lite.serve.command import HOST, begin
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
@@ -87,8 +86,7 @@ class ExternalRun(Run):
         await server.setup()
         await web.TCPSite(server, HOST, 0, ssl_context=server_tls_context(_CHAIN, _KEY)).start()
         handler.address = f"{HOST}:{server.addresses[0][1]}"
-        text = kubeconfig(f"https://{handler.address}", _CA, self._token)
-        write_private(path, text)
+        write_private(path, kubeconfig(f"https://{handler.address}", _CA, self._token))
         return server
 
     def start(self) -> None:
@@ -120,33 +118,25 @@ class ExternalRun(Run):
         self._process.kill()  # in case it has left the group
 
     def calling_webhooks(self, wait: Callable[[str, float], None]) -> AbstractContextManager[Any]:
-        """Intercept the requests of a step, which calls the API server directly."""
-        server, handle = self.cluster.server, self.cluster.server.handle
+        """Intercept the requests of a step, unless the operator has not been started yet."""
+        server, webhooks = self.cluster.server, self._live.skipped.webhooks
+        handle = server.handle
 
         def intercept(request: Request) -> Any:
-            if self.cluster.clock.is_running():  # the step is advancing time
+            if not self.starts or self.cluster.clock.is_running():  # a step can advance time
                 return handle(request)
-            started = time.monotonic()
+            progress, started = webhooks.begin(request), time.monotonic()
             with patch.object(server, "handle", handle):  # other clients go on meanwhile
                 while True:
                     try:
-                        return self._admit(request)
-                    except CallError as error:
-                        wait(str(error), time.monotonic() - started)
+                        return webhooks.attempt(progress, handle, request)
+                    except Suspended as suspended:
+                        errors = self._wait_for(progress.send(webhooks.client, suspended.calls))
+                    if errors:  # the policy Ignore would make the outcome depend on timing
+                        wait(str(errors[0]), time.monotonic() - started)
+                        progress = webhooks.begin(request)
 
         return patch.object(server, "handle", intercept)
-
-    def _admit(self, request: Request) -> Any:
-        """Handle a request. A failed call raises `CallError`, whatever the failure policy is."""
-        webhooks = self._live.skipped.webhooks
-        progress = webhooks.begin(request)
-        while True:
-            try:
-                return webhooks.attempt(progress, self.cluster.server.handle, request)
-            except Suspended as suspended:
-                self._wait_for(progress.send(webhooks.client, suspended.calls))
-                for call in suspended.calls:
-                    progress.response(call, Response)
 
     def tick(self) -> float:
         """Serve requests briefly. Time that a busy machine adds to the tick does not count."""

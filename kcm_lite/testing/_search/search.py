@@ -12,7 +12,7 @@ from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
 from kcm_lite.testing._search.runs import Run
 from kcm_lite.testing._search.states import Baseline, Snapshot, redact, step_name
-from kcm_lite.testing._search.workload import Limits, OutOfTime, Player, RunFailed, Step
+from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step
 
 _ATTEMPTS = 3
 """The runs in which a fault can fire. In real time, the number of writes can vary."""
@@ -135,7 +135,7 @@ class Search:
 
     def _attempt(self, fault: str) -> Outcome:
         kind, _, target = fault.partition(":")
-        limits, seconds = self._limits, self._limits.quiet / 2
+        limits, seconds, watch = self._limits, self._limits.quiet / 2, CustomKind(target)
         if kind != "crash":  # each write may have to wait for a delayed event
             timeout = limits.timeout + seconds * self._writes
             limits = limits._replace(quiet=limits.quiet + seconds, timeout=timeout)
@@ -145,19 +145,16 @@ class Search:
             try:
                 player.set_up(self._setup)
                 if kind == "lag":
-                    cluster.inject(WatchLag(resource=CustomKind(target), seconds=seconds))
+                    cluster.inject(WatchLag(resource=watch, seconds=seconds))
                 while True:
                     player.settle(lambda snapshots: not self._differences(player, snapshots))
                     problem = self._differences(player, player.snapshots)
                     if problem or step == len(self._steps):
                         break
                     if kind == "drop":
-                        resource = CustomKind(target)
-                        cluster.inject(DropWatch(resource=resource, expired=True, lasts=seconds))
+                        cluster.inject(DropWatch(resource=watch, expired=True, lasts=seconds))
                     step += 1
                     player.perform(self._steps[step - 1])
-            except OutOfTime:
-                raise
             except Exception as error:  # including an assertion in a step, or a controller's bug
                 text = error if isinstance(error, RunFailed) else f"{type(error).__name__}: {error}"
                 problem = redact(str(text), player.secrets)

@@ -6,6 +6,7 @@ field or name, so this module learns them from two runs.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from base64 import b64decode, b64encode
@@ -171,7 +172,7 @@ def _content(obj: Object) -> dict[str, Any]:
     if isinstance(obj, Pod):
         content["status"] = {"phase": obj.status.phase, "ready": is_ready(obj)}
     elif obj.KIND == "Secret":
-        content["data"] = _secret_data(obj)
+        content["data"] = secret_data(obj)
     return content
 
 
@@ -201,20 +202,15 @@ def _values(states: Sequence[State]) -> dict[Place, list[str]]:
     return {place: sorted(found) for place, found in values.items()}
 
 
-def _secret_data(secret: Object) -> dict[str, str]:
+def secret_data(secret: Object) -> dict[str, str]:
+    """Return the decoded values of a Secret."""
     data = encode(secret).get("data") or {}
     return {k: b64decode(v or "").decode(errors="backslashreplace") for k, v in data.items()}
 
 
-def secret_values(secret: Object) -> Iterator[str]:
-    """Yield the values of a Secret, both plain and in base64."""
-    for value in _secret_data(secret).values():
-        if len(value) >= _SHORTEST_SECRET:
-            yield from (value, b64encode(value.encode()).decode())
-
-
 def redact(text: str, secrets: Iterable[str]) -> str:
-    """Hide the values of Secrets in any text, such as an operator's log."""
-    for value in sorted(secrets, key=len, reverse=True):
-        text = text.replace(value, REDACTED)
+    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in any text."""
+    for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
+        for form in (b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value):
+            text = text.replace(form, REDACTED)
     return text

@@ -15,7 +15,7 @@ from kcm_lite.sim._manifests.files import read_files
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.run import has_converged
 from kcm_lite.testing._search.runs import ROUTINE, Run
-from kcm_lite.testing._search.states import Snapshot, secret_values
+from kcm_lite.testing._search.states import Snapshot, secret_data
 from kcm_lite.trace import ApiWrite
 
 Step = str | Path | Callable[[Cluster], object]
@@ -30,8 +30,8 @@ class RunFailed(Exception):
     """The operator did not start, kept exiting or never settled."""
 
 
-class OutOfTime(Exception):
-    """The search has used up its budget."""
+class OutOfTime(BaseException):
+    """The budget is used up. This is not a finding, so ``except Exception`` lets it through."""
 
 
 class Limits(NamedTuple):
@@ -63,22 +63,28 @@ class Player:
         self.changed: set[str] = set()
         self.secrets: set[str] = set()
         self._max_starts = 1 + restarts * _MAX_RESTARTS
-        self._records_read = 0
+        self._records_read, self._quiet = 0, 0.0
 
     def set_up(self, steps: Sequence[Step]) -> None:
         """Perform steps, and then start the operator for the first time."""
         for step in steps:
-            _perform(step, self.run.cluster)
+            self.perform(step)
         self._tick()  # lets the cluster finish its own startup
-        self._read_changes()
         self.kinds.clear()
         self.changed.clear()
         self._start()
 
     def perform(self, step: Step) -> None:
-        """Perform a step of the workload."""
+        """Apply manifests, or call a function."""
         with self.run.calling_webhooks(self._wait_for_webhook):
-            _perform(step, self.run.cluster)
+            if not callable(step):
+                raw = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
+                for line in self.run.cluster.apply(raw).lines:
+                    if line.endswith("its CRD is missing"):
+                        raise ValueError(f"{line}; add the CRD to the setup argument")
+            elif iscoroutine(result := step(self.run.cluster)):
+                result.close()
+                raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
 
     def _wait_for_webhook(self, error: str, waited: float) -> None:
         """Let the operator start to listen. It can also crash between two writes of a step."""
@@ -117,19 +123,18 @@ class Player:
             RunFailed: The operator keeps exiting, or objects keep changing.
         """
         run, limits = self.run, self.limits
-        waited, quiet, checked = 0.0, 0.0, False
+        waited, self._quiet, checked = 0.0, 0.0, False
         while waited < limits.timeout + limits.quiet:
-            passed = self._tick()
-            waited, quiet = waited + passed, quiet + passed
-            if self._read_changes():
-                quiet, checked = 0.0, False
+            waited += self._tick()
             if self._restart_if_down():
-                waited, quiet = 0.0, 0.0
-            elif quiet >= limits.quiet and not checked and _is_idle(run.cluster):
+                waited, self._quiet, checked = 0.0, 0.0, False
+            elif self._quiet < limits.quiet:
+                checked = False
+            elif not checked and _is_idle(run.cluster):
                 checked = True
                 if is_expected([*self.snapshots, self._snapshot()]):
                     break
-        if quiet < limits.quiet:
+        if self._quiet < limits.quiet:
             recent = ", ".join(dict.fromkeys(run.wire.written[-5:])) or "none"
             raise RunFailed(
                 f"objects were still changing after {limits.timeout:g} s; the operator's last"
@@ -138,13 +143,11 @@ class Player:
         self.snapshots.append(self._snapshot())
 
     def _tick(self) -> float:
+        """Let a short time pass, read the writes in it, and return its length in seconds."""
         if time.monotonic() > self.limits.deadline:
             raise OutOfTime
-        return self.run.tick()
-
-    def _read_changes(self) -> bool:
-        """Read the new trace records, and return whether an object has changed."""
-        records, found = self.run.cluster.trace.records, False
+        passed, records = self.run.tick(), self.run.cluster.trace.records
+        self._quiet += passed
         for write in records[self._records_read :]:
             if not isinstance(write, ApiWrite) or write.old is write.new:
                 continue
@@ -152,30 +155,18 @@ class Player:
             if obj is None or obj.KIND in ROUTINE:
                 continue
             if obj.KIND == "Secret":
-                self.secrets.update(secret_values(obj))
+                self.secrets.update(secret_data(obj).values())
             if write.agent == "user":
                 self.kinds.add(obj.KIND)
             self.changed.add(write.resource)
-            found |= obj.KIND != "Node" or obj.KIND in self.kinds  # kubelets report periodically
+            if obj.KIND != "Node" or obj.KIND in self.kinds:  # kubelets report periodically
+                self._quiet = 0.0
         self._records_read = len(records)
-        return found
+        return passed
 
     def _snapshot(self) -> Snapshot:
         tables = self.run.cluster.server.store.tables.values()
         return [o for t in tables if t.resource.kind not in ROUTINE for o in t.objects.values()]
-
-
-def _perform(step: Step, cluster: Cluster) -> None:
-    """Apply manifests, or call a function."""
-    if callable(step):
-        if iscoroutine(result := step(cluster)):
-            result.close()
-            raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
-        return
-    what = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
-    for line in cluster.apply(what).lines:
-        if line.endswith("its CRD is missing"):
-            raise ValueError(f"{line}; add the CRD to the setup argument")
 
 
 def _is_idle(cluster: Cluster) -> bool:
