@@ -32,6 +32,7 @@ class Gates:
     _endpoints: gates.EndpointsGates = gates.ENDPOINTS
     _node_lifecycle: gates.NodeLifecycleGates = gates.NODE_LIFECYCLE
     _claim_protection: gates.ClaimProtectionGates = gates.CLAIM_PROTECTION
+    _cron_job: gates.CronJobGates = gates.CRON_JOB
 
     def of(self, switches: type[T], /) -> T:
         """Return the feature gates of the given type, or their defaults if none are set."""

@@ -309,6 +309,8 @@ BEHAVIOURS = {
     "autoscaler.sync_new_immediately": "1.37",
     "autoscaler.generation": "HPAGeneration",
     "autoscaler.stale_controller_consistency": "StaleControllerConsistencyHPA",
+    "autoscaler.fixed_object_error": "1.37",
+    "_cron_job.jobs_by_uid": "1.37",
     "_node_lifecycle.live_lease_check": "NodeControllerLeaseCircuitBreaker",
     "_claim_protection.unused_condition": "PersistentVolumeClaimUnusedSinceTime",
 }

@@ -464,6 +464,17 @@ def test_a_higher_minimum_scales_up_from_zero(version, spec):
     assert replicas_of(cluster) == 6
 
 
+@pytest.mark.parametrize(
+    ("version", "text"),
+    [("1.36", "hits: Ingress on default shop/"), ("1.37", "hits on Ingress default/shop: ")],
+)
+def test_the_error_about_a_missing_object_metric(version, text):
+    cluster = Cluster(load=[cpu(0)], release=version)
+    cluster.apply([workload(), autoscaler(metrics=[hits("Object", type="Value", value=1)])])
+    cluster.run_until(20)
+    assert messages(cluster)["FailedGetObjectMetric"].startswith(f"unable to get metric {text}")
+
+
 @pytest.mark.parametrize(("version", "immediately"), [("1.36", False), ("1.37", True)])
 def test_when_a_new_or_changed_autoscaler_is_synced(version, immediately):
     cluster = Cluster(**release(version))

@@ -103,6 +103,22 @@ def test_a_job_made_by_hand_is_seen_and_kept_beside_the_others() -> None:
     assert cluster.object("cj/cj").status.last_successful_time is not None
 
 
+@pytest.mark.parametrize(("version", "confused"), [("1.36", True), ("1.37", False)])
+def test_a_job_of_another_owner_with_the_same_name(version: str, confused: bool) -> None:
+    cluster = Cluster(profile={"exit": {"after": 5, "code": 0}}, start=START, release=version)
+    cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "cj"}})
+    uid = cluster.object("configmap/cj").metadata.uid
+    ref = {"apiVersion": "v1", "kind": "ConfigMap", "name": "cj", "uid": uid, "controller": True}
+    meta = {"name": "other", "ownerReferences": [ref]}
+    spec = cron_job()["spec"]["jobTemplate"]["spec"]
+    cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": meta, "spec": spec})
+    cluster.run_until(1)
+    cluster.apply(cron_job(successfulJobsHistoryLimit=0))
+    cluster.run_until(130)
+    assert ("UnexpectedJob" in reasons(cluster)) is confused
+    assert jobs(cluster) == ([] if confused else ["other"])
+
+
 def test_what_the_server_refuses() -> None:
     with pytest.raises(Exception, match="expected exactly 5 fields, found 1"):
         cluster_with(schedule="hourly")

@@ -34,6 +34,7 @@ class AutoscalerGates:
             (HPAGeneration).
         stale_controller_consistency: A sync is skipped until the cache has the last status update
             (StaleControllerConsistencyHPA).
+        fixed_object_error: The error about an object metric has its parts in order, since v1.37.
     """
 
     configurable_tolerance: bool = True
@@ -41,6 +42,7 @@ class AutoscalerGates:
     sync_new_immediately: bool = False
     generation: bool = False
     stale_controller_consistency: bool = False
+    fixed_object_error: bool = False
 
 
 AUTOSCALER = AutoscalerGates()
@@ -137,3 +139,17 @@ class ClaimProtectionGates:
 
 
 CLAIM_PROTECTION = ClaimProtectionGates()
+
+
+@dataclass(frozen=True, slots=True)
+class CronJobGates:
+    """The CronJob controller's version-dependent behavior. The defaults match v1.36.
+
+    Attributes:
+        jobs_by_uid: Find a CronJob's Jobs by their owner's UID instead of its name, since v1.37.
+    """
+
+    jobs_by_uid: bool = False
+
+
+CRON_JOB = CronJobGates()

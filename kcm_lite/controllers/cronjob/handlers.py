@@ -11,6 +11,7 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.metrics import exponential_buckets
+from kcm_lite.controllers._setup.gates import CronJobGates
 from kcm_lite.controllers.cronjob.schedule import format_schedule, next_schedule_time_duration
 from kcm_lite.controllers.cronjob.sync import CONTROLLER_NAME_INDEX, index_by_controller_name, sync
 from kcm_lite.controllers.cronjob.types import AGENT, CronJobController
@@ -51,6 +52,7 @@ def build(context: ControllerContext) -> Run:
     cc = CronJobController(
         loop.client, loop.recorder, cron_jobs, jobs, loop.queue, loop.clock, loop.trace
     )
+    cc._gates = context.gates.of(CronJobGates)
     if context.metrics is not None:
         bounds = exponential_buckets(1, 2, 10)
         cc.skew = context.metrics.histogram(*SKEW, bounds=bounds).with_labels()

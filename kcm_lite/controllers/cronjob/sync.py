@@ -188,6 +188,9 @@ async def sync(cc: CronJobController, key: str) -> None:
     if cron_job is None:
         return
     view, jobs = SyncState(cron_job), cc.jobs.indexer.by_index(CONTROLLER_NAME_INDEX, key)
+    if cc._gates.jobs_by_uid:  # another kind, or a deleted CronJob, can have the same name
+        uid = cron_job.metadata.uid
+        jobs = [job for job in jobs if (owner := controller_of(job)) and owner.uid == uid]
     await clean_up_finished_jobs(cc, view, jobs)
     failure: Exception | None = None
     try:

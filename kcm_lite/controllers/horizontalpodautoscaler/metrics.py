@@ -191,6 +191,8 @@ async def _object(hc: HorizontalController, state: SyncState, metric: MetricSpec
         total = await hc.metrics.object(name, where, ref, labels)
     except ValueError as error:
         text = f"unable to get metric {name}: {ref.kind} on {where} {ref.name}/{error}"
+        if hc.gates.fixed_object_error:
+            text = f"unable to get metric {name} on {ref.kind} {where}/{ref.name}: {error}"
         raise ValueError(text) from error
     replicas, current = _of_total(state, total, source.target, shared=shared)
     status = ObjectMetricStatus(metric=source.metric, current=current, described_object=ref)
