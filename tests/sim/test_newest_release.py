@@ -114,6 +114,16 @@ def test_max_unavailable_is_dropped_with_a_warning_until_1_37(tmp_path, capsys):
     assert "ignored" not in simulate(tmp_path, capsys, TWO_AT_A_TIME, "--release=1.37")[1]
 
 
+@pytest.mark.parametrize("release", ["1.36", "1.37"])
+def test_an_export_from_1_37_causes_no_warning(tmp_path, capsys, release):
+    source = cluster("1.37")
+    source.apply(stateful_set())
+    exported = wire_form(source.objects(StatefulSet)[0])
+    assert exported["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] == 1
+    code, output = simulate(tmp_path, capsys, exported, "--release", release)
+    assert code == 0 and "ignored" not in output
+
+
 def test_a_newer_value_names_its_release():
     with pytest.raises(BadInput, match=r"HPAScaleToZero is disabled in 1.36; use Cluster\("):
         cluster("1.36").apply(autoscaler(minReplicas=0))
@@ -157,6 +167,8 @@ async def check_serve(release):
         hpas = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers"
         rejected = await (await wire.ask("POST", hpas, autoscaler(minReplicas=0))).json()
         assert ("HPAScaleToZero is disabled in 1.36" in rejected["message"]) != newest
+        causes = str(rejected["details"]["causes"])  # which kubectl prints
+        assert ("HPAScaleToZero is disabled in 1.36" in causes) != newest
 
 
 @pytest.mark.parametrize(("release", "retried"), [("1.30", False), ("1.31", True), ("1.37", True)])

@@ -89,6 +89,9 @@ FIELD_GATES: Mapping[str, str] = {
 }
 """The feature gate or release of each field, such as ``JobSpec.managedBy``."""
 
+NO_EFFECT = (("maxUnavailable", 1), ("hostUsers", True), ("preventPodSchedulingIfMissing", False))
+"""Values that mean the same as an unset field. Dropping them needs no warning."""
+
 DEFAULT_BACKOFF_LIMIT, NO_LIMIT = 6, 2**31 - 1
 
 
@@ -192,7 +195,8 @@ def _without(value: Any, plan: Plan, path: str, dropped: list[tuple[str, Drop]])
         if inner is blank or inner == blank:
             continue
         if isinstance(step, Drop):
-            dropped.append((f"{path}.{field}", step))
+            if (field, inner) not in NO_EFFECT:
+                dropped.append((f"{path}.{field}", step))
             kept = blank
         elif (kept := _without(inner, step, f"{path}.{field}", dropped)) is inner:
             continue

@@ -11,6 +11,7 @@ from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api.errors import Invalid
+from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
@@ -66,6 +67,11 @@ class _GatedServer(APIServer):
             try:
                 return super().handle(request)
             except Invalid as error:
-                if hint := "".join(value_hint(self._gates, cause) for cause in error.causes):
-                    raise Invalid(error.message + hint, causes=error.causes) from None
-                raise
+                hints = [value_hint(self._gates, cause) for cause in error.causes]
+                if not any(hints):
+                    raise
+                causes = tuple(  # kubectl prints the causes instead of the message
+                    replace(cause, message=cause.message + hint)
+                    for cause, hint in zip(error.causes, hints, strict=True)
+                )
+                raise Invalid(error.message + "".join(hints), causes=causes) from None
