@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api._codec.yaml import ManifestError
+from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
 from kcm_lite.cli._parser import parser
-from kcm_lite.cli._simulate import options_of, simulate
+from kcm_lite.cli._simulate import options_of, read_and_simulate
 from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import findings, notes, verdicts
-from kcm_lite.sim._loader.inputs import read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
@@ -61,7 +61,8 @@ def answer(manifest: str, options: str, more: str = "", after: str = "") -> str:
 
 
 def _answer(arguments: Any) -> dict[str, Any]:
-    run = simulate(read_input(options_of(arguments)))
+    with using(RELEASE_OPTION, "--release {}"):
+        run = read_and_simulate(options_of(arguments))
     found = verdicts(run)
     lines = timeline(run.cluster.trace)
     result = check(run, found)

@@ -54,18 +54,13 @@ def main(args: argparse.Namespace) -> int:
     try:
         targets = check_outputs(args.json, args.html, args.markdown)
         page = _html_renderer() if args.html is not None else None
-        # The report has a note about the patterns that need a missing extra.
-        ignore = warnings.catch_warnings(action="ignore", category=PatternSkippedWarning)
-        with ignore, collect() as notices:
-            run = simulate(read_input(options))
+        run = read_and_simulate(options)
     except BadInput as error:
         return print_error(*error.lines())
     except ManifestError as error:
         return print_error(str(error))
     except OSError as error:
         return print_error(f"{error.filename}: {error.strerror}")
-    notes = (*run.scenario.notes, *notices.skipped, *notices.dropped)
-    run = replace(run, scenario=replace(run.scenario, notes=notes))
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)
     print("\n".join(report(run, every_line=args.all, look=style)), file=out)
@@ -110,6 +105,16 @@ def _html_renderer() -> Callable[..., str]:
         text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
         raise BadInput([Problem("", text)]) from None
     return page
+
+
+def read_and_simulate(options: Options) -> Run:
+    """Simulate the input, and add the skipped checks and dropped fields to the run's notes."""
+    # The report has a note about the patterns that need a missing extra.
+    ignore = warnings.catch_warnings(action="ignore", category=PatternSkippedWarning)
+    with ignore, collect() as notices:
+        run = simulate(read_input(options))
+    notes = (*run.scenario.notes, *notices.skipped, *notices.dropped)
+    return replace(run, scenario=replace(run.scenario, notes=notes))
 
 
 def simulate(scenario: Scenario) -> Run:

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.manifests import autoscaler, stateful_set
 from tests.support.tools import ROOT, build_book, code, lay_book, text
 
 sys.path.append(str(ROOT / "_ext"))
@@ -149,6 +150,15 @@ def test_a_before_and_an_after_are_an_upgrade() -> None:
     assert json.loads(in_page.answer(MANIFEST, "[]", after=" \n"))["changes"] == []
     (problem,) = json.loads(in_page.answer(MANIFEST, "[]", after="a: ["))["problems"]
     assert problem.startswith("after.yaml: document 1, line 2")
+
+
+def test_the_page_names_the_option_that_selects_a_newer_release() -> None:
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
+    manifest = json.dumps(stateful_set(updateStrategy=strategy))
+    (note,) = (note for note in ask(manifest)["notes"] if "maxUnavailable is ignored" in note)
+    assert note.endswith("use --release 1.37")
+    assert "ignored" not in str(ask(manifest, more="--release 1.37")["notes"])
+    assert "use --release 1.37" in str(ask(json.dumps(autoscaler(minReplicas=0)))["problems"])
 
 
 def test_an_answer_has_verdict_pictures_and_timeline() -> None:
