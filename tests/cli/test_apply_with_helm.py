@@ -170,3 +170,14 @@ def test_the_option_requires_apply():
     report = simulate([OLD], "--apply-with", "helm")
     assert report.code == 2
     assert "requires --apply" in report.err
+
+
+def test_an_export_keeps_a_udp_and_a_tcp_port_with_one_number():
+    udp, tcp = {"name": "udp", "port": 53, "protocol": "UDP"}, {"name": "tcp", "port": 53}
+    live = exported(service(ports=[udp, tcp | {"protocol": "TCP"}]))
+    report = upgrade([live], [service(ports=[udp, tcp])])
+    assert report.code == 0, report.err
+    assert [p["protocol"] for p in report.object("Service", "web")["spec"]["ports"]] == [
+        "UDP",
+        "TCP",
+    ]

@@ -10,6 +10,7 @@ from tests.support.manifests import (
     config_map,
     cron_job,
     deployment,
+    job,
     manifest,
     secret,
     service,
@@ -62,6 +63,19 @@ def test_a_port_that_loses_its_endpoints_is_an_outage(check):
     assert (outage["port"], outage["periods"][0][1]) == (81, None)
 
 
+def test_two_ports_with_one_number_have_separate_outages():
+    def dns(udp_name):
+        udp = {"name": udp_name, "containerPort": 53, "protocol": "UDP"}
+        return container(deployment(), ports=[udp, {"name": "tcp", "containerPort": 53}])
+
+    ports = [
+        {"name": n, "port": 53, "targetPort": n, "protocol": n.upper()} for n in ("udp", "tcp")
+    ]
+    front = service(ports=ports)
+    report = upgrade([dns("udp"), front], [dns("dns"), front], "--fail-on", "regression")
+    assert ": port 53/UDP of Service/web had no ready endpoint from 00:3" in report.err
+
+
 def test_renaming_a_target_port_on_both_sides_has_a_gap():
     old, new = [listening(http=8080), exposing(a="http")], [listening(web=8080), exposing(a="web")]
     (outage,) = upgrade(old, new).data["outages"]
@@ -100,6 +114,8 @@ def test_an_ingress_that_loses_its_backend():
     renamed = [deployment(), service("storefront"), old[2]]
     assert "routes to Service web, which does not exist" in damage(old, renamed, *HELM)
     assert is_clean(old, [*old[:2], ingress("defined-elsewhere", 80)])
+    alias = manifest("v1", "Service", spec={"type": "ExternalName", "externalName": "a.example"})
+    assert is_clean(old, [*old[:2], alias, ingress("a", 80)])
 
 
 # ---- the next pod
@@ -125,12 +141,41 @@ def test_a_deleted_dependency_breaks_the_next_pod():
     old = [user, settings, account]
     assert damage(old, [user, account], *HELM).endswith('cannot start: configmap "a" not found')
     assert damage(old, [user, settings], *HELM).endswith("the upgrade deletes ServiceAccount/a")
+    assert "ServiceAccount/a exists" not in upgrade(old, [user, settings], *HELM).out
     assert is_clean(old, [user])  # kubectl deletes nothing
 
 
 def test_a_template_that_no_pod_has_used_yet():
     old = stateful_set(updateStrategy={"type": "OnDelete"})
     assert "couldn't parse image name" in damage([old], [container(old, image="app:")])
+
+
+@pytest.mark.parametrize(
+    ("mistake", "cause"),
+    [
+        ({"image": "app:"}, "couldn't parse image name"),
+        ({"readinessProbe": {"httpGet": {"port": "http"}}}, "the readiness probe of"),
+    ],
+)
+@pytest.mark.parametrize(
+    "needs",
+    [
+        {"ports": [{"containerPort": 80, "hostPort": 80}]},
+        {"resources": {"limits": {"example.com/gpu": 1}}},
+    ],
+    ids=["a spare node", "a device"],
+)
+def test_waiting_for_a_node_does_not_hide_a_broken_template(needs, mistake, cause):
+    old = container(deployment(), **needs)
+    report = upgrade([old], [container(old, **mistake)], "--fail-on", "regression")
+    assert report.code == 1
+    assert "the next pod of Deployment/web cannot start: " in report.err and cause in report.err
+
+
+def test_the_pods_of_a_cron_job_need_not_become_ready():
+    old = cron_job(schedule="@yearly")
+    new = container(old, readinessProbe={"httpGet": {"port": "http"}})
+    assert is_clean([old, deployment()], [new, deployment()])
 
 
 def test_a_memory_limit_in_millibytes():
@@ -177,6 +222,11 @@ def budget(name="a", **limit):
 def test_a_budget_that_allows_no_eviction(new):
     text = damage([deployment(), budget(minAvailable=2)], new)
     assert text.startswith("PodDisruptionBudget/a allows no eviction of its")
+
+
+def test_a_budget_for_finished_pods_blocks_no_drain():
+    for_job = budget(minAvailable=1, selector={"matchLabels": {"job-name": "once"}})
+    assert is_clean([deployment()], [deployment(), job("once"), for_job])
 
 
 def test_two_budgets_for_the_same_pods():

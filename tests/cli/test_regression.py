@@ -4,7 +4,7 @@ import copy
 
 import pytest
 
-from tests.support.manifests import deployment, job, service, stateful_set
+from tests.support.manifests import cron_job, deployment, job, manifest, service, stateful_set
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -46,6 +46,20 @@ def test_a_gap_that_every_restart_has_is_reported_and_passes(workload, front, to
     assert report.out.startswith("PASSED (regression)\nnot a regression, because the old version")
     assert "  outage: Service/web had no ready endpoint for " in report.out
     assert upgrade(*versions, "--fail-on", "any").code == 1
+
+
+@pytest.mark.parametrize("tool", ["kubectl", "helm"])
+def test_a_new_service_shares_the_gap_of_its_pods(tool):
+    metrics, flags = (
+        service("metrics", selector={"app": "web"}),
+        ("--apply-with", tool, *REGRESSION),
+    )
+    old = stateful_set(1, "web")
+    report = upgrade([old], [updated(old), metrics], *flags)
+    assert report.code == 0
+    assert "  outage: Service/metrics had no ready endpoint for " in report.out
+    report = upgrade([deployment()], [deployment(image="app:2", **RECREATE), metrics], *flags)
+    assert "Service/metrics had no ready endpoint for " in report.err
 
 
 def versioned(version):
@@ -97,6 +111,21 @@ def test_a_workload_that_was_already_stuck_passes_even_if_it_changes():
     report = upgrade([old], [edited(old, "metadata", labels={"chart": "2"})], *REGRESSION)
     assert (report.code, checks(report)) == (0, [])
     assert "old version has it too:\n  stuck: Deployment/web is stuck" in report.out
+
+
+def test_a_cron_job_that_already_failed_passes():
+    healthy = cron_job(schedule="*/20 * * * *")
+    failing = container(healthy, command=["false"])
+    assert checks(upgrade([failing], [updated(failing)], *REGRESSION)) == []
+    assert checks(upgrade([healthy], [failing], *REGRESSION)) == ["stuck"]
+
+
+def test_a_drain_that_the_old_version_blocks_too_passes():
+    spec = {"selector": {"matchLabels": {"app": "web"}}, "maxUnavailable": 0}
+    blocked = [deployment(), manifest("policy/v1", "PodDisruptionBudget", spec=spec)]
+    flags = "--do", "drain, node: 1, at: 60", "--until", "100", *REGRESSION
+    assert checks(upgrade(blocked, blocked, *flags)) == []
+    assert checks(upgrade([deployment()], blocked, *flags)) == ["stuck", "damage"]
 
 
 def test_a_first_rollout_that_is_still_in_progress_excuses_nothing():
@@ -190,6 +219,12 @@ def test_a_label_that_only_the_new_version_needs_is_not_assumed():
     assert "assumed 3 nodes with the labels pool=general," in report.out
 
 
+def test_the_assumed_nodes_stay_within_the_limit(monkeypatch):
+    monkeypatch.setattr("kcm_lite.sim._loader.assumednodes.MOST_NODES", 4)
+    pools = [pod_spec(deployment(name=name), nodeSelector={"pool": name}) for name in "abc"]
+    assert len(nodes(upgrade(pools, pools))) == 4
+
+
 def test_the_users_nodes_and_labels_take_precedence():
     old = pod_spec(deployment(), nodeSelector={"pool": "a", "disk": "ssd"})
     report = upgrade([old], [updated(old)], "--nodes", "2", "--node-label", "pool=a,b")
@@ -214,6 +249,12 @@ def test_objects_without_a_namespace_join_those_that_name_the_releases():
     assert report.code == 0
     assert "applied new.yaml with Helm at 00:30.0: 1 changed, 2 unchanged\n" in report.out
     assert report.object("Service", "web")["metadata"]["namespace"] == "shop"
+
+
+def test_an_invalid_namespace_is_reported_where_it_is_written():
+    report = upgrade([deployment()], [in_namespace(service(), "A b")], "--apply-with", "helm")
+    assert report.code == 2
+    assert report.err.startswith("kcm-lite: new.yaml: document 1")
 
 
 def test_a_namespace_in_which_a_chart_repeats_an_object_is_not_the_releases():

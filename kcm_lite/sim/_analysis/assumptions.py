@@ -72,7 +72,7 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
 def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
     kinds = (kind for kind, _ in ADMISSION_REFERENCES.values())
-    existing = {
+    known = cluster.kubelets.config.absent | {  # such as the objects that Helm has deleted
         (resource.kind, obj.metadata.namespace, obj.metadata.name)
         for resource in map(resource_named, kinds)
         for obj in cluster.objects(resource.type, namespace="")
@@ -102,7 +102,7 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
         for field, (kind, built_in) in ADMISSION_REFERENCES.items():
             name, scope = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
-            if name and name not in built_in and (kind, scope, name) not in existing:
+            if name and name not in built_in and (kind, scope, name) not in known:
                 missing[f"{kind}/{name}"] = None
         for ref in references(pod.spec):
             absent = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)

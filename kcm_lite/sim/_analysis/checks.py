@@ -11,10 +11,12 @@ from dataclasses import replace
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
+from kcm_lite.api.services import Service
 from kcm_lite.sim._analysis.changes import objects_before_upgrade
 from kcm_lite.sim._analysis.damage import damage_of
 from kcm_lite.sim._analysis.failures import RESTART, Failure, failures_of
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time, workload_outcomes
+from kcm_lite.sim._manifests.reading import key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.scenario._actions.newpods import ROLLING
@@ -88,15 +90,21 @@ _RESTART_FINDINGS: WeakKeyDictionary[Cluster, set[tuple[str, object]]] = WeakKey
 
 
 def _restart_steps(run: Run) -> Iterator[Step]:
-    """Yield the actions of a run, with a restart of the old workloads in place of the change."""
+    """Yield the actions of a run, with a restart of the old workloads in place of the change.
+
+    New Services are still created, because they share the gaps of the pods that they select.
+    """
+    before = objects_before_upgrade(run.cluster)
     for step in run.scenario.actions:
         if step.where == "--apply":
-            # An empty release keeps the old one's install hooks, and marks the time of the change.
+            # This release keeps the old one's install hooks, and marks the time of the change.
             release = step.args["release"]
             plan = release.helm and release.helm._replace(added=(), removed=(), absent=())
-            empty = replace(release, items=(), helm=plan)
-            yield Step(step.at, step.do, {"release": empty, "overrides": {}}, step.where)
-            for (kind, namespace, name), obj in objects_before_upgrade(run.cluster).items():
+            services = (item for item in release.items if isinstance(item[0], Service))
+            added = tuple(item for item in services if key_of(item[0])[1:] not in before)
+            reduced = replace(release, items=added, helm=plan)
+            yield Step(step.at, step.do, {"release": reduced, "overrides": {}}, step.where)
+            for (kind, namespace, name), obj in before.items():
                 if isinstance(obj, ROLLING):
                     target = {"kind": kind, "namespace": namespace, "name": name}
                     yield Step(step.at, "restart", target, RESTART)

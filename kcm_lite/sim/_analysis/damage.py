@@ -72,21 +72,29 @@ def _deleted_claims(deleted: Sequence[Ref]) -> Found:
 
 
 def _broken_templates(cluster: Cluster, before: Mapping[Ref, Object], deleted: set[Ref]) -> Found:
-    """Yield the workloads that look healthy, but whose next pod cannot start."""
+    """Yield the workloads whose next pod cannot start, unless their rollout already shows it.
+
+    A rollout shows nothing about a template while its pods wait for a node.
+    """
+    waiting = [p.metadata for p in cluster.objects(Pod, namespace="") if not p.spec.node_name]
     for kind in (Deployment, StatefulSet, DaemonSet, CronJob):
         for obj in cluster.objects(kind, namespace=""):
             template, old = pod_template(obj), pod_template(before.get(_ref(obj)))
-            if template is None or verdict_of(obj) not in (None, "complete"):
-                continue
+            assert template is not None
             namespace, subject = obj.metadata.namespace, f"{obj.KIND}/{obj.metadata.name}"
-            if why := _start_problem(cluster, namespace, template.spec, deleted):
+            labels = template.metadata.labels.items()
+            own = (p for p in waiting if p.namespace == namespace and labels <= p.labels.items())
+            if verdict_of(obj) not in (None, "complete") and not any(own):
+                continue
+            if why := _start_problem(cluster, obj, template.spec, deleted):
                 yield (_ref(obj), why), f"the next pod of {subject} cannot start: {why}"
             elif old and (why := _dangling_reference(cluster, namespace, old.spec, template.spec)):
                 yield (_ref(obj), why), f"{subject} {why}"
 
 
-def _start_problem(cluster: Cluster, namespace: str, spec: PodSpec, deleted: set[Ref]) -> str:
+def _start_problem(cluster: Cluster, owner: Object, spec: PodSpec, deleted: set[Ref]) -> str:
     """Return why a new pod would not start on any node, or an empty string."""
+    namespace = owner.metadata.namespace
     if problem := cluster.kubelets.config.problem(namespace, references(spec)):
         return problem
     for (kind, *_), name in _dependencies(spec).items():
@@ -95,6 +103,8 @@ def _start_problem(cluster: Cluster, namespace: str, spec: PodSpec, deleted: set
     for container in (*spec.init_containers, *spec.containers):
         if (defect := defect_of(container, spec)) and not defect.cause:  # not a probe or a hook
             return defect.message.replace(POD, "<pod>")
+        if defect and defect.kind in ("startup", "readiness") and not isinstance(owner, CronJob):
+            return defect.cause
         limit = container.resources.limits.get("memory", 0)
         if 0 < parse_quantity(limit).milli_value() < 1000 * MIN_MEMORY:  # such as 512m for 512Mi
             return f"container {container.name} has a memory limit of {limit}, less than 1Mi"
@@ -139,18 +149,19 @@ def _dangling_reference(cluster: Cluster, namespace: str, old: PodSpec, new: Pod
 
 def _blocking_budgets(cluster: Cluster) -> Found:
     """Yield the budgets that would block every node drain, even with all pods healthy."""
-    budgets = cluster.objects(PodDisruptionBudget, namespace="")
-    for budget in budgets:
-        if 0 < (count := budget.status.expected_pods) <= budget.status.desired_healthy:
+    pods = filter(is_pod_active, cluster.objects(Pod, namespace=""))
+    samples = {owner_uid(pod) or pod.metadata.uid: pod for pod in pods}
+    groups = [tuple(map(_ref, budgets_of(cluster.server.registry, p))) for p in samples.values()]
+    in_use = {ref for group in groups for ref in group}  # a finished pod can always be evicted
+    for budget in cluster.objects(PodDisruptionBudget, namespace=""):
+        count = budget.status.expected_pods
+        if _ref(budget) in in_use and 0 < count <= budget.status.desired_healthy:
             yield (
                 _ref(budget),
                 f"PodDisruptionBudget/{budget.metadata.name} allows no eviction of its "
                 f"{counted(count)}, so a node drain hangs; lower minAvailable, raise "
                 "maxUnavailable or add replicas",
             )
-    pods = cluster.objects(Pod, namespace="") if len(budgets) > 1 else ()
-    samples = {owner_uid(pod) or pod.metadata.uid: pod for pod in pods if is_pod_active(pod)}
-    groups = (tuple(map(_ref, budgets_of(cluster.server.registry, p))) for p in samples.values())
     for group in dict.fromkeys(group for group in groups if len(group) > 1):
         yield (
             group,

@@ -71,7 +71,7 @@ def _service_outages(cluster: Cluster, since: float) -> Iterator[Failure]:
     for outage in service_outages(cluster):
         earlier = outage.periods[0][0] < since
         if outage.served or not earlier:
-            key = "Service", outage.namespace, outage.name, outage.port
+            key = "Service", outage.namespace, outage.name, outage.port, outage.protocol
             ended = outage.periods[-1][1] is not None
             yield Failure("outage", outage.line(), key if ended or earlier else None)
 
@@ -97,11 +97,13 @@ def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Iterator[Failure]:
         kind, _, name = outcome.subject.partition("/")
         ref = kind, outcome.data["namespace"], name
         if kind != "HorizontalPodAutoscaler" and ref not in excused and (text := _problem(outcome)):
-            yield Failure("stuck", text, ref if ref in unhealthy else _lack_of_nodes(run, outcome))
+            comparable = ref in unhealthy or kind == "CronJob"  # it may not have run yet
+            yield Failure("stuck", text, ref if comparable else _lack_of_nodes(run, outcome))
     others = stuck_pods(FinalState(cluster), lambda pod: ("Pod", *pod) not in excused)
     others += (f"{d['node']} is not drained" for d in drain_reports(cluster) if not d["drained"])
     others += (u["text"] for u in upgrade_reports(cluster) if u["state"] != "finished")
-    yield from (Failure("stuck", text) for text in (*others, *terminating_namespaces(cluster)))
+    others += terminating_namespaces(cluster)
+    yield from (Failure("stuck", text, text) for text in others)
 
 
 def _problem(outcome: WorkloadOutcome) -> str:

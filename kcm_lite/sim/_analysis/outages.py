@@ -18,9 +18,10 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes
 
 MAX_PERIODS = 3
-WHOLE_SERVICE = 0  # in place of a port number
+WHOLE_SERVICE = 0, ""  # in place of a port
 
 ServiceKey = tuple[str, str]  # namespace, name
+Port = tuple[int, str]  # number, protocol
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,8 @@ class Outage:
         periods: The start and end of each period. The last end is None if it never recovered.
         seconds: The total length of the periods.
         served: Whether the Service ever had a ready endpoint.
-        port: The port that had no endpoint, or `WHOLE_SERVICE`.
+        port: The port that had no endpoint, or 0 for the whole Service.
+        protocol: The protocol of that port. DNS, for example, has one number for UDP and TCP.
     """
 
     namespace: str
@@ -41,7 +43,8 @@ class Outage:
     periods: list[tuple[float, float | None]]
     seconds: float
     served: bool
-    port: int = WHOLE_SERVICE
+    port: int
+    protocol: str
 
     def line(self) -> str:
         """Describe the outage."""
@@ -53,7 +56,8 @@ class Outage:
         ]
         if more := len(self.periods) - len(spans):
             spans.append(f"and {more} more")
-        subject = f"port {self.port} of {self.label}" if self.port else self.label
+        port = self.port if self.protocol == "TCP" else f"{self.port}/{self.protocol}"
+        subject = f"port {port} of {self.label}" if self.port else self.label
         if len(spans) == 1 and self.periods[0][1] is None:  # its length is only that of the run
             return f"{subject} had no ready endpoint {spans[0]}"
         return f"{subject} had no ready endpoint for {self.seconds:.1f} s, {', '.join(spans)}"
@@ -75,15 +79,15 @@ def service_outages(cluster: Cluster) -> list[Outage]:
     The wait for a Service's first ready endpoint is an outage only if it never ends. A port has an
     outage of its own if it loses its endpoints at other times than the whole Service.
     """
-    serving: dict[ServiceKey, dict[int, set[str]]] = {}  # the slices that serve each port
-    numbers: dict[ServiceKey, dict[str, int]] = {}  # slices refer to a port by its name
+    serving: dict[ServiceKey, dict[Port, set[str]]] = {}  # the slices that serve each port
+    by_name: dict[ServiceKey, dict[str, Port]] = {}  # slices refer to a port by its name
     starting: dict[ServiceKey, float] = {}  # when each Service that never served was created
     reconciled: set[ServiceKey] = set()  # the Services that have had an EndpointSlice
-    down: dict[tuple[ServiceKey, int], float] = {}
-    periods: dict[tuple[ServiceKey, int], list[tuple[float, float | None]]] = {}
+    down: dict[tuple[ServiceKey, Port], float] = {}
+    periods: dict[tuple[ServiceKey, Port], list[tuple[float, float | None]]] = {}
     namespaces: dict[str, set[str]] = {}
 
-    def recover(key: ServiceKey, port: int, t: float) -> None:
+    def recover(key: ServiceKey, port: Port, t: float) -> None:
         if (start := down.pop((key, port), t)) < t:
             periods.setdefault((key, port), []).append((start, t))
 
@@ -91,13 +95,13 @@ def service_outages(cluster: Cluster) -> list[Outage]:
         if isinstance(obj, Service):
             key = w.namespace, obj.metadata.name
             namespaces.setdefault(key[1], set()).add(key[0])
-            numbers.setdefault(key, {}).update((p.name, p.port) for p in obj.spec.ports)
+            own = {p.name: (p.port, p.protocol) for p in obj.spec.ports}
+            by_name.setdefault(key, {}).update(own)
             previous = serving.pop(key, {})
             if w.new is None or obj.spec.type == "ExternalName":  # it needs no endpoints
                 starting.pop(key, None)
             else:
-                ports = WHOLE_SERVICE, *(p.port for p in obj.spec.ports)
-                serving[key] = {port: previous.pop(port, set()) for port in dict.fromkeys(ports)}
+                serving[key] = {p: previous.pop(p, set()) for p in (WHOLE_SERVICE, *own.values())}
                 if not isinstance(w.old, Service) or w.old.spec.type == "ExternalName":
                     starting[key] = w.t
             for port in previous:
@@ -107,9 +111,9 @@ def service_outages(cluster: Cluster) -> list[Outage]:
             if key not in serving:
                 continue
             reconciled.add(key)
-            served: set[int | None] = set()
+            served: set[Port | None] = set()
             if w.new is not None and _serves(obj, w.agent):
-                served = {WHOLE_SERVICE, *(numbers[key].get(p.name or "") for p in obj.ports or ())}
+                served = {WHOLE_SERVICE, *(by_name[key].get(p.name or "") for p in obj.ports or ())}
                 starting.pop(key, None)
             for port, slices in serving[key].items():
                 if port in served:
@@ -135,10 +139,11 @@ def service_outages(cluster: Cluster) -> list[Outage]:
             spans,
             sum((cluster.now if stop is None else stop) - start for start, stop in spans),
             len(spans) > 1 or ((namespace, name), port) not in never,
-            port,
+            *port,
         )
         for ((namespace, name), port), spans in sorted(periods.items())
-        if not port or {*spans} - {*periods.get(((namespace, name), WHOLE_SERVICE), ())}
+        if port == WHOLE_SERVICE
+        or {*spans} - {*periods.get(((namespace, name), WHOLE_SERVICE), ())}
     ]
 
 

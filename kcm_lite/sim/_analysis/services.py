@@ -62,6 +62,8 @@ def ingress_warnings(cluster: Cluster) -> Iterator[tuple[object, str]]:
                 hint = nearest(name, by_name)
                 if hint or (Service.KIND, namespace, name) in cluster.kubelets.config.absent:
                     yield backend, f"{ingress} routes to Service {name}, which does not exist{hint}"
+            elif by_name[name].spec.type == "ExternalName":  # it need not list its ports
+                continue
             elif not any(port in (own.port, own.name) for own in by_name[name].spec.ports):
                 ports = by_name[name].spec.ports
                 has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)

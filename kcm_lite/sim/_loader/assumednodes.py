@@ -22,7 +22,7 @@ from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.sim.scenario._actions.newpods import pod_template
-from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.sim.scenario.parse import MOST_NODES, Scenario
 
 MAX_POOL_SIZE = 100
 
@@ -71,7 +71,7 @@ def with_assumed_nodes(scenario: Scenario, objects: Iterable[Object], *, fixed: 
         for key in dict.fromkeys(key for pool in pools for key in pool.labels if key not in given)
     }
     values = {key: found for key, found in values.items() if [*found] != [default.get(key)]}
-    count = scenario.nodes if fixed else size * len(pools)
+    count = scenario.nodes if fixed else min(size * len(pools), MOST_NODES)
     if not values and count == scenario.nodes:
         return scenario
     labels = {key: tuple(_values(pools, key, size)) for key in values}

@@ -9,6 +9,7 @@ from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.meta import Object
+from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.sim._manifests.exported import owners_of
 from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import Inert, Key, Loaded, key_of
@@ -42,7 +43,8 @@ def release_namespace(*versions: Sequence[Document]) -> str:
     """
     fields = "metadata.namespace", "kind", "metadata.name"
     found = [[[value_at(d.raw, f) for f in fields] for d in version] for version in versions]
-    named = {own for rows in found for own, *_ in rows if own and isinstance(own, str)}
+    named = {own for rows in found for own, *_ in rows if isinstance(own, str)}
+    named = {own for own in named if not is_dns1123_label(own)}  # the others are input errors
     named = named - {"kube-system"} or named  # many charts put a RoleBinding there
     if len(named) != 1:
         return ""

@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from weakref import WeakSet
 
@@ -155,7 +154,8 @@ def previous_manifest(obj: Loaded, document: Document) -> str:
     if key_of(obj)[1] in _COMPLETED_BY_THE_CLUSTER:
         return "{}"
     raw = configuration(obj, {}) if isinstance(obj, Object) else document.raw
-    manifest = deepcopy({key: value for key, value in raw.items() if key != "status"})
+    manifest = json.loads(json.dumps(raw), object_hook=_without_default_protocol)
+    manifest.pop("status", None)
     manifest["metadata"] = {"labels": manifest["metadata"].get("labels") or {}}
     if isinstance(spec := manifest.get("spec"), dict) and isinstance(obj, Object):
         for name in ("replicas", "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"):
@@ -163,6 +163,13 @@ def previous_manifest(obj: Loaded, document: Document) -> str:
         annotations = spec.get("template", {}).get("metadata", {}).get("annotations", {})
         annotations.pop("kubectl.kubernetes.io/restartedAt", None)
     return json.dumps(manifest)
+
+
+def _without_default_protocol(fields: dict[str, object]) -> dict[str, object]:
+    """Drop TCP from a port, because a patch that removes it can hit the UDP port of that number."""
+    if fields.get("protocol") == "TCP" and not fields.keys().isdisjoint(("port", "containerPort")):
+        del fields["protocol"]
+    return fields
 
 
 _COMPLETED_BY_THE_CLUSTER = {"Job", "Namespace", "PersistentVolume", "PersistentVolumeClaim", "Pod"}
