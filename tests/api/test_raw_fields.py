@@ -94,3 +94,13 @@ def test_a_program_can_still_register_its_own_secret_class():
         assert Cluster(controllers=[]).apply(secret(a="b"))[0].string_data == {"a": "b"}
     finally:
         unregister(Secret)
+
+
+def test_a_subclass_can_still_declare_its_own_env_field():
+    class Typed(Container, frozen=True, kw_only=True):
+        env: tuple[dict[str, str], ...] = ()
+
+    assert Typed().env == ()
+    container = Typed(env=tuple(ENV), args=["a"])
+    assert (container.env, container.extra) == (tuple(ENV), {"args": ["a"]})
+    assert to_wire(container) == {"name": "", "env": ENV, "args": ["a"]}

@@ -6,6 +6,7 @@ that reads or hashes raw fields needs no second case.
 
 from __future__ import annotations
 
+from functools import cache, partial
 from typing import Any, TypeVar
 
 import msgspec
@@ -16,28 +17,40 @@ S = TypeVar("S", bound=msgspec.Struct)
 RAW: Any = msgspec.UNSET
 """The default of such a field. Its class needs `raw_fields`, and `store` in ``__post_init__``."""
 
-_SLOTS: dict[type, dict[str, Any]] = {}  # by class and JSON name
+_SLOTS: dict[type, dict[str, Any]] = {}  # by class and attribute
 
 
 def raw_fields(cls: type[S]) -> type[S]:
     """Make the `RAW` fields of a class read from ``extra``. One that is not set reads as None."""
-    slots = _SLOTS[cls] = {}
-    names = zip(cls.__struct_fields__, cls.__struct_encode_fields__, strict=True)
-    for (name, key), default in zip(names, cls.__struct_defaults__, strict=True):
-        if default is RAW:
-            slots[key] = getattr(cls, name)
-            setattr(cls, name, _reader(key))
+    _SLOTS[cls] = {name: getattr(cls, name) for name in _raw_keys(cls)}
+    for name, key in _raw_keys(cls).items():
+        setattr(cls, name, property(partial(_read, _SLOTS[cls][name], key)))
     return cls
 
 
-def _reader(key: str) -> property:
-    return property(lambda struct: struct.extra.get(key))
+@cache
+def _raw_keys(cls: type[msgspec.Struct]) -> dict[str, str]:
+    """Return the JSON names of the `RAW` fields, except those that a subclass has redeclared."""
+    names = [*zip(cls.__struct_fields__, cls.__struct_encode_fields__, strict=True)]
+    defaults = cls.__struct_defaults__
+    optional = zip(names[len(names) - len(defaults) :], defaults, strict=True)
+    return dict(pair for pair, default in optional if default is RAW)
+
+
+def _read(slot: Any, key: str, struct: Any) -> Any:
+    return struct.extra.get(key) if (value := slot.__get__(struct)) is RAW else value
+
+
+@cache
+def _slots_of(cls: type[msgspec.Struct]) -> dict[str, Any]:
+    slots = next(_SLOTS[base] for base in cls.__mro__ if base in _SLOTS)
+    return {key: slots[name] for name, key in _raw_keys(cls).items() if name in slots}
 
 
 def store(struct: Any) -> None:
     """Move the `RAW` fields that were passed to the constructor or to ``replace`` to ``extra``."""
-    slots = next(_SLOTS[cls] for cls in type(struct).__mro__ if cls in _SLOTS)
-    for key, slot in slots.items():
+    cls: type = type(struct)
+    for key, slot in _slots_of(cls).items():
         if (value := slot.__get__(struct)) is not RAW:
             slot.__set__(struct, RAW)
             extra = {**struct.extra, key: msgspec.json.decode(msgspec.json.encode(value))}
@@ -46,9 +59,9 @@ def store(struct: Any) -> None:
             force_setattr(struct, "extra", extra)
 
 
-def is_raw(cls: type, name: str) -> bool:
+def is_raw(cls: type[msgspec.Struct], name: str) -> bool:
     """Return whether a class stores one of its declared fields in ``extra``."""
-    return isinstance(getattr(cls, name), property)
+    return isinstance(getattr(cls, name), property) and name in _raw_keys(cls)
 
 
 def typed_fields(cls: type[msgspec.Struct]) -> list[FieldInfo]:
