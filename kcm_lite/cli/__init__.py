@@ -13,7 +13,6 @@ import warnings
 from collections.abc import Sequence
 from io import TextIOWrapper
 
-from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
 from kcm_lite.cli._parser import parser as parser
 from kcm_lite.cli._parser import run_command
 from kcm_lite.cli._terminal import EscapingFormatter, escape, print_error
@@ -30,8 +29,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     python_format = warnings.formatwarning
     warnings.formatwarning = lambda message, *_, **__: f"kcm-lite: {escape(str(message))}\n"
     try:
-        with using(RELEASE_OPTION, "--release {}"):
-            code = _run(words)
+        code = _run(words)
         if sys.stdout is not None:  # it is None if the caller closed it
             sys.stdout.flush()
         return code

@@ -102,7 +102,10 @@ class _CommandParser(_Parser):
 
 def run_command(name: str, args: argparse.Namespace | list[str]) -> int:
     """Import a command's module, run the command and return its exit code."""
-    code: int = import_module(f"kcm_lite.cli._{name}").main(args)
+    from kcm_lite.api._kinds.releases import RELEASE_OPTION, using  # not needed for --help
+
+    with using(RELEASE_OPTION, "--release {}"):
+        code: int = import_module(f"kcm_lite.cli._{name}").main(args)
     return code
 
 
