@@ -19,6 +19,7 @@ from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import EndpointSlice
 from kcm_lite.controllers.context import TODAY
 from kcm_lite.controllers.statefulset.types import StatefulSetGates
+from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.reconcile import _incremental
 from kcm_lite.reconcile._incremental import mirrors
@@ -81,6 +82,7 @@ class History:
             profile={"readyAfter": rng.choice([1, 3]), "terminationGrace": rng.choice([0, 2])},
             settings={"max-endpoints-per-slice": rng.choice([2, 3, 5, 100])},
             gates=changed(TODAY, stateful_set=STATEFUL_SET_GATES[seed % 3]),
+            api=FeatureGates.for_release("1.36", {"MaxUnavailableStatefulSet": True}),
         )
         self.cluster.apply(self._manifests())
 

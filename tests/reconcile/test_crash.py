@@ -68,4 +68,6 @@ def test_a_bug_in_a_sync_ends_the_process_and_keeps_the_lease() -> None:
 
 def test_an_error_is_tried_again_and_ends_nothing() -> None:
     code, said, log = outcome('ConnectionError("refused")', 1)
-    assert (code, said, log) == (0, "went on\nheld by ''", "")
+    assert (code, said) == (0, "went on\nheld by ''")
+    lines = log.splitlines()
+    assert len(lines) > 1 and set(lines) == {"web: failed to sync default/bad: refused"}
