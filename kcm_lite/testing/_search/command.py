@@ -36,7 +36,7 @@ def assert_fault_tolerant(
     setup: Step | Sequence[Step] = (),
     ignore: str | Sequence[str] = (),
     replay: str | None = None,
-    budget: float = 600.0,
+    budget: float = 1800.0,
     quiet: float | None = None,
     timeout: float | None = None,
     controllers: Sequence[str] | None = None,
