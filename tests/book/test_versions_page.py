@@ -11,10 +11,10 @@ from tests.support.tools import ROOT
 PAGE = (ROOT / "book/reference/kubernetes_versions.md").read_text("utf-8")
 SECTIONS = dict(part.split("\n", 1) for part in PAGE.split("\n## ")[1:])
 CHANGES = [
-    [cell.strip() for cell in line.split("|")[1:-1]]
-    for line in SECTIONS["What changed for controllers"].splitlines()
-    if line.startswith("|")
-][2:]
+    (part.split()[0].lower(), *item)
+    for part in SECTIONS["What changed for controllers"].split("\n### ")[1:]
+    for item in re.findall(r"^- \*\*(.+?):\*\* (.+?)(?: \((`[\w`, ]+`)\))?$", part, re.MULTILINE)
+]
 GATES = {gate: row[0] for row in CHANGES for gate in re.findall(r"\w+", row[3])}
 SOURCE = "".join(path.read_text("utf-8") for path in ROOT.glob("kcm_lite/**/*.py"))
 
@@ -28,10 +28,10 @@ def test_the_supported_versions():
 
 
 def test_each_gate_is_listed_under_the_version_that_enabled_it():
-    assert {gate: enabled_since(gate) for gate in GATES} == GATES
+    assert GATES and {gate: enabled_since(gate) for gate in GATES} == GATES
 
 
-def test_every_switch_and_every_gate_that_validation_reads_has_a_row():
+def test_every_switch_and_every_gate_that_validation_reads_is_listed():
     subjects = {"autoscaler": "hpa"}
     for switch, source in BEHAVIOURS.items():
         if source[0].isdigit():
