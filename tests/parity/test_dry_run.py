@@ -69,7 +69,8 @@ def check_updates(api, path, subresource, part, field, value):
 
 def test_every_subresource_is_covered_here():
     served = {name for entry in BUILT_IN.values() for name in entry.subresources} - {"log"}
-    assert served == {"approval", "binding", "eviction", "finalize", "scale", "status", "token"}
+    of_pods = {"binding", "ephemeralcontainers", "eviction", "resize"}
+    assert served == {"approval", "finalize", "scale", "status", "token", *of_pods}
 
 
 @pytest.mark.parametrize(
@@ -141,6 +142,20 @@ def test_binding(api, namespace):
     for query, node in (("?dryRun=All", None), ("", "absent")):
         assert api.request("POST", f"{path}/binding{query}", binding).status == 201
         assert api.request("GET", path).json()["spec"].get("nodeName") == node
+
+
+def test_resize_and_ephemeral_containers(api, namespace):
+    def sized(cpu):
+        return [{"name": "a", "image": "a", "resources": {"requests": {"cpu": cpu}}}]
+
+    path = api.create(bound_pod(containers=sized("1")), namespace)
+    for subresource, field, containers in (
+        ("resize", "containers", sized("2")),
+        ("ephemeralcontainers", "ephemeralContainers", [{"name": "debug", "image": "a"}]),
+    ):
+        url, patch = f"{path}/{subresource}?dryRun=All", {"spec": {field: containers}}
+        (result,) = dry_run(api, path, "PATCH", url, patch, STRATEGIC)["spec"][field]
+        assert containers[0].items() <= result.items()
 
 
 def test_eviction_leaves_the_pod_and_its_budget_alone(api, namespace):
