@@ -14,12 +14,13 @@ from base64 import b64decode
 from collections.abc import Mapping
 from functools import lru_cache
 from ipaddress import ip_address
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlsplit
 
-import aiohttp
-
 from kcm_lite.api.golang import quote
+
+if TYPE_CHECKING:  # a real-time cluster must be importable without the serve extra
+    import aiohttp
 
 Services = Mapping[str, int]
 """The local ports of Services, by ``namespace/name``."""
@@ -114,6 +115,8 @@ class WebhookClient:
         Raises:
             CallError: The call failed. The message follows that of a real API server.
         """
+        import aiohttp
+
         query = f"?timeout={timeout}s"
         try:
             async with asyncio.timeout(timeout):
@@ -137,6 +140,8 @@ class WebhookClient:
         raise CallError(f"Post {quote(endpoint.url + query)}: {problem}")
 
     async def _post(self, endpoint: Endpoint, query: str, body: bytes) -> bytes:
+        import aiohttp
+
         self._session = self._session or aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=0),  # a slow webhook must not delay the others
             cookie_jar=aiohttp.DummyCookieJar(),
