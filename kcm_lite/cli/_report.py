@@ -227,7 +227,7 @@ FAILED_STATES = ("stuck", "failed")
 
 def common_state(answer: WorkloadOutcome) -> str:
     """Return a workload's state in terms that apply to every kind."""
-    if answer.data.get("stuck") or answer.data.get("crashLoop"):
+    if any(map(answer.data.get, ("stuck", "crashLoop", "failing"))):
         return "stuck"
     return COMMON_STATES.get(answer.state, answer.state)
 

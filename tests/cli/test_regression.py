@@ -120,6 +120,66 @@ def test_a_cron_job_that_already_failed_passes():
     assert checks(upgrade([healthy], [failing], *REGRESSION)) == ["stuck"]
 
 
+def scheduled(restart="Never", limit=6, **spec):
+    return cron_job(jobTemplate={"spec": job(restart=restart, backoffLimit=limit)["spec"]}, **spec)
+
+
+CRON_JOBS = {
+    "default": scheduled(),
+    "many retries": scheduled(limit=1000),
+    "restarts": scheduled("OnFailure", limit=1000, schedule="@hourly"),
+    "forbid": scheduled(concurrencyPolicy="Forbid"),
+    "replace": scheduled(concurrencyPolicy="Replace"),
+    "not due": scheduled(schedule="@daily"),
+}
+
+
+@pytest.mark.parametrize("script", ["false", "sleep 600; exit 3"])
+@pytest.mark.parametrize("name", CRON_JOBS)
+def test_a_cron_job_fails_before_its_jobs_have_used_up_their_retries(name, script):
+    old = CRON_JOBS[name]
+    new = container(old, command=["sh", "-c", script])
+    report = upgrade([deployment(1), old], [deployment(1), new], "--fail-on", "any")
+    assert (report.code, checks(report)) == (1, ["stuck"])
+    assert "--fail-on stuck: CronJob/nightly " in report.err
+    assert "failing: the command of container c exits with status " in report.out
+
+
+@pytest.mark.parametrize("name", CRON_JOBS)
+def test_a_cron_job_whose_pods_fail_for_another_reason(name):
+    old = CRON_JOBS[name]
+    report = upgrade([old], [updated(old)], "--exit-code", "1", *REGRESSION)
+    assert (report.code, checks(report)) == (1, ["stuck"])
+    assert "failing: its pods have failed, and no Job has completed" in report.out
+
+
+def test_a_completed_job_of_the_old_template_does_not_hide_a_failing_cron_job():
+    old = scheduled()
+    report = upgrade([old], [container(old, command=["false"])], "--at", "100", *REGRESSION)
+    assert (report.code, report.verdict("CronJob/nightly")["complete"]) == (1, 1)
+
+
+FAILING = container(scheduled(), command=["false"])
+SLOW = container(scheduled(schedule="@hourly"), command=["sleep", "600"])
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "flags"),
+    [
+        (scheduled(), updated(scheduled()), ()),
+        (SLOW, SLOW, ()),
+        (SLOW, SLOW, ("--at", "30", "--do", "drain, node: 1, at: 3610")),
+        (FAILING, scheduled(), ()),
+        (FAILING, edited(FAILING, "spec", suspend=True), ()),
+        (scheduled(), FAILING, ("--exit-code", "0")),
+        (scheduled(), updated(scheduled()), ("--fail", "30%")),
+    ],
+    ids=["new image", "slow", "evicted", "fixed", "suspended", "overridden", "flaky"],
+)
+def test_a_harmless_cron_job_passes(old, new, flags):
+    assert upgrade([old], [new], *flags, "--fail-on", "any,regression").code == 0
+
+
 def test_a_drain_that_the_old_version_blocks_too_passes():
     spec = {"selector": {"matchLabels": {"app": "web"}}, "maxUnavailable": 0}
     blocked = [deployment(), manifest("policy/v1", "PodDisruptionBudget", spec=spec)]

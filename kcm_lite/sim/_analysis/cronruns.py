@@ -10,6 +10,7 @@ from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.cronjob.types import AGENT
+from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 
@@ -34,6 +35,7 @@ class CronRuns:
         reasons: Why runs were skipped.
         never_started: The number of pods that were deleted while Pending, or are long overdue.
         overdue: The UIDs of the Jobs that are old enough to have running pods.
+        retried: The UIDs of the Jobs with a pod that failed or restarted without being deleted.
         jobs: The last state of each of its Jobs, by UID.
     """
 
@@ -42,6 +44,7 @@ class CronRuns:
     reasons: list[str] = field(default_factory=list)
     never_started: int = 0
     overdue: set[str] = field(default_factory=set)
+    retried: set[str] = field(default_factory=set)
     jobs: dict[str, Job] = field(default_factory=dict)
 
     @property
@@ -73,6 +76,9 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                 if w.t <= end - START_TIME:
                     out[owner].overdue.add(uid)
         elif isinstance(obj, Pod) and owner in of_job:
+            failed = obj.status.phase == "Failed" or any(s.restart_count for s in statuses_of(obj))
+            if failed and obj.metadata.deletion_timestamp is None:
+                of_job[owner].retried.add(owner)
             if w.old is None:
                 pending[uid] = of_job[owner], w.t
             elif obj.status.phase != "Pending" and obj.metadata.deletion_timestamp is None:

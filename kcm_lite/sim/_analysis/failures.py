@@ -118,6 +118,8 @@ def _problem(outcome: WorkloadOutcome) -> str:
         return "" if course.gone else f"{outcome.label} has not recovered all of its pods"
     if data.get("heldUpBy") and outcome.subject.startswith("CronJob/"):
         return f"{outcome.label} has a Job that cannot start"
+    if "failing" in data:
+        return f"{outcome.label} is failing: {data['failing']}"
     return ""
 
 

@@ -34,6 +34,7 @@ from kcm_lite.sim._analysis.blockers import (
     unavailable_pods,
 )
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
+from kcm_lite.sim._kubelet.containers import command_result, is_sidecar
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import is_owned_by, noted
@@ -481,6 +482,22 @@ def _missed_runs(
     return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 
+def _why_failing(cron_job: CronJob, runs: CronRuns) -> str:
+    """Return why the Jobs of a CronJob's current template do not succeed, if that is known.
+
+    A run can end before such a Job is due or has used up its retries. With ``concurrencyPolicy:
+    Replace``, the Job may never get that far.
+    """
+    spec = cron_job.spec.job_template.spec.template.spec
+    jobs = {uid: job for uid, job in runs.jobs.items() if job.spec.template.spec == spec}
+    if "Complete" in map(finished_condition, jobs.values()):
+        return ""
+    for container in (*spec.init_containers, *spec.containers):
+        if (result := command_result(container)) and result.code and not is_sidecar(container):
+            return f"the command of container {container.name} exits with status {result.code}"
+    return "its pods have failed, and no Job has completed" if runs.retried & jobs.keys() else ""
+
+
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
     """Return the base time for finding the next run; ``@every`` counts from the previous run."""
     schedule = parse_schedule(format_schedule(cron_job))
@@ -517,6 +534,9 @@ def _cron_job_outcome(
     data |= {"state": state, "jobs": len(results)} | {names[key]: counts[key] for key in names}
     data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
     data["heldUpBy"] = blockers
+    if following and state == "scheduled" and (why := _why_failing(cron_job, runs)):
+        data["failing"] = reason = why
+        facts.append(f"failing: {why}")
     return WorkloadOutcome(subject, state, line, tuple(facts), data, reason)
 
 
