@@ -118,6 +118,24 @@ def test_an_ingress_that_loses_its_backend():
     assert is_clean(old, [*old[:2], alias, ingress("a", 80)])
 
 
+def test_a_deleted_service_whose_pods_still_run():
+    old, renamed = [deployment(), service()], [deployment(), service("storefront")]
+    assert damage(old, renamed, *HELM).startswith("the upgrade deletes Service/web although its")
+    assert damage(old, [deployment()], *HELM).endswith("keep it until they have moved")
+    assert is_clean(old, renamed)  # kubectl deletes nothing
+
+
+@pytest.mark.parametrize(
+    "removed", [[deployment(), service()], [service()]], ids=["with its pods", "without pods"]
+)
+def test_other_deleted_services_get_a_warning(removed):
+    others = [stateful_set(1)]
+    report = upgrade([*others, *removed], others, "--fail-on", "any,damage", *HELM)
+    text = "the clients of deleted Services are not checked: Service/web"
+    assert (report.code, report.data["changes"][0]["warnings"]) == (0, [text])
+    assert f"warning: {text}" in report.out
+
+
 # ---- the next pod
 
 

@@ -152,6 +152,9 @@ def _change(
             text = f"the old manifests were installed although their {abridged(install.error)}"
             warnings.append(text)
             facts.append(f"warning: {text}")
+        if services := [label(key[1:]) for key in upgrade.deleted if key[1] == "Service"]:
+            warnings.append(f"the clients of deleted Services are not checked: {listed(services)}")
+            facts.append(f"warning: {warnings[-1]}")
         data["notDeleted"] += map(_subject, keys.pop("notDeleted"))
         data["helm"] = {
             "status": upgrade.status,

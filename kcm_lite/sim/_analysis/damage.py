@@ -19,7 +19,7 @@ from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.changes import Ref, objects_before_upgrade, ref_of
 from kcm_lite.sim._analysis.failures import Failure
-from kcm_lite.sim._analysis.services import abandoned_ports, ingress_warnings
+from kcm_lite.sim._analysis.services import abandoned_pods, abandoned_ports, ingress_warnings
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import POD, defect_of
@@ -52,6 +52,7 @@ def damage_of(cluster: Cluster, outcomes: Sequence[WorkloadOutcome]) -> list[Fai
         "replicas": _contested_replicas(cluster, results),
         "autoscalers": _broken_autoscalers(outcomes),
         "ingresses": ingress_warnings(cluster),
+        "services": abandoned_pods(cluster, map(before.get, deleted)),
         "ports": abandoned_ports(cluster, before),
     }
     return [Failure("damage", text, (rule, key)) for rule in found for key, text in found[rule]]

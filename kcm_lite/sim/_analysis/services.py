@@ -7,6 +7,7 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldtable import kinds, normalize
 from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
@@ -47,7 +48,7 @@ def service_warnings(cluster: Cluster) -> list[str]:
     return out + [text for _, text in ingress_warnings(cluster)]
 
 
-def ingress_warnings(cluster: Cluster) -> Iterator[tuple[object, str]]:
+def ingress_warnings(cluster: Cluster) -> Iterator[tuple[tuple[object, ...], str]]:
     """Yield each Ingress backend with an unknown port, or a deleted or misspelled Service."""
     services: dict[str, dict[str, Service]] = {}  # by namespace and name
     for service in cluster.objects(Service, namespace=""):
@@ -69,6 +70,17 @@ def ingress_warnings(cluster: Cluster) -> Iterator[tuple[object, str]]:
                 has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
                 text = f"{ingress} routes to unknown port {port} of Service {name}"
                 yield backend, f"{text} (ports: {has or 'none'})"
+
+
+def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Iterator[tuple[object, str]]:
+    """Yield each deleted Service whose pods are still ready, unless an Ingress shows its loss."""
+    pods = index_pods(filter(is_ready, cluster.objects(Pod, namespace="")))
+    reported = {backend[:2] for backend, _ in ingress_warnings(cluster)}
+    for service in (obj for obj in deleted if isinstance(obj, Service)):
+        key = service.metadata.namespace, service.metadata.name
+        if key not in reported and pods_of(service, pods):
+            text = f"the upgrade deletes Service/{key[1]} although its pods still run"
+            yield key, f"{text}, so clients of that name fail; keep it until they have moved"
 
 
 def abandoned_ports(
