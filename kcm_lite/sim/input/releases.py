@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-from contextlib import nullcontext
 from functools import cache, partial
 from typing import Any
 
@@ -57,21 +56,23 @@ class _GatedServer(APIServer):
     def __init__(self, gates: FeatureGates, clock: Clock, **options: Any) -> None:
         self._gates = gates
         # Setting the gates for each request costs time, and the defaults apply without it.
-        scope = partial(feature_gates, cache(gates.enabled))
-        self._scope = nullcontext if gates == FeatureGates() else scope
+        self._enabled = None if gates == FeatureGates() else cache(gates.enabled)
         super().__init__(clock, **options)
         self.kinds.release = gates.release
 
     def handle(self, request: Request) -> Any:
-        with self._scope():
-            try:
+        try:
+            if self._enabled is None:
                 return super().handle(request)
-            except Invalid as error:
+            with feature_gates(self._enabled):
+                return super().handle(request)
+        except Invalid as error:
+            with feature_gates(self._gates.enabled):
                 hints = [value_hint(self._gates, cause) for cause in error.causes]
-                if not any(hints):
-                    raise
-                causes = tuple(  # kubectl prints the causes instead of the message
-                    replace(cause, message=cause.message + hint)
-                    for cause, hint in zip(error.causes, hints, strict=True)
-                )
-                raise Invalid(error.message + "".join(hints), causes=causes) from None
+            if not any(hints):
+                raise
+            causes = tuple(  # kubectl prints the causes instead of the message
+                replace(cause, message=cause.message + hint)
+                for cause, hint in zip(error.causes, hints, strict=True)
+            )
+            raise Invalid(error.message + "".join(hints), causes=causes) from None
