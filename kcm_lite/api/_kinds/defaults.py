@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 import msgspec
+from msgspec.structs import asdict
 
 from kcm_lite.api._codec.fieldtable import fields_of, type_of
 from kcm_lite.api._codec.scalars import decode_quantity
@@ -24,6 +25,7 @@ from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._scheduling.priority import DEFAULT_POLICY
 from kcm_lite.api._scheduling.resources import POD_LEVEL, aggregate
 from kcm_lite.api.apps import (
+    ROLLING_UPDATE,
     ClaimRetentionPolicy,
     DaemonSet,
     Deployment,
@@ -44,14 +46,7 @@ from kcm_lite.api.autoscaling import (
     MetricTarget,
     ResourceMetricSource,
 )
-from kcm_lite.api.batch import (
-    ALLOW,
-    NON_INDEXED,
-    CronJob,
-    Job,
-    PodFailurePolicy,
-    PodFailurePolicyRule,
-)
+from kcm_lite.api.batch import ALLOW, NON_INDEXED, CronJob, Job, JobSpec, PodFailurePolicyRule
 from kcm_lite.api.core import (
     Container,
     LimitRange,
@@ -65,7 +60,7 @@ from kcm_lite.api.core import (
     ReplicationController,
     VolumeClaimTemplate,
 )
-from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
+from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
@@ -117,8 +112,22 @@ def _each(items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
     return items if all(map(operator.is_, items, filled)) else filled
 
 
-def _or(value: T | None, default: T) -> T:
-    return default if value is None else value
+def _defaulted(part: S, **defaults: Any) -> S:
+    """Return the struct with these values in the fields that are unset.
+
+    A zero value counts as unset, unless the field is None by default, like a pointer in Go.
+    """
+    changes = {}
+    for name, default in defaults.items():
+        old = getattr(part, name)
+        if not old and old != default and (old is None or name not in _pointers(type(part))):
+            changes[name] = default
+    return replace(part, **changes) if changes else part
+
+
+@functools.cache
+def _pointers(cls: type[msgspec.Struct]) -> frozenset[str]:
+    return frozenset(field.name for field in msgspec.structs.fields(cls) if field.default is None)
 
 
 def _default_port(port: Any) -> Any:
@@ -141,14 +150,17 @@ def default_container(container: Container) -> Container:
 def default_pod_spec(spec: PodSpec) -> PodSpec:
     """Set defaults in a pod or template spec (``SetDefaults_PodSpec`` and the conversions)."""
     account = spec.service_account_name or spec.service_account
+    spec = _defaulted(
+        spec,
+        dns_policy="ClusterFirst",
+        restart_policy="Always",
+        security_context=NO_CONTEXT,
+        termination_grace_period_seconds=30,
+        scheduler_name="default-scheduler",
+    )
     return _filled(
         spec,
-        dns_policy=spec.dns_policy or "ClusterFirst",
-        restart_policy=spec.restart_policy or "Always",
-        security_context=_or(spec.security_context, NO_CONTEXT),
-        termination_grace_period_seconds=_or(spec.termination_grace_period_seconds, 30),
-        scheduler_name=spec.scheduler_name or "default-scheduler",
-        service_account_name=spec.service_account_name or account,
+        service_account_name=account,
         service_account=account,
         volumes=_each(spec.volumes, lambda volume: _default_raw(volume, "core.v1.Volume")),
         containers=_each(spec.containers, default_container),
@@ -175,15 +187,14 @@ def as_decoded(spec: PodSpec) -> PodSpec:
 @by_identity
 def default_spec_of_pod(spec: PodSpec) -> PodSpec:
     """Set a pod spec's defaults, including those that templates lack (``SetDefaults_Pod``)."""
-    spec = default_pod_spec(spec)
-    grace = spec.termination_grace_period_seconds or 0
+    spec = _defaulted(default_pod_spec(spec), enable_service_links=True)
+    if (spec.termination_grace_period_seconds or 0) < 0:
+        spec = replace(spec, termination_grace_period_seconds=1)
     if "resources" in spec.extra:
         spec = _with_pod_requests(spec)
     fill = functools.partial(_default_container_of_pod, host_network=spec.host_network)
     return _filled(
         spec,
-        enable_service_links=_or(spec.enable_service_links, True),
-        termination_grace_period_seconds=1 if grace < 0 else spec.termination_grace_period_seconds,
         containers=_each(spec.containers, fill),
         init_containers=_each(spec.init_containers, fill),
     )
@@ -208,9 +219,7 @@ def _default_container_of_pod(container: Container, host_network: bool) -> Conta
     if missing:
         resources = replace(resources, requests={**resources.requests, **missing})
     if host_network:
-        ports = _each(
-            ports, lambda port: _filled(port, host_port=port.host_port or port.container_port)
-        )
+        ports = _each(ports, lambda port: _defaulted(port, host_port=port.container_port))
     return _filled(container, resources=resources, ports=ports)
 
 
@@ -258,73 +267,55 @@ def _add_compute(total: dict[str, int], amounts: Mapping[str, str | int | float]
 
 def default_replica_set(rs: ReplicaSet) -> ReplicaSet:
     """Default ``replicas`` to 1 and set the pod template's defaults."""
-    replicas, template = _or(rs.spec.replicas, 1), default_pod_template(rs.spec.template)
-    return _filled(rs, spec=_filled(rs.spec, replicas=replicas, template=template))
+    spec = _defaulted(rs.spec, replicas=1)
+    return _filled(rs, spec=_filled(spec, template=default_pod_template(spec.template)))
 
 
 def default_deployment(d: Deployment) -> Deployment:
     """Set defaults for replicas (1), template, strategy, history limit and progress deadline."""
-    spec = _filled(
-        d.spec,
-        replicas=_or(d.spec.replicas, 1),
-        template=default_pod_template(d.spec.template),
-        strategy=default_strategy(d.spec.strategy),
-        revision_history_limit=_or(d.spec.revision_history_limit, 10),
-        progress_deadline_seconds=_or(d.spec.progress_deadline_seconds, 600),
-    )
-    return _filled(d, spec=spec)
-
-
-_QUARTER = "25%"
+    spec = _defaulted(d.spec, replicas=1, revision_history_limit=10, progress_deadline_seconds=600)
+    template, strategy = default_pod_template(spec.template), default_strategy(spec.strategy)
+    return _filled(d, spec=_filled(spec, template=template, strategy=strategy))
 
 
 def default_strategy(strategy: DeploymentStrategy) -> DeploymentStrategy:
     """Default to RollingUpdate, with ``maxSurge`` and ``maxUnavailable`` both at 25%."""
-    kind, rolling = strategy.type or "RollingUpdate", strategy.rolling_update
-    if kind == "RollingUpdate":
-        rolling = rolling or RollingUpdateDeployment()
-        rolling = _filled(
-            rolling,
-            max_unavailable=_or(rolling.max_unavailable, _QUARTER),
-            max_surge=_or(rolling.max_surge, _QUARTER),
-        )
-    return _filled(strategy, type=kind, rolling_update=rolling)
+    strategy = _defaulted(strategy, type=ROLLING_UPDATE)
+    if strategy.type != ROLLING_UPDATE:
+        return strategy
+    rolling = strategy.rolling_update or RollingUpdateDeployment()
+    rolling = _defaulted(rolling, max_unavailable="25%", max_surge="25%")
+    return _filled(strategy, rolling_update=rolling)
 
 
 def default_stateful_set(sts: StatefulSet) -> StatefulSet:
     """Default to 1 replica, OrderedReady pod management, rolling updates and retained PVCs."""
-    spec = sts.spec
+    spec = _defaulted(
+        sts.spec, replicas=1, pod_management_policy="OrderedReady", revision_history_limit=10
+    )
     policy = spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
+    policy = _defaulted(policy, when_deleted="Retain", when_scaled="Retain")
     strategy = spec.update_strategy
     if not strategy.type:
         rolling = strategy.rolling_update or RollingUpdateStatefulSet()
-        strategy = StatefulSetUpdateStrategy(type="RollingUpdate", rolling_update=rolling)
-    if strategy.type == "RollingUpdate" and (now := strategy.rolling_update) is not None:
-        rolling = _filled(now, partition=_or(now.partition, 0))
-        if is_enabled("MaxUnavailableStatefulSet"):
-            rolling = _filled(rolling, max_unavailable=_or(now.max_unavailable, 1))
+        strategy = StatefulSetUpdateStrategy(type=ROLLING_UPDATE, rolling_update=rolling)
+    if strategy.type == ROLLING_UPDATE and strategy.rolling_update is not None:
+        unavailable = 1 if is_enabled("MaxUnavailableStatefulSet") else None
+        rolling = _defaulted(strategy.rolling_update, partition=0, max_unavailable=unavailable)
         strategy = _filled(strategy, rolling_update=rolling)
-    policy = _filled(
-        policy,
-        when_deleted=policy.when_deleted or "Retain",
-        when_scaled=policy.when_scaled or "Retain",
-    )
     spec = _filled(
         spec,
-        replicas=_or(spec.replicas, 1),
         template=default_pod_template(spec.template),
         volume_claim_templates=_each(spec.volume_claim_templates, _default_claim_template),
-        pod_management_policy=spec.pod_management_policy or "OrderedReady",
         update_strategy=strategy,
-        revision_history_limit=_or(spec.revision_history_limit, 10),
         persistent_volume_claim_retention_policy=policy,
     )
     return _filled(sts, spec=spec)
 
 
 def _default_claim_template(claim: VolumeClaimTemplate) -> VolumeClaimTemplate:
-    spec = _filled(claim.spec, volume_mode=_or(claim.spec.volume_mode, "Filesystem"))
-    status = _filled(claim.status, phase=claim.status.phase or "Pending")
+    spec = _defaulted(claim.spec, volume_mode="Filesystem")
+    status = _defaulted(claim.status, phase="Pending")
     kind = {"api_version": PersistentVolumeClaim.API_VERSION, "kind": PersistentVolumeClaim.KIND}
     return _filled(claim, spec=spec, status=status, **kind)
 
@@ -334,42 +325,28 @@ _DATA_SOURCES = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "Vol
 
 def default_claim(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
     """Default ``volumeMode`` to Filesystem and the phase to Pending, and pair the data sources."""
-    spec = _filled(claim.spec, volume_mode=_or(claim.spec.volume_mode, "Filesystem"))
+    spec = _defaulted(claim.spec, volume_mode="Filesystem")
     source, ref = spec.data_source, spec.data_source_ref
     if source is not None and ref is None:
         # This older field ignores the kinds that it did not originally support.
-        known = (source.get("apiGroup") or "", source.get("kind")) in _DATA_SOURCES
-        spec = replace(
-            spec, data_source=source if known else None, data_source_ref=source if known else None
-        )
+        if (source.get("apiGroup") or "", source.get("kind")) not in _DATA_SOURCES:
+            source = None
+        spec = replace(spec, data_source=source, data_source_ref=source)
     elif source is None and ref is not None and not ref.get("namespace"):
         spec = replace(spec, data_source=ref)
-    status = _filled(claim.status, phase=claim.status.phase or "Pending")
-    return _filled(claim, spec=spec, status=status)
+    return _filled(claim, spec=spec, status=_defaulted(claim.status, phase="Pending"))
 
 
 def default_daemon_set(ds: DaemonSet) -> DaemonSet:
     """Set defaults for the template, history limit and update strategy (one node at a time)."""
-    strategy = ds.spec.update_strategy
-    strategy = _filled(strategy, type=strategy.type or "RollingUpdate")
-    if strategy.type == "RollingUpdate":
+    spec = _defaulted(ds.spec, revision_history_limit=10)
+    strategy = _defaulted(spec.update_strategy, type=ROLLING_UPDATE)
+    if strategy.type == ROLLING_UPDATE:
         rolling = strategy.rolling_update or RollingUpdateDaemonSet()
-        rolling = _filled(
-            rolling,
-            max_unavailable=_or(rolling.max_unavailable, 1),
-            max_surge=_or(rolling.max_surge, 0),
-        )
+        rolling = _defaulted(rolling, max_unavailable=1, max_surge=0)
         strategy = _filled(strategy, rolling_update=rolling)
-    spec = _filled(
-        ds.spec,
-        template=default_pod_template(ds.spec.template),
-        update_strategy=strategy,
-        revision_history_limit=_or(ds.spec.revision_history_limit, 10),
-    )
+    spec = _filled(spec, template=default_pod_template(spec.template), update_strategy=strategy)
     return _filled(ds, spec=spec)
-
-
-_MAX_INT32 = 2**31 - 1
 
 
 def default_job(job: Job) -> Job:
@@ -377,34 +354,30 @@ def default_job(job: Job) -> Job:
 
     Completions and parallelism default to 1, and the labels default to those of the pod template.
     """
-    spec, template = job.spec, default_pod_template(job.spec.template)
-    completions = 1 if spec.parallelism is None else None
-    limit = 6 if spec.backoff_limit_per_index is None else _MAX_INT32
-    policy = spec.pod_failure_policy
-    spec = _filled(
-        spec,
-        template=template,
-        completions=_or(spec.completions, completions),
-        parallelism=_or(spec.parallelism, 1),
-        backoff_limit=_or(spec.backoff_limit, limit),
-        completion_mode=_or(spec.completion_mode, NON_INDEXED),
-        suspend=_or(spec.suspend, False),
-        pod_replacement_policy=_or(
-            spec.pod_replacement_policy, "Failed" if policy else "TerminatingOrFailed"
-        ),
-        manual_selector=_or(spec.manual_selector, False),
-        pod_failure_policy=_default_policy(policy),
+    spec = _defaulted(
+        _default_job_template(job.spec),
+        completions=1 if job.spec.parallelism is None else None,
+        parallelism=1,
+        backoff_limit=6 if job.spec.backoff_limit_per_index is None else 2**31 - 1,
+        completion_mode=NON_INDEXED,
+        suspend=False,
+        pod_replacement_policy="Failed" if job.spec.pod_failure_policy else "TerminatingOrFailed",
+        manual_selector=False,
     )
-    return _filled(job, spec=spec, metadata=_labelled(job.metadata, template))
+    meta = _defaulted(job.metadata, labels=spec.template.metadata.labels)
+    return _filled(job, spec=spec, metadata=meta)
 
 
-def _default_policy(policy: PodFailurePolicy | None) -> PodFailurePolicy | None:
-    return policy and _filled(policy, rules=_each(policy.rules, _default_rule))
+def _default_job_template(spec: JobSpec) -> JobSpec:
+    """Set the defaults that also apply in a CronJob's template."""
+    if policy := spec.pod_failure_policy:
+        policy = _filled(policy, rules=_each(policy.rules, _default_rule))
+    return _filled(spec, template=default_pod_template(spec.template), pod_failure_policy=policy)
 
 
 def _default_rule(rule: PodFailurePolicyRule) -> PodFailurePolicyRule:
     """Default the status of each ``onPodConditions`` pattern to True."""
-    patterns = _each(rule.on_pod_conditions, lambda p: _filled(p, status=p.status or "True"))
+    patterns = _each(rule.on_pod_conditions, lambda p: _defaulted(p, status="True"))
     return _filled(rule, on_pod_conditions=patterns)
 
 
@@ -415,26 +388,15 @@ def default_cron_job(cron_job: CronJob) -> CronJob:
 
     Most Job fields stay unset in the template and are defaulted when each Job is created.
     """
-    spec, inner = cron_job.spec, cron_job.spec.job_template
-    job = _filled(
-        inner.spec,
-        template=default_pod_template(inner.spec.template),
-        pod_failure_policy=_default_policy(inner.spec.pod_failure_policy),
+    spec = _defaulted(
+        cron_job.spec,
+        concurrency_policy=ALLOW,
+        suspend=False,
+        successful_jobs_history_limit=3,
+        failed_jobs_history_limit=1,
     )
-    spec = _filled(
-        spec,
-        concurrency_policy=spec.concurrency_policy or ALLOW,
-        suspend=_or(spec.suspend, False),
-        successful_jobs_history_limit=_or(spec.successful_jobs_history_limit, 3),
-        failed_jobs_history_limit=_or(spec.failed_jobs_history_limit, 1),
-        job_template=_filled(inner, spec=job),
-    )
-    return _filled(cron_job, spec=spec)
-
-
-def _labelled(meta: ObjectMeta, template: PodTemplateSpec) -> ObjectMeta:
-    """Default a workload's labels to those of its pod template."""
-    return _filled(meta, labels=meta.labels or template.metadata.labels)
+    template = _filled(spec.job_template, spec=_default_job_template(spec.job_template.spec))
+    return _filled(cron_job, spec=_filled(spec, job_template=template))
 
 
 def default_replication_controller(rc: ReplicationController) -> ReplicationController:
@@ -442,13 +404,12 @@ def default_replication_controller(rc: ReplicationController) -> ReplicationCont
 
     The selector and labels default to the template's labels.
     """
-    spec = _filled(rc.spec, replicas=_or(rc.spec.replicas, 1))
+    spec = _defaulted(rc.spec, replicas=1)
     if spec.template is None:
         return _filled(rc, spec=spec)
-    template = default_pod_template(spec.template)
-    selector = spec.selector or template.metadata.labels
-    spec = _filled(spec, template=template, selector=selector)
-    return _filled(rc, spec=spec, metadata=_labelled(rc.metadata, template))
+    template, labels = default_pod_template(spec.template), spec.template.metadata.labels
+    spec = _filled(spec, template=template, selector=spec.selector or labels)
+    return _filled(rc, spec=spec, metadata=_defaulted(rc.metadata, labels=labels))
 
 
 def default_namespace(namespace: Namespace) -> Namespace:
@@ -457,21 +418,18 @@ def default_namespace(namespace: Namespace) -> Namespace:
     if meta.name and meta.labels.get(NAMESPACE_NAME_LABEL) != meta.name:
         labels = {**meta.labels, NAMESPACE_NAME_LABEL: meta.name}
         namespace = replace(namespace, metadata=replace(meta, labels=labels))
-    status = _filled(namespace.status, phase=namespace.status.phase or "Active")
-    return _filled(namespace, status=status)
+    return _filled(namespace, status=_defaulted(namespace.status, phase="Active"))
 
 
 def default_node(node: Node) -> Node:
     """Default a node's allocatable resources to its capacity."""
-    status = node.status
-    return _filled(node, status=_filled(status, allocatable=status.allocatable or status.capacity))
+    return _filled(node, status=_defaulted(node.status, allocatable=node.status.capacity))
 
 
 def default_limit_range(found: LimitRange) -> LimitRange:
     """Derive unset default container requests and limits from the bounds."""
-    return _filled(
-        found, spec=_filled(found.spec, limits=_each(found.spec.limits, _default_bounds))
-    )
+    limits = _each(found.spec.limits, _default_bounds)
+    return _filled(found, spec=_filled(found.spec, limits=limits))
 
 
 def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
@@ -493,29 +451,22 @@ def is_exposed(spec: ServiceSpec) -> bool:
 
 def default_service(service: Service) -> Service:
     """Set defaults for a Service's type, protocols, target ports and traffic policies."""
-    spec = service.spec
-    kind = spec.type or "ClusterIP"
+    spec = _defaulted(service.spec, type="ClusterIP", session_affinity="None")
     extra = dict(spec.extra)
-    if is_exposed(replace(spec, type=kind)):
+    if is_exposed(spec):
         extra["externalTrafficPolicy"] = extra.get("externalTrafficPolicy") or "Cluster"
     config = extra.pop("sessionAffinityConfig", None) or {}
     if spec.session_affinity == "ClientIP":
         timeout = {"timeoutSeconds": 10_800, **(config.get("clientIP") or {})}
         extra["sessionAffinityConfig"] = {"clientIP": timeout}
-    allocate = True if kind == "LoadBalancer" else None
-    internal = None if kind == "ExternalName" else spec.internal_traffic_policy or "Cluster"
-    spec = _filled(
-        spec,
-        type=kind,
-        session_affinity=spec.session_affinity or "None",
-        ports=tuple(
-            replace(p, protocol=p.protocol or "TCP", target_port=p.target_port or p.port)
-            for p in spec.ports
-        ),
-        internal_traffic_policy=internal,
-        allocate_load_balancer_node_ports=_or(spec.allocate_load_balancer_node_ports, allocate),
-        extra=extra,
+    if spec.type == "LoadBalancer":
+        spec = _defaulted(spec, allocate_load_balancer_node_ports=True)
+    internal = None if spec.type == "ExternalName" else spec.internal_traffic_policy or "Cluster"
+    ports = tuple(
+        replace(p, protocol=p.protocol or "TCP", target_port=p.target_port or p.port)
+        for p in spec.ports
     )
+    spec = _filled(spec, ports=ports, internal_traffic_policy=internal, extra=extra)
     return _filled(service, spec=spec)
 
 
@@ -663,28 +614,16 @@ SCALE_DOWN = HPAScalingRules(  # the default stabilization window comes from a c
 
 def default_autoscaler(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
     """Default ``minReplicas`` to 1 and the metric to CPU, and complete a partial ``behavior``."""
-    spec = hpa.spec
-    metrics, behavior = spec.metrics, spec.behavior
-    if not metrics:
-        target = MetricTarget(type="Utilization", average_utilization=CPU_UTILIZATION)
-        cpu = ResourceMetricSource(name="cpu", target=target)
-        metrics = (MetricSpec(type="Resource", resource=cpu),)
-    if behavior is not None:
+    target = MetricTarget(type="Utilization", average_utilization=CPU_UTILIZATION)
+    cpu = MetricSpec(type="Resource", resource=ResourceMetricSource(name="cpu", target=target))
+    spec = _defaulted(hpa.spec, min_replicas=1, metrics=(cpu,))
+    if spec.behavior is not None:
         behavior = HorizontalPodAutoscalerBehavior(
-            scale_up=_default_scaling_rules(behavior.scale_up, SCALE_UP),
-            scale_down=_default_scaling_rules(behavior.scale_down, SCALE_DOWN),
+            scale_up=_defaulted(spec.behavior.scale_up or SCALE_UP, **asdict(SCALE_UP)),
+            scale_down=_defaulted(spec.behavior.scale_down or SCALE_DOWN, **asdict(SCALE_DOWN)),
         )
-    spec = _filled(spec, min_replicas=_or(spec.min_replicas, 1), metrics=metrics, behavior=behavior)
+        spec = _filled(spec, behavior=behavior)
     return _filled(hpa, spec=spec)
-
-
-def _default_scaling_rules(
-    rules: HPAScalingRules | None, default: HPAScalingRules
-) -> HPAScalingRules:
-    if rules is None:
-        return default
-    given = ((name, getattr(rules, name)) for name in rules.__struct_fields__)
-    return replace(default, **{name: value for name, value in given if value is not None})
 
 
 # --- built-in kinds without a class --------------------------------------------------------------
@@ -763,9 +702,8 @@ def _default_csi_driver(driver: JSON) -> None:
 
 
 def _default_role_binding(binding: JSON) -> None:
-    users_and_groups = [
-        s for s in binding.get("subjects") or () if s.get("kind") in ("User", "Group")
-    ]
+    subjects = binding.get("subjects") or ()
+    users_and_groups = [s for s in subjects if s.get("kind") in ("User", "Group")]
     for reference in (binding.get("roleRef") or {}, *users_and_groups):
         reference["apiGroup"] = reference.get("apiGroup") or RBAC
 
