@@ -65,21 +65,39 @@ def strategy_of(resource: Resource) -> Strategy[Any]:
         rules = pkgutil.resolve_name(rules)
     assert isinstance(rules, Rules)
     entry = BUILT_IN.get((resource.api_version, resource.kind))
-    return complete_strategy(
-        rules, resource, rules.generation and (entry is None or entry.generation)
-    )
+    generation = rules.generation and (entry is None or entry.generation)
+    return complete_strategy(rules, resource, generation)
 
 
 def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -> Strategy[Any]:
     """Fill in the standard behavior for the hooks that the rules omit."""
+    separate = ("metadata", "status") if resource.has_status else ("metadata",)
+    spec_fields = tuple(name for name in resource.type.__struct_fields__ if name not in separate)
+    empty: Any = resource.type()
+    empty_status = {"status": empty.status} if resource.has_status else {}
+
+    def drop_status(obj: O) -> O:
+        meta = obj.metadata
+        if generation and meta.generation != 1:
+            meta = replace(meta, generation=1)
+        return replace(obj, metadata=meta, **empty_status)
+
+    def keep_status(new: O, old: O) -> O:
+        if resource.has_status:
+            new = _keep(new, old, "status")
+        return raise_generation(new, old, spec_fields) if generation else new
+
+    def keep_spec(new: O, old: O) -> O:
+        return _keep(new, old, *spec_fields)
+
     check = rules.check or (lambda obj: [])
     validate_update = rules.validate_update or updated(check)
     validate_status_update = rules.validate_status_update or validate_update
     return Strategy(
-        default=rules.default or _same,
-        prepare_for_create=rules.prepare_for_create or _drop_status(resource, generation),
-        prepare_for_update=rules.prepare_for_update or _keep_status(resource, generation),
-        prepare_for_status_update=rules.prepare_for_status_update or _keep_spec(resource),
+        default=rules.default or (lambda obj: obj),
+        prepare_for_create=rules.prepare_for_create or drop_status,
+        prepare_for_update=rules.prepare_for_update or keep_status,
+        prepare_for_status_update=rules.prepare_for_status_update or keep_spec,
         validate=rules.validate or new(check, namespaced=resource.namespaced),
         validate_update=_with_generic_update(validate_update, resource.namespaced),
         validate_status_update=_with_generic_update(validate_status_update, resource.namespaced),
@@ -90,56 +108,12 @@ def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -
     )
 
 
-def _same(obj: O) -> O:
-    return obj
-
-
-def _drop_status(resource: Resource, generation: bool) -> Callable[[O], O]:
-    empty: Any = resource.type()
-    changes = {"status": empty.status} if resource.has_status else {}
-
-    def prepare(obj: O) -> O:
-        meta = obj.metadata
-        if generation and meta.generation != 1:
-            meta = replace(meta, generation=1)
-        return replace(obj, metadata=meta, **changes)
-
-    return prepare
-
-
-def _spec_fields(resource: Resource) -> tuple[str, ...]:
-    """Return the top-level fields other than metadata and status, usually just the spec."""
-    names = resource.type.__struct_fields__
-    separate = ("metadata", "status") if resource.has_status else ("metadata",)
-    return tuple(name for name in names if name not in separate)
-
-
-def _keep_status(resource: Resource, generation: bool) -> Callable[[O, O], O]:
-    has_status, rest = resource.has_status, _spec_fields(resource)
-
-    def prepare(new: O, old: O) -> O:
-        if has_status:
-            new = _with(new, "status", old)
-        return raise_generation(new, old, rest) if generation else new
-
-    return prepare
-
-
-def _keep_spec(resource: Resource) -> Callable[[O, O], O]:
-    rest = _spec_fields(resource)
-
-    def prepare(new: O, old: O) -> O:
-        for part in rest:
-            new = _with(new, part, old)
-        return new
-
-    return prepare
-
-
-def _with(new: O, part: str, old: O) -> O:
-    """Return the new object with the field ``part`` copied from the old one."""
-    kept = getattr(old, part)
-    return new if getattr(new, part) is kept else replace(new, **{part: kept})
+def _keep(new: O, old: O, *fields: str) -> O:
+    """Return the new object with these fields copied from the old one."""
+    for name in fields:
+        if getattr(new, name) is not (kept := getattr(old, name)):
+            new = replace(new, **{name: kept})
+    return new
 
 
 def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
@@ -164,21 +138,17 @@ def _with_generic_update(
     return check
 
 
-class _StrategyCache(dict[type[Object], Strategy[Any]]):
-    def __missing__(self, kind: type[Object]) -> Strategy[Any]:
-        found = self[kind] = strategy_of(BY_TYPE[kind])
-        return found
-
-
 class Strategies(MutableMapping[type[Object], Strategy[Any]]):
     """A mapping from each kind to its strategy, which is built on first use."""
 
     def __init__(self) -> None:
-        self._cache = _StrategyCache()
+        self._cache: dict[type[Object], Strategy[Any]] = {}
         ON_LEAVING.append(self._cache.clear)
 
     def __getitem__(self, kind: type[Object]) -> Strategy[Any]:
-        return self._cache[kind]
+        if (strategy := self._cache.get(kind)) is None:
+            strategy = self._cache[kind] = strategy_of(BY_TYPE[kind])
+        return strategy
 
     def __setitem__(self, kind: type[Object], rules: Strategy[Any]) -> None:
         self._cache[kind] = rules
@@ -285,7 +255,7 @@ def prepare_namespace_for_create(namespace: Namespace) -> Namespace:
 
 def prepare_namespace_for_update(new: Namespace, old: Namespace) -> Namespace:
     """Preserve the status and ``spec.finalizers``, which only ``finalize`` requests can change."""
-    return _with(_with(new, "spec", old), "status", old)
+    return _keep(new, old, "spec", "status")
 
 
 def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deployment:
@@ -293,7 +263,7 @@ def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deploymen
 
     Annotations count because they are copied to ReplicaSets.
     """
-    raised = raise_generation(_with(new, "status", old), old)
+    raised = raise_generation(_keep(new, old, "status"), old)
     now, was = raised.metadata, old.metadata
     if now.annotations == was.annotations or raised.spec != old.spec:
         return raised
@@ -305,7 +275,7 @@ def prepare_deployment_for_status_update(new: Deployment, old: Deployment) -> De
 
     Annotations can change, because the controller sets its revision annotation in a status update.
     """
-    new = _with(new, "spec", old)
+    new = _keep(new, old, "spec")
     if new.metadata.labels == old.metadata.labels:
         return new
     return replace(new, metadata=replace(new.metadata, labels=old.metadata.labels))
