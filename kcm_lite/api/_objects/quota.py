@@ -15,6 +15,7 @@ from typing import Any
 from kcm_lite.api._kinds.defaults import qos_class
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.timestamps import add_seconds
+from kcm_lite.api._scheduling.interpodaffinity import raw_terms
 from kcm_lite.api._scheduling.resources import (
     FIRST,
     Quantities,
@@ -24,7 +25,6 @@ from kcm_lite.api._scheduling.resources import (
     read,
 )
 from kcm_lite.api.core import (
-    Container,
     Event,
     PersistentVolumeClaim,
     Pod,
@@ -36,7 +36,7 @@ from kcm_lite.api.core import (
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.scheme import BY_TYPE, resource_of
-from kcm_lite.api.services import Service
+from kcm_lite.api.services import OUTSIDE, Service
 
 # ---- resource names
 
@@ -52,12 +52,9 @@ LEGACY_COUNTS = frozenset(
 )
 """The resources that a quota can limit without the ``count/`` prefix."""
 
-MANDATORY = frozenset(
-    f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in FIRST[:2]
-)
-"""If a quota limits one of these resources, every container must specify a value for it."""
-
 _COMPUTE = frozenset(f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in FIRST)
+MANDATORY = frozenset(name for name in _COMPUTE if name.endswith(("cpu", "memory")))
+"""If a quota limits one of these resources, every container must specify a value for it."""
 
 NODE_PORTS, LOAD_BALANCERS = "services.nodeports", "services.loadbalancers"
 STORAGE, CLAIMS = "requests.storage", "persistentvolumeclaims"
@@ -223,15 +220,13 @@ def missing_resources(spec: PodSpec, limited: Iterable[str]) -> str:
     needed = sorted(MANDATORY.intersection(limited))
     if not needed or has_pod_level(spec):
         return ""
-    containers = (*spec.containers, *spec.init_containers)
-    stated = {c.name: _container_usage(c) for c in containers}
+    stated = {
+        c.name: _by_quota_name(read(c.resources.requests), read(c.resources.limits))
+        for c in (*spec.containers, *spec.init_containers)
+    }
     missing = {n: sorted(c for c, names in stated.items() if n not in names) for n in needed}
     listed = [f"{name} for: {','.join(who)}" for name, who in missing.items() if who]
     return f"must specify {'; '.join(listed)}" if listed else ""
-
-
-def _container_usage(container: Container) -> Mapping[str, Quantity]:
-    return _by_quota_name(read(container.resources.requests), read(container.resources.limits))
 
 
 def service_or_claim_usage(obj: Object) -> dict[str, Quantity]:
@@ -239,17 +234,13 @@ def service_or_claim_usage(obj: Object) -> dict[str, Quantity]:
 
     The result is empty for other kinds.
     """
-    if isinstance(obj, Service):
-        return _service_usage(obj)
-    return _claim_usage(obj) if isinstance(obj, PersistentVolumeClaim) else {}
-
-
-def _service_usage(service: Service) -> dict[str, Quantity]:
-    spec = service.spec
+    if isinstance(obj, PersistentVolumeClaim):
+        return _claim_usage(obj)
+    if not isinstance(obj, Service) or obj.spec.type not in OUTSIDE:
+        return {}
+    spec = obj.spec
     if spec.type == "NodePort":
         return {NODE_PORTS: parse_quantity(len(spec.ports))}
-    if spec.type != "LoadBalancer":
-        return {}
     given = sum(bool(port.node_port) for port in spec.ports)
     ports = given if spec.allocate_load_balancer_node_ports is False else len(spec.ports)
     return {LOAD_BALANCERS: parse_quantity(1), NODE_PORTS: parse_quantity(ports)}
@@ -292,7 +283,7 @@ def matches_scopes(quota: ResourceQuota, obj: Object) -> bool:
 
 def pod_in_scope(pod: Pod, quota: ResourceQuotaSpec) -> bool:
     """Return whether a pod matches a quota's scopes. An unscoped quota matches every pod."""
-    return all(_matches(pod, scope) for scope in _scopes(quota))
+    return all(_matches(pod.spec, scope) for scope in _scopes(quota))
 
 
 def changes_scope(old: Pod, new: Pod) -> bool:
@@ -325,12 +316,19 @@ def _scopes(quota: ResourceQuotaSpec) -> Iterator[Mapping[str, Any]]:
     yield from (quota.scope_selector or {}).get("matchExpressions") or ()
 
 
-def _matches(pod: Pod, scope: Mapping[str, Any]) -> bool:
-    name = scope.get("scopeName", "")
-    if name == "PriorityClass":
-        return _has_class(pod.spec.extra.get("priorityClassName") or "", scope)
-    test = _SCOPES.get(name)
-    return test is not None and test(pod.spec)
+def _matches(spec: PodSpec, scope: Mapping[str, Any]) -> bool:
+    name: str = scope.get("scopeName", "")
+    match name:
+        case "PriorityClass":
+            return _has_class(spec.extra.get("priorityClassName") or "", scope)
+        case "Terminating" | "NotTerminating":
+            return _has_deadline(spec) == (name == "Terminating")
+        case "BestEffort" | "NotBestEffort":
+            return (qos_class(spec) == "BestEffort") == (name == "BestEffort")
+        case "CrossNamespacePodAffinity":
+            terms = (raw for raw, _, _ in raw_terms(spec))
+            return any(t.get("namespaces") or t.get("namespaceSelector") is not None for t in terms)
+    return False
 
 
 def _has_class(own: str, scope: Mapping[str, Any]) -> bool:
@@ -346,24 +344,3 @@ def _has_class(own: str, scope: Mapping[str, Any]) -> bool:
 
 def _has_deadline(spec: PodSpec) -> bool:
     return spec.active_deadline_seconds is not None and spec.active_deadline_seconds >= 0
-
-
-def _has_cross_namespace_affinity(spec: PodSpec) -> bool:
-    """Return whether a pod has cross-namespace affinity or anti-affinity terms."""
-    for kind in ("podAffinity", "podAntiAffinity"):
-        rules = (spec.affinity or {}).get(kind) or {}
-        hard = rules.get("requiredDuringSchedulingIgnoredDuringExecution") or ()
-        soft = rules.get("preferredDuringSchedulingIgnoredDuringExecution") or ()
-        terms = (*hard, *(s.get("podAffinityTerm") or {} for s in soft))
-        if any(t.get("namespaces") or t.get("namespaceSelector") is not None for t in terms):
-            return True
-    return False
-
-
-_SCOPES: dict[str, Callable[[PodSpec], bool]] = {
-    "Terminating": _has_deadline,
-    "NotTerminating": lambda spec: not _has_deadline(spec),
-    "BestEffort": lambda spec: qos_class(spec) == "BestEffort",
-    "NotBestEffort": lambda spec: qos_class(spec) != "BestEffort",
-    "CrossNamespacePodAffinity": _has_cross_namespace_affinity,
-}

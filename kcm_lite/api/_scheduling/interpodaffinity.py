@@ -56,82 +56,77 @@ class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):
 
 NO_TERMS = PodTerms((), ())
 
+LabelPairs = tuple[tuple[str, str], ...]
+
 _WeightedTerms = tuple[tuple[PodTerm, int], ...]
 """Preferred terms and their weights. Anti-affinity terms have negative weights."""
-
-_SIGNS = {"podAffinity": 1, "podAntiAffinity": -1}
 
 
 def pod_terms(pod: Pod) -> PodTerms:
     """Return a pod's required affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return NO_TERMS
-    return _terms(pod.spec, pod.metadata.namespace, _own_labels(pod))
+    return _terms(pod.spec, pod.metadata.namespace, own_labels(pod))[0]
 
 
 def preferred_terms(pod: Pod) -> _WeightedTerms:
     """Return a pod's preferred affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return ()
-    return _weighted(pod.spec, pod.metadata.namespace, _own_labels(pod))
+    return _terms(pod.spec, pod.metadata.namespace, own_labels(pod))[1]
 
 
-def _own_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
+def own_labels(pod: Pod) -> LabelPairs:
+    """Return the labels that a pod's affinity terms and spread constraints refer to by key."""
     labels = pod.metadata.labels
     return tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
 
 
 @by_identity
-def _weighted(spec: PodSpec, namespace: str, labels: tuple[tuple[str, str], ...]) -> _WeightedTerms:
-    return tuple((_term(raw, namespace, dict(labels)), weight) for raw, weight in _preferred(spec))
+def _terms(spec: PodSpec, namespace: str, labels: LabelPairs) -> tuple[PodTerms, _WeightedTerms]:
+    near: list[PodTerm] = []
+    apart: list[PodTerm] = []
+    preferred = []
+    for raw, is_anti, weight in raw_terms(spec):
+        term = _term(raw, namespace, dict(labels))
+        if weight is None:
+            (apart if is_anti else near).append(term)
+        else:
+            preferred.append((term, -weight if is_anti else weight))
+    required = PodTerms(tuple(near), tuple(apart)) if near or apart else NO_TERMS
+    return required, tuple(preferred)
 
 
-def _preferred(spec: PodSpec) -> Iterator[tuple[Mapping[str, Any], int]]:
-    for kind, sign in _SIGNS.items():
+def raw_terms(spec: PodSpec) -> Iterator[tuple[Mapping[str, Any], bool, int | None]]:
+    """Yield each term, whether it is for anti-affinity, and its weight if it is only preferred."""
+    for kind, is_anti in (("podAffinity", False), ("podAntiAffinity", True)):
         affinity = (spec.affinity or {}).get(kind) or {}
+        for raw in affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or ():
+            yield raw, is_anti, None
         for raw in affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or ():
-            yield raw.get("podAffinityTerm") or {}, sign * (raw.get("weight") or 0)
-
-
-@by_identity
-def _terms(spec: PodSpec, namespace: str, labels: tuple[tuple[str, str], ...]) -> PodTerms:
-    own = dict(labels)
-    near = tuple(_term(raw, namespace, own) for raw in _required(spec, "podAffinity"))
-    apart = tuple(_term(raw, namespace, own) for raw in _required(spec, "podAntiAffinity"))
-    return PodTerms(near, apart) if near or apart else NO_TERMS
-
-
-def _required(spec: PodSpec, kind: str) -> Iterable[Mapping[str, Any]]:
-    affinity = (spec.affinity or {}).get(kind) or {}
-    return affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or ()
+            yield raw.get("podAffinityTerm") or {}, is_anti, raw.get("weight") or 0
 
 
 @by_identity
 def _label_keys(spec: PodSpec) -> tuple[str, ...]:
-    """Return the keys in the terms' ``matchLabelKeys`` and ``mismatchLabelKeys``."""
-    terms = [*_required(spec, "podAffinity"), *_required(spec, "podAntiAffinity")]
-    terms += [raw for raw, _ in _preferred(spec)]
-    keys = (
-        k for t in terms for f in ("matchLabelKeys", "mismatchLabelKeys") for k in t.get(f) or ()
-    )
-    return tuple(dict.fromkeys(keys))
+    rules = [raw for raw, _, _ in raw_terms(spec)]
+    rules += spec.extra.get("topologySpreadConstraints") or ()
+    fields = ("matchLabelKeys", "mismatchLabelKeys")
+    return tuple(key for raw in rules for field in fields for key in raw.get(field) or ())
 
 
 def _term(raw: Mapping[str, Any], namespace: str, own: Labels) -> PodTerm:
     namespaces, selector = tuple(raw.get("namespaces") or ()), raw.get("namespaceSelector")
     if not namespaces and selector is None:
         namespaces = (namespace,)
-    return PodTerm(
-        raw.get("topologyKey", ""),
-        selector_with_own_labels(
-            raw.get("labelSelector"),
-            own,
-            same=raw.get("matchLabelKeys") or (),
-            other=raw.get("mismatchLabelKeys") or (),
-        ),
-        namespaces,
-        selector_with_own_labels(selector, own),
-    )
+    key, pods = raw.get("topologyKey", ""), pod_selector(raw, own)
+    return PodTerm(key, pods, namespaces, selector_with_own_labels(selector, own))
+
+
+def pod_selector(raw: Mapping[str, Any], own: Labels) -> Selector:
+    """Compile the pod selector of an affinity term or a spread constraint."""
+    same, other = raw.get("matchLabelKeys") or (), raw.get("mismatchLabelKeys") or ()
+    return selector_with_own_labels(raw.get("labelSelector"), own, same=same, other=other)
 
 
 def selector_with_own_labels(

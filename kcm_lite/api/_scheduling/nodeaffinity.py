@@ -6,7 +6,7 @@ See: k8s.io/component-helpers ``scheduling/corev1/nodeaffinity``.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kcm_lite.api._objects.memo import by_identity
@@ -67,11 +67,9 @@ class NodeDemands(NamedTuple):
 @by_identity
 def node_demands(spec: PodSpec) -> NodeDemands | None:
     """Return a pod's node selection requirements, or None if it has none."""
-    required = _required(spec)
-    if required is None:
+    if (terms := _required_terms(spec)) is None:
         return NodeDemands(spec.node_selector, None) if spec.node_selector else None
-    terms = (parse_term(raw) for raw in required.get("nodeSelectorTerms") or ())
-    return NodeDemands(spec.node_selector, tuple(t for t in terms if t is not None))
+    return NodeDemands(spec.node_selector, tuple(filter(None, map(parse_term, terms))))
 
 
 def matches_node(spec: PodSpec, name: str, labels: Labels) -> bool:
@@ -116,9 +114,8 @@ def named_nodes(spec: PodSpec) -> tuple[str, ...] | None:
 
     An empty tuple means that the requirements conflict, so no node can match.
     """
-    required = _required(spec)
     names: dict[str, None] = {}
-    terms = (required or {}).get("nodeSelectorTerms") or ()
+    terms = _required_terms(spec) or ()
     for term in terms:
         given = [
             list(field.get("values") or ())
@@ -135,17 +132,16 @@ def label_demands(spec: PodSpec) -> Iterator[tuple[str, str, tuple[str, ...]]]:
     """Yield (key, operator, values) for each label requirement, with the API's operator names."""
     for key, value in spec.node_selector.items():
         yield key, "In", (value,)
-    for term in (_required(spec) or {}).get("nodeSelectorTerms") or ():
+    for term in _required_terms(spec) or ():
         for raw in term.get("matchExpressions") or ():
             yield raw.get("key", ""), raw.get("operator", ""), tuple(raw.get("values") or ())
 
 
-def _required(spec: PodSpec) -> Mapping[str, Any] | None:
+def _required_terms(spec: PodSpec) -> Sequence[Mapping[str, Any]] | None:
+    """Return the terms of a pod's required node affinity, or None if it has no such affinity."""
     affinity = (spec.affinity or {}).get("nodeAffinity") or {}
-    required: Mapping[str, Any] | None = affinity.get(
-        "requiredDuringSchedulingIgnoredDuringExecution"
-    )
-    return required
+    required = affinity.get("requiredDuringSchedulingIgnoredDuringExecution")
+    return None if required is None else required.get("nodeSelectorTerms") or ()
 
 
 def parse_term(raw: Mapping[str, Any]) -> Term | None:

@@ -67,28 +67,25 @@ def read(amounts: Mapping[str, str | int | float]) -> dict[str, Quantity]:
 
 
 def aggregate(spec: PodSpec, which: str, unset: Quantities | None = None) -> dict[str, Quantity]:
+    def of(container: Container) -> dict[str, Quantity]:
+        return {**(unset or {}), **read(getattr(container.resources, which))}
+
     total: dict[str, Quantity] = {}
     for container in spec.containers:
-        _add(total, _of(container, which, unset))
+        _add(total, of(container))
     sidecars: dict[str, Quantity] = {}
     highest: dict[str, Quantity] = {}
     for container in spec.init_containers:
-        own = _of(container, which, unset)
+        own = of(container)
         if container.restart_policy == "Always":
             _add(total, own)
             _add(sidecars, own)
             own = sidecars
         else:
-            own = dict(own)
             _add(own, sidecars)
         _raise(highest, own)
     _raise(total, highest)
     return total
-
-
-def _of(container: Container, which: str, unset: Quantities | None) -> dict[str, Quantity]:
-    given = read(getattr(container.resources, which))
-    return {**unset, **given} if unset else given
 
 
 def _pod_level(spec: PodSpec, which: str) -> dict[str, Quantity]:

@@ -5,10 +5,10 @@ See: k8s.io/api ``core/v1/toleration.go`` and the scheduler's plugin ``TaintTole
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 
 from kcm_lite.api.core import Taint, Toleration
+from kcm_lite.api.golang import parse_int
 
 HARD_EFFECTS = frozenset({"NoSchedule", "NoExecute"})
 """The taint effects that block scheduling. PreferNoSchedule is only a preference."""
@@ -18,8 +18,6 @@ UNSCHEDULABLE = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule
 
 OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
 """The key of the taint by which an administrator declares that a node is shut down."""
-
-_INTEGER = re.compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 
 def tolerates(toleration: Toleration, taint: Taint, *, comparisons: bool = False) -> bool:
@@ -40,9 +38,12 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparisons: bool = False
         return True
     if not comparisons or toleration.operator not in ("Gt", "Lt"):
         return False
-    bound, value = _int64(toleration.value), _int64(taint.value)
-    if bound is None or value is None:
+    try:
+        bound, value = parse_int(toleration.value), parse_int(taint.value)
+    except ValueError:
         return False
+    if (str(bound), str(value)) != (toleration.value, taint.value):
+        return False  # a plus sign or a leading zero is invalid
     return value > bound if toleration.operator == "Gt" else value < bound
 
 
@@ -68,9 +69,3 @@ def untolerated(
 def count_prefer_no_schedule(taints: Iterable[Taint], tolerations: Iterable[Toleration]) -> int:
     """Return the number of untolerated PreferNoSchedule taints."""
     return sum(t.effect == "PreferNoSchedule" and not tolerated(t, tolerations) for t in taints)
-
-
-def _int64(text: str) -> int | None:
-    """Parse a canonical int64, with no plus sign or leading zeros. Return None if invalid."""
-    number = int(text) if len(text) <= 20 and _INTEGER.fullmatch(text) else None
-    return number if number is not None and -(2**63) <= number < 2**63 else None

@@ -8,13 +8,12 @@ See: the scheduler's plugin ``PodTopologySpread``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+from collections.abc import Iterable
 
 import msgspec
 
 from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.interpodaffinity import selector_with_own_labels
+from kcm_lite.api._scheduling.interpodaffinity import LabelPairs, own_labels, pod_selector
 from kcm_lite.api._scheduling.nodeaffinity import matches_node
 from kcm_lite.api._scheduling.taints import untolerated
 from kcm_lite.api.core import Pod, PodSpec, Taint
@@ -78,35 +77,20 @@ def spreads(pod: Pod) -> tuple[Spread, ...]:
 def spread_constraints(pod: Pod, when_unsatisfiable: str) -> tuple[Spread, ...]:
     if "topologySpreadConstraints" not in pod.spec.extra:
         return ()
-    labels = pod.metadata.labels
-    own = tuple((key, labels[key]) for key in _label_keys(pod.spec) if key in labels)
-    return _spreads(pod.spec, own, when_unsatisfiable)
+    return _spreads(pod.spec, own_labels(pod), when_unsatisfiable)
 
 
 @by_identity
-def _spreads(spec: PodSpec, labels: tuple[tuple[str, str], ...], when: str) -> tuple[Spread, ...]:
-    own = dict(labels)
+def _spreads(spec: PodSpec, labels: LabelPairs, when: str) -> tuple[Spread, ...]:
     return tuple(
         Spread(
             raw.get("topologyKey", ""),
-            selector_with_own_labels(
-                raw.get("labelSelector"), own, same=raw.get("matchLabelKeys") or ()
-            ),
+            pod_selector(raw, dict(labels)),
             raw.get("maxSkew") or 1,
             raw.get("minDomains") or 1,
             raw.get("nodeAffinityPolicy", "Honor") != "Ignore",
             raw.get("nodeTaintsPolicy", "Ignore") == "Honor",
         )
-        for raw in _written(spec)
+        for raw in spec.extra["topologySpreadConstraints"] or ()
         if raw.get("whenUnsatisfiable") == when
     )
-
-
-def _written(spec: PodSpec) -> Iterable[Mapping[str, Any]]:
-    return spec.extra.get("topologySpreadConstraints") or ()
-
-
-@by_identity
-def _label_keys(spec: PodSpec) -> tuple[str, ...]:
-    keys = (key for raw in _written(spec) for key in raw.get("matchLabelKeys") or ())
-    return tuple(dict.fromkeys(keys))
