@@ -82,17 +82,10 @@ def parse_field_selector(text: str) -> FieldSelector:
 
 
 def _unescape(raw: str) -> str:
-    out, escaped = [], False
-    for char in raw:
-        if escaped and char not in "\\,=":
-            raise SelectorError(f"invalid field selector: invalid escape sequence: \\{char}")
-        if not escaped and char in ",=":
-            raise SelectorError(
-                f"invalid field selector: unescaped character in value: {ord(char)}"
-            )
-        escaped = not escaped and char == "\\"
-        if not escaped:
-            out.append(char)
-    if escaped:
-        raise SelectorError("invalid field selector: invalid escape sequence: \\")
-    return "".join(out)
+    for escape, char in re.findall(r"(\\.?)|([,=])", raw, re.DOTALL):
+        if char:
+            problem = f"unescaped character in value: {ord(char)}"
+            raise SelectorError(f"invalid field selector: {problem}")
+        if escape[1:] not in ("\\", ",", "="):
+            raise SelectorError(f"invalid field selector: invalid escape sequence: {escape}")
+    return re.sub(r"\\(.)", r"\1", raw)

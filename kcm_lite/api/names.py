@@ -26,9 +26,7 @@ def random_suffix(rng: random.Random) -> str:
 
 def generate_name(base: str, rng: random.Random) -> str:
     """Implement ``generateName``: truncate ``base`` to 58 bytes and append a random suffix."""
-    if len(base) > MAX_GENERATED_NAME_LENGTH:
-        base = base[:MAX_GENERATED_NAME_LENGTH]
-    return base + random_suffix(rng)
+    return base[:MAX_GENERATED_NAME_LENGTH] + random_suffix(rng)
 
 
 def new_uid(rng: random.Random) -> str:

@@ -92,11 +92,7 @@ def parse_quantity(value: str | int | float) -> Quantity:
     Raises:
         ValueError: The quantity is invalid. As upstream, the message does not include the value.
     """
-    return _read(value if isinstance(value, str) else _number_text(value))
-
-
-@functools.lru_cache(maxsize=4096)
-def _read(text: str) -> Quantity:
+    text = value if isinstance(value, str) else repr(value)
     match = _FORM.fullmatch(text)
     if match is None or not text:
         raise ValueError(_FORMAT_WRONG)
@@ -117,9 +113,3 @@ def _read(text: str) -> Quantity:
     exact = amount * _NANO
     nanos = -(-exact.numerator // exact.denominator)  # round up, so tiny amounts stay nonzero
     return Quantity(-nanos if sign == "-" else nanos, style)
-
-
-def _number_text(value: int | float) -> str:
-    if isinstance(value, bool):
-        raise ValueError(_FORMAT_WRONG)
-    return format(value, "d") if isinstance(value, int) else repr(value)

@@ -9,6 +9,7 @@ See: k8s.io/apimachinery ``pkg/labels`` and ``apis/meta/v1`` (helpers).
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
 from kcm_lite.api._objects.memo import by_identity
@@ -23,15 +24,16 @@ IN, NOT_IN, EXISTS, DOES_NOT_EXIST = "in", "notin", "exists", "!"
 EQUALS, DOUBLE_EQUALS, NOT_EQUALS, GREATER_THAN, LESS_THAN = "=", "==", "!=", "gt", "lt"
 
 _OPERATORS = {"In": IN, "NotIn": NOT_IN, "Exists": EXISTS, "DoesNotExist": DOES_NOT_EXIST}
-_SIGNS = {
-    EQUALS: "=",
-    DOUBLE_EQUALS: "==",
-    NOT_EQUALS: "!=",
-    GREATER_THAN: ">",
-    LESS_THAN: "<",
-    IN: " in ",
-    NOT_IN: " notin ",
+_BINARY = {
+    "in": IN,
+    "notin": NOT_IN,
+    "=": EQUALS,
+    "==": DOUBLE_EQUALS,
+    "!=": NOT_EQUALS,
+    ">": GREATER_THAN,
+    "<": LESS_THAN,
 }
+_SIGNS = {operator: sign for sign, operator in _BINARY.items()}
 
 
 class SelectorError(ValueError):
@@ -52,8 +54,9 @@ class Requirement(Struct, frozen=True, kw_only=True):
         if self.operator == DOES_NOT_EXIST:
             return "!" + self.key
         values = ",".join(sorted(self.values))
-        sign = _SIGNS[self.operator]
-        return f"{self.key}{sign}({values})" if sign[0] == " " else f"{self.key}{sign}{values}"
+        if self.operator in (IN, NOT_IN):
+            return f"{self.key} {self.operator} ({values})"
+        return f"{self.key}{_SIGNS[self.operator]}{values}"
 
 
 class Selector:
@@ -92,8 +95,6 @@ def _matcher(requirements: tuple[Requirement, ...] | None) -> Callable[[Labels],
     """Build a selector's match function, with a fast path for equality requirements."""
     if requirements is None:
         return lambda labels: False
-    if not requirements:
-        return lambda labels: True
     if all(r.operator in (EQUALS, DOUBLE_EQUALS, IN) and len(r.values) == 1 for r in requirements):
         pairs = tuple((r.key, r.values[0]) for r in requirements)
         if len(pairs) == 1:
@@ -219,32 +220,6 @@ def format_label_selector(selector: LabelSelector | None) -> str:
 
 _TOKEN = re.compile(r"==|!=|[=!(),<>]|[^=!(),<> \t\r\n]+")
 _SYMBOLS = {"==", "!=", "=", "!", "(", ")", ",", "<", ">", ""}
-_BINARY = {
-    "in": IN,
-    "notin": NOT_IN,
-    "=": EQUALS,
-    "==": DOUBLE_EQUALS,
-    "!=": NOT_EQUALS,
-    ">": GREATER_THAN,
-    "<": LESS_THAN,
-}
-
-
-class _Parser:
-    """A cursor over the tokens. An empty token, which input cannot produce, marks the end."""
-
-    def __init__(self, text: str) -> None:
-        self.tokens: list[str] = [*_TOKEN.findall(text), ""]
-        self.position = 0
-
-    @property
-    def next(self) -> str:
-        return self.tokens[min(self.position, len(self.tokens) - 1)]
-
-    def take(self) -> str:
-        token = self.next
-        self.position += 1
-        return token
 
 
 def parse_selector(text: str) -> Selector:
@@ -254,89 +229,66 @@ def parse_selector(text: str) -> Selector:
         SelectorError: The syntax is invalid. As upstream, the message gives the actual and expected
             tokens.
     """
-    parser = _Parser(text)
+    # An empty token marks the end. There are two, so that one is left after the end is consumed.
+    tokens = deque([*_TOKEN.findall(text), "", ""])
     requirements: list[Requirement] = []
-    while parser.next:
-        if parser.next in _SYMBOLS and parser.next != "!":
-            raise SelectorError(
-                f"found '{parser.next}', expected: !, identifier, or 'end of string'"
-            )
+    while tokens[0]:
+        if tokens[0] in _SYMBOLS and tokens[0] != "!":
+            raise SelectorError(f"found '{tokens[0]}', expected: !, identifier, or 'end of string'")
         try:
-            requirements.append(_parse_requirement(parser))
+            requirements.append(_parse_requirement(tokens))
         except SelectorError as error:
             raise SelectorError(f"unable to parse requirement: {error}") from None
-        token = parser.take()
+        token = tokens.popleft()
         if token not in (",", ""):
             raise SelectorError(f"found '{token}', expected: ',' or 'end of string'")
-        if token == "," and parser.next in _SYMBOLS and parser.next != "!":
-            raise SelectorError(f"found '{parser.next}', expected: identifier after ','")
+        if token == "," and tokens[0] in _SYMBOLS and tokens[0] != "!":
+            raise SelectorError(f"found '{tokens[0]}', expected: identifier after ','")
     return _selector(requirements)
 
 
-def _parse_requirement(parser: _Parser) -> Requirement:
-    negated = parser.next == "!"
+def _parse_requirement(tokens: deque[str]) -> Requirement:
+    negated = tokens[0] == "!"
     if negated:
-        parser.take()
-    key = parser.take()
-    if key in _SYMBOLS:
-        raise SelectorError(f"found '{key}', expected: identifier")
+        tokens.popleft()
+    key = _parse_identifier(tokens)
     if errs := is_qualified_name(key):
         raise SelectorError(f"<nil>: Invalid value: {quote(key)}: {'; '.join(errs)}")
     if negated:
         return new_requirement(key, DOES_NOT_EXIST)
-    if parser.next in (",", ""):
+    if tokens[0] in (",", ""):
         return new_requirement(key, EXISTS)
-    token = parser.take()
+    token = tokens.popleft()
     operator = _BINARY.get(token)
     if operator is None:
         expected = "in, notin, =, ==, !=, gt, lt"
         raise SelectorError(f"found '{token}', expected: {expected}")
-    values = _parse_values(parser) if operator in (IN, NOT_IN) else {_parse_exact_value(parser)}
-    return new_requirement(key, operator, sorted(values))
+    if operator in (IN, NOT_IN):
+        return new_requirement(key, operator, sorted(_parse_values(tokens)))
+    value = "" if tokens[0] in (",", "") else _parse_identifier(tokens)
+    return new_requirement(key, operator, [value])
 
 
-def _parse_exact_value(parser: _Parser) -> str:
-    if parser.next in (",", ""):
-        return ""
-    token = parser.take()
-    if token in _SYMBOLS:
-        raise SelectorError(f"found '{token}', expected: identifier")
-    return token
+def _parse_identifier(tokens: deque[str]) -> str:
+    if tokens[0] in _SYMBOLS:
+        raise SelectorError(f"found '{tokens[0]}', expected: identifier")
+    return tokens.popleft()
 
 
-def _parse_values(parser: _Parser) -> set[str]:
-    token = parser.take()
-    if token != "(":
+def _parse_values(tokens: deque[str]) -> set[str]:
+    """Parse ``(a,b)``. An omitted value is the empty string."""
+    if (token := tokens.popleft()) != "(":
         raise SelectorError(f"found '{token}' expected: '('")
-    first = parser.next
-    if first == ")":
-        parser.take()
-        return {""}
-    if first in _SYMBOLS and first != ",":
-        raise SelectorError(f"found '{first}', expected: ',', ')' or identifier")
-    values = _parse_identifiers(parser)
-    parser.take()  # the closing parenthesis, which ends the list of identifiers
+    if tokens[0] in _SYMBOLS - {",", ")"}:
+        raise SelectorError(f"found '{tokens[0]}', expected: ',', ')' or identifier")
+    values = set()
+    while token != ")":
+        if tokens[0] in _SYMBOLS - {",", ")"}:
+            raise SelectorError(f"found '{tokens[0]}', expected: ',', or identifier")
+        values.add("" if tokens[0] in (",", ")") else tokens.popleft())
+        if (token := tokens.popleft()) not in (",", ")"):
+            raise SelectorError(f"found '{token}', expected: ',' or ')'")
     return values
-
-
-def _parse_identifiers(parser: _Parser) -> set[str]:
-    """Parse ``a,b`` up to the closing parenthesis. An omitted value is the empty string."""
-    values: set[str] = set()
-    while True:
-        token = parser.take()
-        if token == ",":
-            if not values or parser.next in (",", ")"):
-                values.add("")
-            if parser.next == ")":
-                return values
-        elif token in _SYMBOLS:
-            raise SelectorError(f"found '{token}', expected: ',', or identifier")
-        else:
-            values.add(token)
-            if parser.next == ")":
-                return values
-            if parser.next != ",":
-                raise SelectorError(f"found '{parser.next}', expected: ',' or ')'")
 
 
 def selector_text(selector: LabelSelector | None) -> str:
