@@ -11,7 +11,7 @@ from typing import Any
 from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api._kinds.catalog import BUILT_IN, TEMPLATE_PATHS
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.core.placement import REQUIRED
+from kcm_lite.api._rules.core.placement import PREFERRED, REQUIRED
 from kcm_lite.api._rules.core.security import APPARMOR, SECCOMP
 from kcm_lite.api._rules.core.services import TOPOLOGY_HINTS, TOPOLOGY_MODE
 from kcm_lite.api._rules.networking import INGRESS_CLASS
@@ -57,6 +57,7 @@ DEPRECATED_VOLUMES: Mapping[str, str] = {
 """Types of volumes that no longer work."""
 
 NULL_SELECTOR = "a null labelSelector results in matching no pod"
+_TERM_SELECTORS = {REQUIRED: "labelSelector", PREFERRED: "podAffinityTerm.labelSelector"}
 
 
 def warnings_for(obj: Object, old: Object | None) -> list[str]:
@@ -73,16 +74,16 @@ def warnings_for(obj: Object, old: Object | None) -> list[str]:
     path, before = TEMPLATE_PATHS.get(obj.KIND), old.metadata.generation if old is not None else 0
     if path is None or (old is not None and (not path or before == obj.metadata.generation)):
         return []
-    found: Any = wire_form(obj)
-    for name in filter(None, path.split(".")):
-        found = found.get(name) or {}
-    names = _about_name(obj) if old is None else ()
-    annotations, at = (found.get("metadata") or {}).get("annotations") or {}, f"{path}.".lstrip(".")
-    return [
-        *names,
-        *_about_annotations(annotations, f"{at}metadata.annotations"),
-        *_about_pod(found.get("spec") or {}, f"{at}spec"),
-    ]
+    raw, prefix = wire_form(obj), f"{path}.".lstrip(".")
+    found = list(_about_name(obj)) if old is None else []
+    for field, about in (("metadata.annotations", _about_annotations), ("spec", _about_pod)):
+        found += about(value_at(raw, prefix + field) or {}, prefix + field)
+    return found
+
+
+def _items(parent: JSON, at: str, field: str) -> list[tuple[str, JSON]]:
+    """Return the items of a list with their paths, given the path of the list's parent."""
+    return [(f"{at}.{field}[{i}]", item) for i, item in enumerate(value_at(parent, field) or ())]
 
 
 def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
@@ -120,45 +121,34 @@ def _about_annotations(annotations: JSON, at: str) -> Iterator[str]:
 
 
 def _about_pod(spec: JSON, at: str) -> Iterator[str]:
-    terms_at = f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"
-    for i, term in enumerate(value_at(spec, terms_at) or ()):
-        for j, expression in enumerate(term.get("matchExpressions") or ()):
-            if (key := expression.get("key")) in DEPRECATED_LABELS:
-                here = f"{at}.{terms_at}[{i}].matchExpressions[{j}].key"
-                yield f"{here}: {key} is {DEPRECATED_LABELS[key]}"
+    for term_at, term in _items(spec, at, f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"):
+        for here, expression in _items(term, term_at, "matchExpressions"):
+            if (key := expression.get("key", "")) in DEPRECATED_LABELS:
+                yield f"{here}.key: {key} is {DEPRECATED_LABELS[key]}"
     for key in spec.get("nodeSelector") or ():
         if key in DEPRECATED_LABELS:
             yield f"{at}.nodeSelector[{key}]: {DEPRECATED_LABELS[key]}"
-    for i, spread in enumerate(spec.get("topologySpreadConstraints") or ()):
-        here, key = f"{at}.topologySpreadConstraints[{i}]", spread.get("topologyKey")
-        if key in DEPRECATED_LABELS:
+    for here, spread in _items(spec, at, "topologySpreadConstraints"):
+        if (key := spread.get("topologyKey", "")) in DEPRECATED_LABELS:
             yield f"{here}.topologyKey: {key} is {DEPRECATED_LABELS[key]}"
         if spread.get("labelSelector") is None:
             yield f"{here}.labelSelector: {NULL_SELECTOR}"
-    for i, volume in enumerate(spec.get("volumes") or ()):
-        yield from (
-            f"{at}.volumes[{i}].{t}: {DEPRECATED_VOLUMES[t]}"
-            for t in DEPRECATED_VOLUMES
-            if t in volume
-        )
+    for here, volume in _items(spec, at, "volumes"):
+        for source, problem in DEPRECATED_VOLUMES.items():
+            if source in volume:
+                yield f"{here}.{source}: {problem}"
     yield from _about_secrets(spec.get("imagePullSecrets") or (), f"{at}.imagePullSecrets")
-    containers = [
-        (f"{at}.{part}[{i}]", container)
-        for part in ("initContainers", "containers")
-        for i, container in enumerate(spec.get(part) or ())
-    ]
-    for here, container in containers:
+    ports = []
+    for here, container in _items(spec, at, "initContainers") + _items(spec, at, "containers"):
         yield from _about_memory(container.get("resources") or {}, f"{here}.resources")
-        yield from _about_variables(container.get("env") or (), f"{here}.env")
-    ports = [
-        (f"{here}.ports[{i}]", port)
-        for here, container in containers
-        for i, port in enumerate(container.get("ports") or ())
-    ]
+        yield from _about_variables(_items(container, here, "env"))
+        ports += _items(container, here, "ports")
     yield from _about_ports(ports)
     for kind in ("podAffinity", "podAntiAffinity"):
-        terms = (spec.get("affinity") or {}).get(kind) or {}
-        yield from _about_affinity(terms, f"{at}.affinity.{kind}")
+        for terms, field in _TERM_SELECTORS.items():
+            for here, term in _items(spec, at, f"affinity.{kind}.{terms}"):
+                if value_at(term, field) is None:
+                    yield f"{here}.{field}: {NULL_SELECTOR}"
 
 
 def _about_secrets(secrets: Any, at: str) -> Iterator[str]:
@@ -166,9 +156,9 @@ def _about_secrets(secrets: Any, at: str) -> Iterator[str]:
     for i, name in enumerate(names):
         if name in names[:i]:
             yield f"{at}[{i}].name: duplicate name {quote(name)}"
-    yield from (
-        f'{at}[{i}].name: invalid empty name ""' for i, name in enumerate(names) if not name
-    )
+    for i, name in enumerate(names):
+        if not name:
+            yield f'{at}[{i}].name: invalid empty name ""'
 
 
 def _about_memory(
@@ -184,17 +174,15 @@ def _about_memory(
                 )
 
 
-def _about_variables(env: Any, at: str) -> Iterator[str]:
+def _about_variables(env: list[tuple[str, JSON]]) -> Iterator[str]:
     names = set[str]()
-    for i, variable in enumerate(env):
+    for at, variable in env:
         name, value = variable.get("name", ""), variable.get("value") or ""
         ref = f"$({name})"
         hides = variable.get("valueFrom") is not None or value == ref or ref not in value
         if name in names and hides:
-            detail = (
-                f"hides previous definition of {quote(name)}, which may be dropped when using apply"
-            )
-            yield f"{at}[{i}]: {detail}"
+            risk = "which may be dropped when using apply"
+            yield f"{at}: hides previous definition of {quote(name)}, {risk}"
         names.add(name)
 
 
@@ -220,17 +208,6 @@ def _about_ports(ports: list[tuple[str, JSON]]) -> Iterator[str]:
                 f"{at}: duplicate port name {quote(name)} with {first}, services and probes that"
                 f" select ports by name will use {first}"
             )
-
-
-def _about_affinity(terms: JSON, at: str) -> Iterator[str]:
-    name = "requiredDuringSchedulingIgnoredDuringExecution"
-    for i, term in enumerate(terms.get(name) or ()):
-        if term.get("labelSelector") is None:
-            yield f"{at}.{name}[{i}].labelSelector: {NULL_SELECTOR}"
-    name = "preferredDuringSchedulingIgnoredDuringExecution"
-    for i, one in enumerate(terms.get(name) or ()):
-        if (one.get("podAffinityTerm") or {}).get("labelSelector") is None:
-            yield f"{at}.{name}[{i}].podAffinityTerm.labelSelector: {NULL_SELECTOR}"
 
 
 def _about_service(service: JSON, is_new: bool) -> Iterator[str]:
@@ -259,9 +236,8 @@ def _about_ingress(ingress: JSON, is_new: bool) -> Iterator[str]:
 
 
 def _about_claim(claim: JSON, is_new: bool) -> Iterator[str]:
-    if (key := "volume.beta.kubernetes.io/storage-class") in claim["metadata"].get(
-        "annotations", ()
-    ):
+    key = "volume.beta.kubernetes.io/storage-class"
+    if key in claim["metadata"].get("annotations", ()):
         advice = 'use "storageClassName" attribute instead'
         yield f"metadata.annotations[{key}]: deprecated since v1.8; {advice}"
     yield from _about_memory(claim["spec"]["resources"], "spec.resources", ("storage",))

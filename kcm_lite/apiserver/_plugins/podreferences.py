@@ -13,11 +13,11 @@ from typing import Any, cast
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._scheduling.resources import read
 from kcm_lite.api.core import Container, Pod, PodSpec, Toleration
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.names import generate_name
-from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.apiserver._plugins.chain import CREATE, PODS, forbidden
@@ -106,7 +106,7 @@ def _runtime_class(reg: Registry, request: Request, pod: Object, old: Object | N
             raise forbidden(pod, f"pod rejected: RuntimeClass {quote(name)} not found")
         fields = found.extra
     if fixed := (fields.get("overhead") or {}).get("podFixed"):
-        if overhead and _amounts(overhead) != _amounts(fixed):
+        if overhead and read(overhead) != read(fixed):
             why = "Pod's Overhead doesn't match RuntimeClass's defined Overhead"
             raise forbidden(pod, f"pod rejected: {why}")
         spec = replace(spec, extra={**spec.extra, "overhead": fixed})
@@ -123,10 +123,6 @@ def _runtime_class(reg: Registry, request: Request, pod: Object, old: Object | N
     tolerations = (*spec.tolerations, *(t for t in added if t not in spec.tolerations))
     spec = replace(spec, node_selector={**spec.node_selector, **selector}, tolerations=tolerations)
     return replace(pod, spec=spec)
-
-
-def _amounts(resources: Mapping[str, Any]) -> dict[str, object]:
-    return {name: parse_quantity(amount) for name, amount in resources.items()}
 
 
 SERVICE_ACCOUNT = Plugin("ServiceAccount", CREATE, PODS, admit=_service_account)

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kcm_lite.api._codec.fieldtable import normalize
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE, TEMPLATE_PATHS
 from kcm_lite.api._kinds.notices import warn
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
@@ -76,12 +77,11 @@ def _violations(policy: _Policy, obj: Object) -> list[Violation]:
     """Check a pod, or the pod template of a workload."""
     if policy.level == "privileged":
         return []
-    pod: Any = encode(obj)
-    for name in filter(None, TEMPLATE_PATHS[obj.KIND].split(".")):
-        pod = pod.get(name) or {}
+    path = TEMPLATE_PATHS[obj.KIND]
+    pod = value_at(encode(obj), path) if path else encode(obj)
     minor = CURRENT_RELEASE[1] if policy.version == "latest" else int(policy.version[3:])
-    annotations = (pod.get("metadata") or {}).get("annotations") or {}
-    spec = normalize(pod.get("spec"), "core.v1.PodSpec")
+    annotations = value_at(pod, "metadata.annotations") or {}
+    spec = normalize(value_at(pod, "spec"), "core.v1.PodSpec")
     return violations(policy.level, minor, annotations, spec)
 
 

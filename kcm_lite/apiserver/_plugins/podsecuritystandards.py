@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.golang import quote
 
 JSON = Mapping[str, Any]
@@ -74,7 +75,7 @@ class _Pod(NamedTuple):
         """
         owners = {"": self.spec} if of_pod else {}
         owners |= {container.get("name", ""): container for container in self.containers}
-        return {name: _at(owner, f"securityContext.{path}") for name, owner in owners.items()}
+        return {name: value_at(owners[name], f"securityContext.{path}") for name in owners}
 
     def unset(self, path: str) -> list[str]:
         """Return the containers that neither have a setting nor inherit it from the pod."""
@@ -88,15 +89,13 @@ def violations(
     """Check a pod against a level of the standard, as Kubernetes 1.``minor`` defined it.
 
     Args:
-        level: One of `LEVELS`.
+        level: ``baseline`` or ``restricted``.
         minor: The minor version.
         annotations: The pod's annotations.
         spec: The pod's spec in wire format, without null values.
     """
-    if level == "privileged":
-        return []
     pod, restricted = _Pod(annotations, spec, minor), level == "restricted"
-    linux = minor < 25 or _at(spec, "os.name") != "windows"
+    linux = minor < 25 or value_at(spec, "os.name") != "windows"
     host_users = minor < 35 or spec.get("hostUsers") is not False
     # In upstream's order. A restricted check replaces the baseline check of the same field.
     checks: list[tuple[Callable[[_Pod], Iterator[Violation]], bool]] = [
@@ -126,12 +125,6 @@ def violations(
     return [violation for check, applies in checks if applies for violation in check(pod)]
 
 
-def _at(value: Any, path: str) -> Any:
-    for name in path.split("."):
-        value = (value or {}).get(name)
-    return value
-
-
 def _quoted(values: Collection[str]) -> str:
     return ", ".join(f'"{value}"' for value in values)
 
@@ -159,7 +152,25 @@ def _outside(settings: Mapping[str, Any], allowed: Collection[object]) -> dict[s
     return {name: v for name, v in settings.items() if v is not None and v not in allowed}
 
 
+def _only(
+    reason: str, path: str, allowed: Collection[object], *, of_pod: bool = True
+) -> Callable[[_Pod], Iterator[Violation]]:
+    """Return a check that a field of each securityContext is unset or has an allowed value."""
+
+    def check(pod: _Pod) -> Iterator[Violation]:
+        if bad := _outside(pod.settings(path, of_pod=of_pod), allowed):
+            values = "=true" if False in allowed else f" to {_quoted(sorted(set(bad.values())))}"
+            yield Violation(reason, f"{_owners(bad)} must not set securityContext.{path}{values}")
+
+    return check
+
+
 # ---- baseline
+
+_privileged = _only("privileged", "privileged", [False], of_pod=False)
+_proc_mount = _only("procMount", "procMount", ["Default"], of_pod=False)
+_unconfined_seccomp = _only("seccompProfile", "seccompProfile.type", _CONFINED)
+_host_process = _only("hostProcess", "windowsOptions.hostProcess", [False])
 
 
 def _apparmor(pod: _Pod) -> Iterator[Violation]:
@@ -182,11 +193,8 @@ def _added_capabilities(pod: _Pod, allowed: Collection[str]) -> str:
     added = pod.settings("capabilities.add", of_pod=False)
     bad = {name: extra for name in added if (extra := set(added[name] or ()) - set(allowed))}
     values = _quoted(sorted(set[str]().union(*bad.values())))
-    return (
-        f"{_owners(bad)} must not include {values} in securityContext.capabilities.add"
-        if bad
-        else ""
-    )
+    detail = f"{_owners(bad)} must not include {values} in securityContext.capabilities.add"
+    return detail if bad else ""
 
 
 def _default_capabilities(pod: _Pod) -> Iterator[Violation]:
@@ -224,25 +232,11 @@ def _handler_hosts(pod: _Pod) -> Iterator[Violation]:
         for container in pod.containers
         for handler in (*probes, "lifecycle.postStart", "lifecycle.preStop")
         for action in ("httpGet", "tcpSocket")
-        if (host := _at(container, f"{handler}.{action}.host"))
+        if (host := value_at(container, f"{handler}.{action}.host"))
     ]
     if bad := sorted(dict(used)):
         reason, hosts = "probe or lifecycle host", sorted({host for _, host in used})
         yield Violation(reason, f"{_use('container', bad)} {_named(reason, hosts)}")
-
-
-def _privileged(pod: _Pod) -> Iterator[Violation]:
-    if bad := _outside(pod.settings("privileged", of_pod=False), [False]):
-        yield Violation(
-            "privileged", f"{_owners(bad)} must not set securityContext.privileged=true"
-        )
-
-
-def _proc_mount(pod: _Pod) -> Iterator[Violation]:
-    if bad := _outside(pod.settings("procMount", of_pod=False), ["Default"]):
-        values = _quoted(sorted(set(bad.values())))
-        detail = f"{_owners(bad)} must not set securityContext.procMount to {values}"
-        yield Violation("procMount", detail)
 
 
 def _selinux(pod: _Pod) -> Iterator[Violation]:
@@ -258,23 +252,12 @@ def _selinux(pod: _Pod) -> Iterator[Violation]:
         yield Violation("seLinuxOptions", detail)
 
 
-def _unconfined_seccomp(pod: _Pod) -> Iterator[Violation]:
-    if bad := _outside(pod.settings("seccompProfile.type"), _CONFINED):
-        values = _quoted(sorted(set(bad.values())))
-        detail = f"{_owners(bad)} must not set securityContext.seccompProfile.type to {values}"
-        yield Violation("seccompProfile", detail)
-
-
 def _sysctls(pod: _Pod) -> Iterator[Violation]:
     allowed = [name for name, since in SAFE_SYSCTLS.items() if pod.minor >= since]
-    names = [sysctl.get("name", "") for sysctl in _at(pod.spec, "securityContext.sysctls") or ()]
+    sysctls = value_at(pod.spec, "securityContext.sysctls") or ()
+    names = [sysctl.get("name", "") for sysctl in sysctls]
     if bad := [name for name in names if name not in allowed]:
         yield Violation("forbidden sysctls", ", ".join(bad))
-
-
-def _host_process(pod: _Pod) -> Iterator[Violation]:
-    if bad := _outside(pod.settings(path := "windowsOptions.hostProcess"), [False]):
-        yield Violation("hostProcess", f"{_owners(bad)} must not set securityContext.{path}=true")
 
 
 # ---- restricted

@@ -54,10 +54,8 @@ def priority(reg: Registry, request: Request, obj: Object, old: Object | None) -
     name = spec.extra.get("priorityClassName") or (_default_class(classes) if classes else "")
     value, policy = SYSTEM_CLASSES.get(name, 0), DEFAULT_POLICY
     if name in classes:
-        value, policy = (
-            classes[name].extra.get("value") or 0,
-            classes[name].extra["preemptionPolicy"],
-        )
+        fields = classes[name].extra
+        value, policy = fields.get("value") or 0, fields["preemptionPolicy"]
     elif name and name not in SYSTEM_CLASSES:
         raise forbidden(obj, f"no PriorityClass with name {name} was found")
     if spec.priority not in (None, value):
