@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.fieldtable import (
     CRD_SCHEMA,
@@ -128,14 +128,12 @@ def type_at(api_version: str, kind: str, steps: Iterable[str | int | tuple[str, 
 
 def _field_of(name: str, field: str) -> str:
     """Look up the type of ``field`` in the struct ``name``."""
-    if not is_struct(name):
-        return "any" if name in ("any", "object") else _no_field(field, ())
-    found = {f.name: f.json_type for f in manifest_fields(name)}
-    return found[field] if field in found else _no_field(field, found)
-
-
-def _no_field(field: str, choices: Iterable[str]) -> NoReturn:
-    raise DecodeError("unknown field", choices=tuple(choices), cause=UNKNOWN_FIELD).inside(field)
+    if name in ("any", "object"):
+        return "any"
+    types = {f.name: f.json_type for f in manifest_fields(name)}
+    if field not in types:
+        raise DecodeError("unknown field", choices=tuple(types), cause=UNKNOWN_FIELD).inside(field)
+    return types[field]
 
 
 @cache
@@ -197,10 +195,8 @@ def _is_zero(value: Any) -> bool:
 
 def _check_of(kind: str, reading: Reading) -> Check:
     """Return the check for a field type."""
-    if kind[:2] == "[]":
-        return _each(_check_of(kind[2:], reading), kind)
-    if kind[:2] == "{}":
-        return _values(_check_of(kind[2:], reading))
+    if kind[:2] in ("[]", "{}"):
+        return _each(kind, reading)
     if "|" in kind:
         return _one_of(kind.split("|")) if reading.complete else _PLAIN["string"]
     if kind in _PLAIN:
@@ -212,34 +208,25 @@ def _check_of(kind: str, reading: Reading) -> Check:
 
 def _schema_union(kind: str, reading: Reading) -> Check:
     # Go decodes these fields with a custom unmarshaler, which ignores unknown fields.
-    schema = _check_of(CRD_SCHEMA, reading._replace(strict=False, complete=False))
-    other = _each(schema, f"[]{CRD_SCHEMA}") if kind == "schema-or-list" else _PLAIN["bool"]
+    reading = reading._replace(strict=False, complete=False)
+    schema = _check_of(CRD_SCHEMA, reading)
+    other = _check_of(f"[]{CRD_SCHEMA}" if kind == "schema-or-list" else "bool", reading)
     return lambda raw: schema(raw) if isinstance(raw, Mapping) else other(raw)
 
 
-def _each(item: Check, kind: str) -> Check:
-    # A null item is an empty struct, which may lack required fields.
-    empty: Any = {} if is_struct(kind[2:]) else None
+def _each(kind: str, reading: Reading) -> Check:
+    """Return the check for a list or a map."""
+    item, is_list = _check_of(kind[2:], reading), kind[:2] == "[]"
+    accepted: tuple[type, ...] = (list, tuple) if is_list else (dict, Mapping)  # dict is faster
+    # A null item of a list is an empty struct, which may lack required fields.
+    empty: Any = {} if is_list and is_struct(kind[2:]) else None
 
     def check(raw: Any) -> Sequence[DecodeError]:
-        if not isinstance(raw, list | tuple):
-            return (mismatch("list", raw, kind),)
+        if not isinstance(raw, accepted):
+            return (mismatch("list", raw, kind) if is_list else mismatch("map", raw),)
         found: list[DecodeError] = []
-        for i, value in enumerate(raw):
+        for key, value in enumerate(raw) if is_list else raw.items():
             value = empty if value is None else value
-            if value is not None and (errors := item(value)):
-                found += [error.inside(f"[{i}]") for error in errors]
-        return found
-
-    return check
-
-
-def _values(item: Check) -> Check:
-    def check(raw: Any) -> Sequence[DecodeError]:
-        if type(raw) is not dict and not isinstance(raw, Mapping):  # fast path for dict
-            return (mismatch("map", raw),)
-        found: list[DecodeError] = []
-        for key, value in raw.items():
             if value is not None and (errors := item(value)):
                 found += [error.inside(f"[{key}]") for error in errors]
         return found

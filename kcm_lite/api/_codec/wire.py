@@ -94,7 +94,8 @@ def read_object(
     short = str(version).rpartition("/")[2]
     cannot = f'{name} in version "{short}" cannot be handled as a {kind.KIND}: '
     if name != kind.KIND:
-        ours = f"({short}.{name}) to ({_internal(kind)}.{kind.KIND})"
+        package = kind.API_VERSION.rpartition("/")[0].partition(".")[0] or "core"
+        ours = f"({short}.{name}) to ({package}.{kind.KIND})"
         raise BadRequest(f"{cannot}converting {ours}: unknown conversion")
     if version != kind.API_VERSION:
         scheme = "k8s.io/kubernetes/pkg/api/legacyscheme/scheme.go:30"
@@ -112,11 +113,6 @@ def read_object(
         return decode(full, kind), unknown if validation == "Warn" else []
     except DecodeError as error:
         raise BadRequest(cannot + unmarshal_error(error, kind)) from None
-
-
-def _internal(kind: type[Object]) -> str:
-    group = kind.API_VERSION.rpartition("/")[0]
-    return group.partition(".")[0] or "core"
 
 
 def field_errors(

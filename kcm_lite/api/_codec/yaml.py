@@ -137,11 +137,8 @@ def load_documents(
 
 
 def _lists_objects(raw: Any) -> bool:
-    return isinstance(raw, list) and any(map(_is_object, raw))
-
-
-def _is_object(raw: Any) -> bool:
-    return isinstance(raw, Mapping) and "apiVersion" in raw and "kind" in raw
+    items = raw if isinstance(raw, list) else ()
+    return any(isinstance(item, Mapping) and {"apiVersion", "kind"} <= {*item} for item in items)
 
 
 def _bad_separator(part: Part) -> bool:

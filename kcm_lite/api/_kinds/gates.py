@@ -5,9 +5,11 @@ Upstream keeps them in a global. Here, one process can run API servers of differ
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from contextvars import ContextVar
+
+from kcm_lite.api._kinds.releases import using
 
 ENABLED_BY_DEFAULT = frozenset({"JobManagedBy", "RetryGenerateName", "StrictIPCIDRValidation"})
 """Of the gates that `is_enabled` is called with, those that the default release enables."""
@@ -20,14 +22,9 @@ def is_enabled(gate: str) -> bool:
     return _LOOKUP.get(ENABLED_BY_DEFAULT.__contains__)(gate)
 
 
-@contextmanager
-def feature_gates(enabled: Callable[[str], bool]) -> Iterator[None]:
+def feature_gates(enabled: Callable[[str], bool]) -> AbstractContextManager[None]:
     """Make `is_enabled` use the given function in this block.
 
     An enclosing block takes precedence, so a cluster's gates override its release's defaults.
     """
-    token = _LOOKUP.set(_LOOKUP.get(enabled))
-    try:
-        yield
-    finally:
-        _LOOKUP.reset(token)
+    return using(_LOOKUP, _LOOKUP.get(enabled))

@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import NamedTuple
 
+from kcm_lite.api._kinds.releases import using
+
 
 class CheckSkippedWarning(UserWarning):
     """A check that a real API server makes was skipped."""
@@ -30,11 +32,8 @@ _current: ContextVar[Notices | None] = ContextVar("notices", default=None)
 @contextmanager
 def collect() -> Iterator[Notices]:
     """Collect the notices of the requests that are handled in this block."""
-    token = _current.set(notices := Notices([], [], []))
-    try:
+    with using(_current, notices := Notices([], [], [])):
         yield notices
-    finally:
-        _current.reset(token)
 
 
 def warn(text: str) -> None:
