@@ -11,8 +11,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api import apps, core
+from kcm_lite.api import EndpointSlice, Role, apps, core
 from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api.apps import ReplicaSet, ReplicaSetSpec, ReplicaSetStatus
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.core import Container, Event, Node, Pod, PodSpec, PodTemplateSpec, Toleration
@@ -317,3 +318,9 @@ def test_kinds_are_known_by_their_type() -> None:
     for resource in RESOURCES:
         assert issubclass(resource.type, Object)
         assert resource.kind == resource.type.__name__
+
+
+def test_an_empty_top_level_list_is_served_as_null() -> None:
+    assert wire_form(convert({"rules": []}, Role))["rules"] is None
+    served = wire_form(EndpointSlice(address_type="IPv4"))
+    assert (served["endpoints"], served["ports"]) == (None, None)
