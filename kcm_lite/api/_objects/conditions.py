@@ -1,14 +1,12 @@
-"""Look up the status conditions of any kind of object.
-
-Setting a condition is left to each controller, because their rules for timestamps differ.
-"""
+"""Look up and set the status conditions of any kind of object."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from datetime import datetime
 from typing import Protocol
 
-from kcm_lite.api.meta import Condition
+from kcm_lite.api.meta import Condition, replace
 
 
 class _Status(Protocol):
@@ -42,3 +40,13 @@ def is_ready(obj: _HasConditions) -> bool:
         if condition.type == "Ready":
             return condition.status == "True"
     return False
+
+
+def set_conditions(
+    conditions: Sequence[Condition], new: Condition, now: datetime
+) -> tuple[Condition, ...]:
+    """Replace or append a condition. Its transition time is ``now`` if its status changes."""
+    old = find_condition(conditions, new.type)
+    since = old.last_transition_time if old is not None and old.status == new.status else now
+    new = replace(new, last_transition_time=since)
+    return (*conditions, new) if old is None else tuple(new if c is old else c for c in conditions)
