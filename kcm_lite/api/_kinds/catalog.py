@@ -57,11 +57,6 @@ class APIResource(NamedTuple):
         """The API group, empty for the core group."""
         return self.api_version.rpartition("/")[0]
 
-    @property
-    def deprecation_warning(self) -> str:
-        """The warning that accompanies every request for a deprecated built-in kind."""
-        return DEPRECATED.get((self.api_version, self.kind), "")
-
 
 # The API versions are in discovery order. A row has a kind, its plural, and words that set the
 # other attributes of APIResource: "cluster" means cluster-scoped, and a slash marks a subresource.
