@@ -191,19 +191,15 @@ def fault_figure(
             "anchor": f"y{axis_number(lowest)}",
             "title": {"text": "seconds"},
         }
-    legend = {"orientation": "h", "y": 1 + 8 / height, "yanchor": "bottom", "x": 0}
-    return go.Figure(
-        data=data,
-        layout={
-            **layout,
-            "shapes": marks,
-            "annotations": titles if several else [],
-            "height": height + 110,
-            "margin": {"l": 44, "r": 12, "t": 62, "b": 44},
-            "legend": legend,
-            "font": {"size": 12},
-        },
-    )
+    layout |= {
+        "shapes": marks,
+        "annotations": titles if several else [],
+        "height": height + 110,
+        "margin": {"l": 44, "r": 12, "t": 62, "b": 44},
+        "legend": {"orientation": "h", "y": 1 + 8 / height, "yanchor": "bottom", "x": 0},
+        "font": {"size": 12},
+    }
+    return go.Figure(data, layout)
 
 
 def _lines(
@@ -351,6 +347,5 @@ def _recovered_at(table: pd.DataFrame, subject: str) -> float | None:
         whole &= (table["good"] == table["wanted"]) & (table["pods"] == table["wanted"])
     if not whole.iloc[-1]:
         return None
-    after = table["t"][~whole]
-    first = table["t"] if after.empty else table["t"][table.index > after.index[-1]]
-    return float(first.iloc[0])
+    last_other = table.index[~whole][-1]  # there is one, because the first row is never done
+    return float(table["t"][last_other + 1])

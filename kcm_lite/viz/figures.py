@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.viz._plotting.parts import axis_number, bars, step_line, until
+from kcm_lite.viz._plotting.parts import annotation, axis_number, bars, step_line, until
 from kcm_lite.viz.rows import STATES, Row
 
 Figure = dict[str, Any]
@@ -217,32 +217,23 @@ def _panels(
     gap = 0.25 / count
     size = (1 - gap * (count - 1)) / count
     small = max((value for value in values if value is not None), default=0) < 8
-    for panel in range(count):
-        axes = _axes(panel)
-        x, y = (layout[f"{axis[0]}axis{axis[1:]}"] for axis in axes.values())
+    titles = []
+    for panel, name in enumerate(names):
+        number = axis_number(panel)
+        x, y = layout[f"xaxis{number}"], layout[f"yaxis{number}"]
         bottom = (count - 1 - panel) * (size + gap)
-        x |= {"anchor": axes["yaxis"]}
-        y |= {"anchor": axes["xaxis"], "domain": [bottom, min(1.0, bottom + size)]}
+        top = min(1.0, bottom + size)
+        x |= {"anchor": f"y{number}"}
+        y |= {"anchor": f"x{number}", "domain": [bottom, top]}
         if small:
             y["dtick"] = 1
         if panel == count - 1:
             x |= time_axis(end)
         else:
             x |= {"matches": _axes(count - 1)["xaxis"], "showticklabels": False}
+        centered = {"x": 0.5, "xanchor": "center", "xref": "paper"}
+        titles.append(annotation(name, **centered, y=top, yanchor="bottom", yref="paper"))
     if count > 1:  # the legend goes above the first panel's title
         layout["legend"]["y"] = 1 + TITLE / (height - 80)
-        layout["annotations"] = [
-            {
-                "text": name,
-                "font": {"size": 12},
-                "showarrow": False,
-                "x": 0.5,
-                "xanchor": "center",
-                "xref": "paper",
-                "y": layout[f"yaxis{axis_number(panel)}"]["domain"][1],
-                "yanchor": "bottom",
-                "yref": "paper",
-            }
-            for panel, name in enumerate(names)
-        ]
+        layout["annotations"] = titles
     return {"data": data, "layout": layout}

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from kcm_lite._progress import ProgressLine
+from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
 
@@ -56,6 +57,4 @@ def _show_widget(total: int) -> Any:
 
 def _has_kernel() -> bool:
     """Whether the code is running in a Jupyter kernel."""
-    ipython = sys.modules.get("IPython")
-    shell = ipython.get_ipython() if ipython is not None else None
-    return hasattr(shell, "kernel")
+    return hasattr(current_shell(), "kernel")

@@ -9,7 +9,6 @@ import json
 from collections.abc import Iterable, Sequence
 from html import escape
 from importlib.resources import files
-from typing import Any
 
 from plotly.offline import get_plotlyjs
 
@@ -39,7 +38,8 @@ def page(run: Run) -> str:
     """Return the HTML report for a run."""
     title, found = title_of(run), verdicts(run)
     shown = list(pictures(run))
-    data = _script_json({picture.key: picture.figure for picture in shown})
+    figures = {picture.key: picture.figure for picture in shown}
+    data = json.dumps(figures).replace("<", "\\u003c")  # safe inside a script element
     return "\n".join(
         [
             "<!doctype html>",
@@ -70,11 +70,6 @@ def page(run: Run) -> str:
 
 def _asset(name: str) -> str:
     return files("kcm_lite.viz").joinpath(name).read_text(encoding="utf-8")
-
-
-def _script_json(data: Any) -> str:
-    """Return JSON that is safe to embed in a script element."""
-    return json.dumps(data).replace("<", "\\u003c")
 
 
 def _plot(picture: Picture) -> str:

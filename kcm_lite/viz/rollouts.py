@@ -9,7 +9,7 @@ import plotly.graph_objects as go
 
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
-from kcm_lite.viz._plotting.parts import Json, bars, stacked_axes, step_line, until
+from kcm_lite.viz._plotting.parts import Json, annotation, bars, stacked_axes, step_line, until
 from kcm_lite.viz.figures import COLOURS, SETS
 from kcm_lite.viz.rows import pod_states
 
@@ -110,21 +110,17 @@ def _stack_labels(stack: list[Json]) -> Iterator[Json]:
                 bottom, top = max(bottom, bottoms[right]), min(top, tops[right])
         size, x, y = max(rectangles)
         if size > 0:
-            yield _label(area["name"].removesuffix(" set"), x=round(x, 2), y=y)
+            yield annotation(area["name"].removesuffix(" set"), x=round(x, 2), y=y)
 
 
 def _title(row: str, text: str) -> Json:
     position = {"xref": "paper", "yref": "paper", "x": 0, "y": ROWS[row][1]}
-    return _label(text, **position, xanchor="left", yanchor="bottom", align="left", xshift=-30)
+    return annotation(text, **position, xanchor="left", yanchor="bottom", align="left", xshift=-30)
 
 
 def _limit_label(name: str, value: int, axis: str, *, above: bool) -> Json:
     position = {"xref": "paper", "yref": axis, "x": 1, "y": value}
-    return _label(f"{name}: {value}", **position, yanchor="bottom" if above else "top")
-
-
-def _label(text: str, **position: Any) -> Json:
-    return {"text": text, "showarrow": False, "font": {"size": 12}, **position}
+    return annotation(f"{name}: {value}", **position, yanchor="bottom" if above else "top")
 
 
 def _pod_states(trace: Trace, first: float, start: float, end: float) -> Iterator[Json]:

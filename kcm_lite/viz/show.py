@@ -97,7 +97,6 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
         alt: Alternative text for the figure. Defaults to the caption.
     """
     import plotly.graph_objects as go
-    from IPython.core.getipython import get_ipython
     from IPython.display import Markdown, display
 
     coloured(figure).update_layout(meta={"caption": caption, "alt": alt or caption})
@@ -105,7 +104,7 @@ def captioned(figure: go.Figure, caption: str, alt: str = "") -> None:
         display(figure)
         return
     styled = go.Figure(jupyter.styled(figure))
-    if get_ipython() is None:  # in a script, show() would open a browser
+    if jupyter.current_shell() is None:  # in a script, show() would open a browser
         display(styled)
     else:
         styled.show(config=jupyter.CONFIG)

@@ -26,6 +26,7 @@ from kcm_lite.trace import (
     SyncEnd,
     SyncStart,
 )
+from kcm_lite.viz._plotting.parts import annotation
 
 API, CACHE, QUEUE, USER = "API server", "cache", "queue", "user"
 ARROW = "#2a78b5"
@@ -58,9 +59,7 @@ def step_of(record: Record) -> Arrow | None:
     """Convert a trace record to an arrow, or return None if the record is not drawn."""
     match record:
         case ApiWrite():
-            what = (
-                f"{record.resource}/{record.subresource}" if record.subresource else record.resource
-            )
+            what = "/".join(filter(None, (record.resource, record.subresource)))
             text = f"{record.verb} {what} {record.name}"
             if record.code >= 300:
                 text += f": rejected, {record.code}"
@@ -71,24 +70,20 @@ def step_of(record: Record) -> Arrow | None:
             late = f" in {record.delay:g} s" if record.delay else ""
             return Arrow(record.t, CACHE, QUEUE, f"{record.op} {record.key}{late}")
         case SyncStart():
-            return Arrow(
-                record.t, QUEUE, record.controller, f"worker {record.worker} takes {record.key}"
-            )
-        case SyncEnd():
-            how = f"failed: {record.error}" if record.error else "done"
-            return Arrow(
-                record.t, record.controller, record.controller, f"sync of {record.key} {how}"
-            )
-        case ExpectationChange():
-            text = f"expectation {record.op}: {record.add} to add, {record.dele} to delete"
-            return Arrow(record.t, record.controller, record.controller, text)
-        case Decision():
-            return Arrow(
-                record.t, record.controller, record.controller, f"{record.what}: {record.reason}"
-            )
+            text = f"worker {record.worker} takes {record.key}"
+            return Arrow(record.t, QUEUE, record.controller, text)
         case Note():
             return Arrow(record.t, USER, USER, record.text)
-    return None
+        case SyncEnd():
+            how = f"failed: {record.error}" if record.error else "done"
+            text = f"sync of {record.key} {how}"
+        case ExpectationChange():
+            text = f"expectation {record.op}: {record.add} to add, {record.dele} to delete"
+        case Decision():
+            text = f"{record.what}: {record.reason}"
+        case _:
+            return None
+    return Arrow(record.t, record.controller, record.controller, text)
 
 
 def steps(
@@ -205,18 +200,10 @@ def _label(lines: Sequence[str], center: float, bottom: float) -> dict[str, Any]
     """Return a label at ``center``, a fraction of the width, shifted inwards to fit on a phone."""
     half = _CHARACTER_WIDTH * max(map(len, lines)) / 2
     x = center * _PHONE_WIDTH
-    return {
-        "text": "<br>".join(escape(line, quote=False) for line in lines),
-        "xref": "paper",
-        "x": center,
-        "xanchor": "center",
-        "xshift": round(min(max(x, half), _PHONE_WIDTH - half) - x),
-        "y": bottom,
-        "yanchor": "bottom",
-        "borderpad": 0,
-        "font": {"size": 12},
-        "showarrow": False,
-    }
+    shift = round(min(max(x, half), _PHONE_WIDTH - half) - x)
+    horizontal = {"xref": "paper", "x": center, "xanchor": "center", "xshift": shift}
+    text = "<br>".join(escape(line, quote=False) for line in lines)
+    return annotation(text, **horizontal, y=bottom, yanchor="bottom", borderpad=0)
 
 
 def _route(step: Arrow) -> str:

@@ -191,8 +191,7 @@ def check_points(fn: Callable[..., Any], points: Iterable[Point]) -> None:
         signature = inspect.signature(fn)
     except ValueError:
         return  # some C functions have no signature
-    known = dict.fromkeys(tuple(point) for point in points)
-    for names in known:
+    for names in dict.fromkeys(tuple(point) for point in points):
         try:
             signature.bind(**dict.fromkeys(names))
         except TypeError as error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -24,6 +25,12 @@ THEME_STYLE = (
     f'<style>.js-plotly-plot text[style*="fill: {_TEXT}"]'
     f" {{ fill: var(--jp-content-font-color1, {_TEXT}) !important }}</style>"
 )
+
+
+def current_shell() -> Any:
+    """Return IPython's shell, or None in a plain Python process."""
+    ipython = sys.modules.get("IPython")
+    return ipython.get_ipython() if ipython else None
 
 
 def styled(figure: go.Figure) -> dict[str, Any]:

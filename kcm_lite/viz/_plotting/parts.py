@@ -1,4 +1,4 @@
-"""The parts that figures are built from, as plotly.js JSON, and the writes that they show."""
+"""The parts that figures are built from, as plotly.js JSON."""
 
 from __future__ import annotations
 
@@ -27,6 +27,11 @@ def bars(spans: Iterable[tuple[Any, float, float]], color: str, **more: Any) -> 
     data = {key: [span[i] for span in spans] for i, key in enumerate(("y", "base", "x"))}
     marker = {"color": color, "line": {"width": 0}}
     return {"type": "bar", "orientation": "h", "marker": marker, **data, **more}
+
+
+def annotation(text: str, **position: Any) -> Json:
+    """Return a small label without an arrow."""
+    return {"text": text, "font": {"size": 12}, "showarrow": False, **position}
 
 
 def stacked_axes(domains: Mapping[str, tuple[float, float]], titles: Iterable[str]) -> Json:

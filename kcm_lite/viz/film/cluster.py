@@ -104,11 +104,8 @@ def _on_watch_event(reading: Reading, d: Delivery) -> Iterator[Draft]:
         return
     reading.news = d.t, f"{WORDS[d.resource]} {NEWS.get(d.type, '')}"
     reading.cached[d.resource] += {"ADDED": 1, "DELETED": -1}.get(d.type, 0)
-    yield Draft(d.t, "", "cache", changes=[_cache(reading)])
-
-
-def _cache(reading: Reading) -> Change:
-    return put("cache", "cached", f"{reading.cached['pods']} pods", "text")
+    count = put("cache", "cached", f"{reading.cached['pods']} pods", "text")
+    yield Draft(d.t, "", "cache", changes=[count])
 
 
 def _on_fault(reading: Reading, note: Note) -> Iterator[Draft]:

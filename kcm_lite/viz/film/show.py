@@ -44,11 +44,8 @@ def whole_cluster(
         first: The narration for a user's action.
     """
     picture, drafts = drafts_of(trace, start)
-    return Film(
-        [Run("run", title, picture, narrate(drafts, Narration("change", first)))],
-        "cluster",
-        CLUSTER,
-    )
+    beats = narrate(drafts, Narration("change", first))
+    return Film([Run("run", title, picture, beats)], "cluster", CLUSTER)
 
 
 def work_queue(trace: Trace, name: str = "") -> Film:
