@@ -8,21 +8,21 @@ from __future__ import annotations
 
 import importlib
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
 from kcm_lite import _edits
-from kcm_lite.notebook import _exercises, _export, _live, _plots
+from kcm_lite.notebook import _exercises, _export, _live
 from kcm_lite.notebook._chapters import download as _download
-from kcm_lite.notebook._chapters import figures as _figures
-from kcm_lite.notebook._chapters import kernel as _chapter_kernel
-from kcm_lite.notebook._chapters.figures import Plot
+from kcm_lite.notebook._chapters.download import download_manager
+from kcm_lite.notebook._chapters.figures import explore
+from kcm_lite.notebook._chapters.kernel import open_chapter
 from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._live import kernel as _kernel
 from kcm_lite.notebook._live import modules as _modules
-from kcm_lite.viz.explorer import Control
+from kcm_lite.notebook._live.kernel import enable_live_cells
+from kcm_lite.notebook._plots import Plot, plot_steps
 
 __all__ = [
     "Plot",
@@ -41,69 +41,6 @@ __all__ = [
 ]
 
 _T = TypeVar("_T")
-
-
-def open_chapter(number: int) -> None:
-    """Load the package that the earlier chapters built, and let this chapter's cells add to it.
-
-    The code comes from the notebooks that are saved in the current folder, so your edits carry
-    over. The book supplies any notebook that is not there.
-
-    Raises:
-        RuntimeError: The code is not running in Jupyter or IPython.
-    """
-    shell = _kernel.current_shell()
-    if shell is None:
-        raise RuntimeError("a chapter needs an IPython kernel; open the notebook in JupyterLab")
-    _chapter_kernel.open_in(shell, number)
-
-
-def explore(
-    experiment: Callable[..., Plot],
-    question: str,
-    controls: Mapping[str, Control],
-    start: Mapping[str, Any] | None = None,
-) -> None:
-    """Show a widget that repeats an experiment with your code whenever a control changes.
-
-    Args:
-        experiment: Takes one keyword argument for each control, and returns the plot.
-        question: What the reader can find out.
-        controls: The choices for each argument.
-        start: The initial values. Defaults to the first choice of each control.
-    """
-    _figures.renderer(_figures.Widget(experiment, controls, start or {}, question))
-
-
-def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
-    """Build a wheel of ``my_manager``, the package of the first part, with your edits.
-
-    In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite.
-
-    Args:
-        directory: Where to write the wheel.
-
-    Returns:
-        The path of the wheel.
-
-    Raises:
-        Exception: The package does not load. The error names the cell.
-    """
-    return _download.download(Path(directory))
-
-
-def enable_live_cells() -> None:
-    """Make each ``#| export`` cell replace its code in the package that this kernel has loaded.
-
-    No file changes, so other kernels and processes still use the shipped code.
-
-    Raises:
-        RuntimeError: The code is not running in Jupyter or IPython.
-    """
-    shell = _kernel.current_shell()
-    if shell is None:
-        raise RuntimeError("live cells need an IPython kernel; open the notebook in JupyterLab")
-    _kernel.install(shell)
 
 
 def restore() -> None:
@@ -149,26 +86,6 @@ def compare_edit(measure: Callable[[], _T], module: str, old: str, new: str) -> 
         return {"shipped code": shipped, "suggested edit": measure()}
 
 
-def plot_steps(
-    series: Mapping[str, Sequence[tuple[float, float]]],
-    *,
-    x_title: str,
-    y_title: str,
-    caption: str,
-    reference: tuple[str, float] | None = None,
-) -> None:
-    """Plot values that change in steps, in a notebook or on the static site.
-
-    Args:
-        series: The ``(x, y)`` points of each line, by label. The first of several lines is grey.
-        x_title: The title of the horizontal axis, with its unit.
-        y_title: The title of the vertical axis.
-        caption: A sentence that states what the plot shows.
-        reference: Label and value of a dotted horizontal line, such as the desired replica count.
-    """
-    _plots.StepPlot(series, x_title, y_title, caption, reference).show()
-
-
 def check(exercise: str, function: Callable[..., Any]) -> None:
     """Run your answer to an exercise in the simulator, and explain the result.
 
@@ -200,8 +117,5 @@ def export_package(directory: str | os.PathLike[str] = "dist") -> Path:
     else:
         print("The saved notebooks match the kcm_lite folder. If you edited a cell, save it first.")
     print(f"Wrote {wheel}. To install it, run this in its folder:\n  pip install {wheel.name}")
-    if _kernel.current_shell() is not None:
-        from IPython.display import display
-
-        display(_export.DownloadLink(wheel))
+    _download.offer(wheel)
     return wheel

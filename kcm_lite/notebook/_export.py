@@ -10,9 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from html import escape
 from pathlib import Path
-from urllib.parse import quote
 
 from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
@@ -31,21 +29,6 @@ class ExportError(RuntimeError):
     def _render_traceback_(self) -> list[str]:
         """Make IPython show the message alone, because it already says where the problem is."""
         return [str(self)]
-
-
-class DownloadLink:
-    """A link that makes JupyterLab download a file instead of opening it."""
-
-    def __init__(self, path: Path) -> None:
-        self._path = Path(os.path.relpath(path))
-
-    def __repr__(self) -> str:
-        return str(self._path)
-
-    def _repr_html_(self) -> str:
-        name = escape(self._path.name)
-        url = quote(self._path.as_posix(), safe="/+")
-        return f'<a href="{url}" download="{name}">Download {name}</a>'
 
 
 def build_wheel(directory: Path) -> tuple[Path, list[str]]:

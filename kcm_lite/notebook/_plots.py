@@ -1,4 +1,4 @@
-"""Step plots as plain dicts, because the plotly package is not available in the browser."""
+"""Plots as plain dicts, because the plotly package is not available in the browser."""
 
 from __future__ import annotations
 
@@ -6,56 +6,146 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
 from itertools import cycle
-from typing import Any
 
-from kcm_lite.notebook._live.kernel import current_shell
-from kcm_lite.viz.figures import SETS, Figure
+from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.viz._plotting.parts import Json, bars
+from kcm_lite.viz.figures import COLOURS, SETS, Figure
 from kcm_lite.viz.show import captioned
 
 Series = Mapping[str, Sequence[tuple[float, float]]]
 
+PALETTE = {
+    "grey": SETS[0],
+    "blue": SETS[1],
+    "amber": COLOURS["pending"],
+    "green": COLOURS["ready"],
+    "violet": COLOURS["terminating"],
+    "red": COLOURS["failed"],
+}
+
 
 @dataclass(frozen=True)
-class StepPlot:
-    """The arguments of `kcm_lite.notebook.plot_steps`."""
+class Plot:
+    """A figure in plotly's JSON format, with a caption that states what it shows."""
 
-    series: Series
-    x_title: str
-    y_title: str
+    figure: Figure
     caption: str
-    reference: tuple[str, float] | None = None
 
-    def figure(self) -> Figure:
-        every_x = [x for points in self.series.values() for x, _ in points] or [0]
-        start = min(every_x)
-        end = max(every_x) + (0.05 * (max(every_x) - start) or 1)  # makes the last step visible
-        colors = cycle(SETS if len(self.series) > 1 else SETS[1:])
-        data = []
-        for (label, points), color in zip(self.series.items(), colors, strict=False):
-            extended = [*points, (end, points[-1][1])] if points else []
-            # The baseline is wider, so that it remains visible below an identical line.
-            width = 5 if color == SETS[0] else 2.5
-            data.append(_line(label, extended, shape="hv", color=color, width=width))
-        if self.reference:
-            label, y = self.reference
-            data.append(_line(label, [(start, y), (end, y)], color=SETS[0], width=1.5, dash="dot"))
-        y_axis: dict[str, Any] = {"title": {"text": _text(self.y_title)}, "rangemode": "tozero"}
-        if all(y in range(7) for line in data for y in line["y"]):
-            y_axis["dtick"] = 1  # small counts have no fractions
-        layout = {
-            "height": 320,
-            "showlegend": True,
-            "legend": {"orientation": "h", "x": 0, "y": 1.02, "yanchor": "bottom"},
-            "xaxis": {"title": {"text": _text(self.x_title)}},
-            "yaxis": y_axis,
-        }
-        return {"data": data, "layout": layout}
+    @classmethod
+    def lines(
+        cls,
+        series: Series,
+        caption: str,
+        *,
+        x: str = "seconds",
+        y: str = "pods",
+        colors: Sequence[str] = (),
+        reference: tuple[str, float] | None = None,
+        steps: bool = True,
+        stacked: int = 0,
+    ) -> Plot:
+        """Plot lines.
+
+        Args:
+            series: The ``(x, y)`` points of each line, by label.
+            caption: A sentence that states the finding.
+            x: The title of the horizontal axis.
+            y: The title of the vertical axis.
+            colors: For each line, one of grey, blue, amber, green, violet and red.
+            reference: The label and value of a dotted horizontal line.
+            steps: Whether a value holds until the next point, or the points are measurements.
+            stacked: How many of the first lines to draw as stacked areas. They need the same ``x``.
+        """
+        figure = _step_figure(series, x, y, reference)
+        for line, color in zip(figure["data"], colors, strict=False):
+            line["line"] |= {"color": PALETTE[color], "width": 4 if color == "grey" else 2.5}
+        for line in figure["data"][:stacked]:
+            line |= {"stackgroup": "areas", "fillcolor": f"{line['line']['color']}66"}
+            line["line"]["width"] = 0
+        for line in [] if steps else figure["data"][: len(series)]:
+            line |= {"x": line["x"][:-1], "y": line["y"][:-1], "mode": "lines+markers"}
+            line["line"]["shape"] = "linear"
+        return cls(figure, caption)
+
+    @classmethod
+    def timeline(
+        cls,
+        spans: Sequence[tuple[str, str, float, float]],
+        caption: str,
+        *,
+        colors: Mapping[str, str],
+        x: str = "seconds",
+    ) -> Plot:
+        """Plot periods of time as horizontal bars.
+
+        Args:
+            spans: The row, state, start and end of each bar.
+            caption: A sentence that states the finding.
+            colors: The color of each state, as in `lines`.
+            x: The title of the horizontal axis.
+        """
+        data, hover = [], "%{base:.2f} to %{x:.2f}"
+        for state, color in colors.items():
+            extents = [(escape(row), t, end - t) for row, kind, t, end in spans if kind == state]
+            if extents:
+                data.append(bars(extents, PALETTE[color], name=escape(state), hovertemplate=hover))
+        rows = list(dict.fromkeys(escape(row) for row, *_ in spans))
+        x_axis = {"title": {"text": escape(x)}, "rangemode": "tozero"}
+        y_axis = {"type": "category", "categoryarray": rows[::-1], "automargin": True}
+        return cls(_figure(data, barmode="overlay", xaxis=x_axis, yaxis=y_axis), caption)
 
     def show(self) -> None:
-        renderer(self.figure(), self.caption)
+        """Display the plot, in a notebook or on the site."""
+        renderer(self.figure, self.caption)
 
 
-def _line(label: str, points: Sequence[tuple[float, float]], **style: object) -> dict[str, Any]:
+def plot_steps(
+    series: Series,
+    *,
+    x_title: str,
+    y_title: str,
+    caption: str,
+    reference: tuple[str, float] | None = None,
+) -> None:
+    """Plot values that change in steps, in a notebook or on the static site.
+
+    Args:
+        series: The ``(x, y)`` points of each line, by label. The first of several lines is grey.
+        x_title: The title of the horizontal axis, with its unit.
+        y_title: The title of the vertical axis.
+        caption: A sentence that states what the plot shows.
+        reference: Label and value of a dotted horizontal line, such as the desired replica count.
+    """
+    Plot.lines(series, caption, x=x_title, y=y_title, reference=reference).show()
+
+
+def _step_figure(series: Series, x: str, y: str, reference: tuple[str, float] | None) -> Figure:
+    every_x = [point[0] for points in series.values() for point in points] or [0]
+    start = min(every_x)
+    end = max(every_x) + (0.05 * (max(every_x) - start) or 1)  # makes the last step visible
+    colors = cycle(SETS if len(series) > 1 else SETS[1:])
+    data = []
+    for (label, points), color in zip(series.items(), colors, strict=False):
+        extended = [*points, (end, points[-1][1])] if points else []
+        # The baseline is wider, so that it remains visible below an identical line.
+        width = 5 if color == SETS[0] else 2.5
+        data.append(_line(label, extended, shape="hv", color=color, width=width))
+    if reference:
+        label, value = reference
+        ends = [(start, value), (end, value)]
+        data.append(_line(label, ends, color=SETS[0], width=1.5, dash="dot"))
+    y_axis: Json = {"title": {"text": _text(y)}, "rangemode": "tozero"}
+    if all(value in range(7) for line in data for value in line["y"]):
+        y_axis["dtick"] = 1  # small counts have no fractions
+    return _figure(data, xaxis={"title": {"text": _text(x)}}, yaxis=y_axis)
+
+
+def _figure(data: list[Json], **layout: object) -> Figure:
+    legend = {"orientation": "h", "x": 0, "y": 1.02, "yanchor": "bottom"}
+    return {"data": data, "layout": {"height": 320, "showlegend": True, "legend": legend, **layout}}
+
+
+def _line(label: str, points: Sequence[tuple[float, float]], **style: object) -> Json:
     x, y = [point[0] for point in points], [point[1] for point in points]
     return {"type": "scatter", "mode": "lines", "name": _text(label), "x": x, "y": y, "line": style}
 

@@ -78,7 +78,7 @@ def test_the_books_solution_passes(name):
 def test_the_stored_solution_passes_with_a_plot(name):
     feedback = evaluate(name, SOLUTIONS[name])
     assert feedback.passed, feedback.message
-    assert any(line["y"] for line in feedback.plot.figure()["data"])
+    assert any(line["y"] for line in feedback.plot.figure["data"])
 
 
 @each_checker

@@ -32,15 +32,19 @@ def image(d):
     return d.spec.template.spec.containers[0].image
 
 
+def replica_counts(feedback):
+    return {line["name"]: line["y"] for line in feedback.plot.figure["data"]}
+
+
 def final_replicas(feedback):
-    return {name: points[-1][1] for name, points in feedback.plot.series.items()}
+    return {name: values[-1] for name, values in replica_counts(feedback).items()}
 
 
 def test_a_correct_canary_completes_the_rollout():
     feedback = evaluate("deployment.canary", canary)
     assert feedback.passed, feedback.message
     assert final_replicas(feedback) == {"web:v1": 0, "web:v2": 10}
-    assert next(n for _, n in feedback.plot.series["web:v2"] if n) == 1
+    assert next(n for n in replica_counts(feedback)["web:v2"] if n) == 1
 
 
 def test_a_correct_rollback_restores_the_old_image():

@@ -68,7 +68,8 @@ def applies_the_file_last(file, args):
 
 def test_merging_the_file_by_hand_passes():
     feedback = evaluate("options.load_options", load)
-    assert feedback.passed and "file: 2 workers" in feedback.plot.series
+    assert feedback.passed
+    assert "file: 2 workers" in [line["name"] for line in feedback.plot.figure["data"]]
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,8 @@ def subtracts_one_per_state(pods):
 def test_counting_pending_and_running_pods_passes():
     feedback = evaluate("replicaset.count", counting("Pending", "Running"))
     assert feedback.passed, feedback.message
-    assert feedback.plot.series["active pods"][-1][1] == 4
+    lines = {line["name"]: line["y"] for line in feedback.plot.figure["data"]}
+    assert lines["active pods"][-1] == 4
 
 
 @pytest.mark.parametrize(

@@ -151,7 +151,7 @@ def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
     if has_git:
         for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit -m book"):
             subprocess.run(["git", *command.split()], check=True, capture_output=True)
-    download.download(tmp_path)
+    download.download_manager(tmp_path)
     assert "No cell is edited" in capsys.readouterr().out
 
     drafts = {"deletion-rank": "def deletion_rank(pod): return 0\ndef is_ready(pod): return True"}
@@ -162,7 +162,7 @@ def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
     save(tmp_path, with_drafts(book, drafts))
     if not has_git:
         monkeypatch.setattr(download, "_committed_cells", lambda: read_cells(tmp_path))
-    download.download(tmp_path)
+    download.download_manager(tmp_path)
     output = " ".join(capsys.readouterr().out.split())
     assert "<chapter 3, cell deletion-rank> in pods.py" in output
     assert (f"not in the package, because {new.cell.filename} replaces" in output) == has_git

@@ -2,27 +2,56 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import tempfile
 import textwrap
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from html import escape
 from pathlib import Path
+from urllib.parse import quote
 
 import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, lost_edits
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import kernel, wheel
-from kcm_lite.notebook._export import DownloadLink
-from kcm_lite.notebook._live.kernel import current_shell
+from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
 
-def download(directory: Path) -> Path:
-    """Implement `kcm_lite.notebook.download_manager`."""
+class DownloadLink:
+    """A link that makes JupyterLab download a file instead of opening it."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = Path(os.path.relpath(path))
+
+    def __repr__(self) -> str:
+        return str(self._path)
+
+    def _repr_html_(self) -> str:
+        name = escape(self._path.name)
+        url = quote(self._path.as_posix(), safe="/+")
+        return f'<a href="{url}" download="{name}">Download {name}</a>'
+
+
+def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
+    """Build a wheel of ``my_manager``, the package of the first part, with your edits.
+
+    In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite.
+
+    Args:
+        directory: Where to write the wheel.
+
+    Returns:
+        The path of the wheel.
+
+    Raises:
+        Exception: The package does not load. The error names the cell.
+    """
     cells = reader_cells()
-    path = wheel.build(cells, directory)
+    path = wheel.build(cells, Path(directory))
     in_clone = Path.cwd() == FOLDER.resolve()  # as on Binder: saving overwrites the originals
     book = _committed_cells() if in_clone else read_cells()
     edited = {*edited_cells(book, cells), *(_not_shipped(cells) if in_clone else ())}

@@ -20,6 +20,7 @@ from kcm_lite._workbook.modules import assemble, parse
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
+from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
 
@@ -117,14 +118,23 @@ class Chapter(ast.NodeTransformer):
 opened: Chapter | None = None
 
 
-def open_in(shell: Any, number: int) -> None:
-    """Open a chapter in an IPython shell, in place of the one that is open."""
+def open_chapter(number: int) -> None:
+    """Load the package that the earlier chapters built, and let this chapter's cells add to it.
+
+    The code comes from the notebooks that are saved in the current folder, so your edits carry
+    over. The book supplies any notebook that is not there.
+
+    Raises:
+        RuntimeError: The code is not running in Jupyter or IPython.
+    """
     global opened
+    shell = current_shell()
+    if shell is None:
+        raise RuntimeError("a chapter needs an IPython kernel; open the notebook in JupyterLab")
     if number not in range(1, len(NOTEBOOKS) + 1):
         raise ValueError(f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}")
     chapter = Chapter(number, shell.user_ns)
-    if opened in shell.ast_transformers:
-        assert opened is not None
+    if opened and opened in shell.ast_transformers:
         shell.ast_transformers.remove(opened)
         shell.events.unregister("pre_run_cell", opened.before_cell)
     opened = chapter

@@ -88,17 +88,8 @@ def _quota(sandbox: Sandbox) -> str:
     return begin(sandbox, "ReplicaSet", replicas=10)
 
 
-def _job_completes(sandbox: Sandbox) -> str:
-    return begin(sandbox, "Job", 45, command="sleep 5", completions=6, parallelism=2)
-
-
-def _job_fails(sandbox: Sandbox) -> str:
-    return begin(sandbox, "Job", 60, command="sleep 1; exit 1", backoffLimit=2)
-
-
-def _job_deadline(sandbox: Sandbox) -> str:
-    spec: dict[str, Any] = {"completions": 2, "parallelism": 2, "activeDeadlineSeconds": 10}
-    return begin(sandbox, "Job", 50, command="sleep 600", **spec)
+def _job(seconds: int, command: str, **spec: Any) -> Story:
+    return lambda sandbox: begin(sandbox, "Job", seconds, command=command, **spec)
 
 
 def _job_crash(sandbox: Sandbox) -> str:
@@ -114,12 +105,8 @@ def _update(sandbox: Sandbox, ref: str) -> str:
     return ref
 
 
-def _rolling_update(sandbox: Sandbox) -> str:
-    return _update(sandbox, begin(sandbox, "Deployment", replicas=8))
-
-
-def _recreate(sandbox: Sandbox) -> str:
-    return _update(sandbox, begin(sandbox, "Deployment", replicas=4, strategy={"type": "Recreate"}))
+def _rollout(**spec: Any) -> Story:
+    return lambda sandbox: _update(sandbox, begin(sandbox, "Deployment", **spec))
 
 
 def _rollback(sandbox: Sandbox) -> str:
@@ -144,12 +131,12 @@ STORIES: dict[str, Story] = {
     "deleted pod": _deleted_pod,
     "adoption": _adoption,
     "quota": _quota,
-    "Job completes": _job_completes,
-    "Job fails": _job_fails,
-    "Job deadline": _job_deadline,
+    "Job completes": _job(45, "sleep 5", completions=6, parallelism=2),
+    "Job fails": _job(60, "sleep 1; exit 1", backoffLimit=2),
+    "Job deadline": _job(50, "sleep 600", completions=2, parallelism=2, activeDeadlineSeconds=10),
     "crash during a Job": _job_crash,
-    "rolling update": _rolling_update,
-    "Recreate": _recreate,
+    "rolling update": _rollout(replicas=8),
+    "Recreate": _rollout(replicas=4, strategy={"type": "Recreate"}),
     "rollback": _rollback,
     "scale while paused": _pause,
 }

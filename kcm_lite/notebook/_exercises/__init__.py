@@ -18,7 +18,7 @@ from typing import Any
 from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.api.errors import StatusError
 from kcm_lite.notebook._live import SESSION
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.viz.show import WIDTH
 
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
@@ -31,7 +31,7 @@ class Feedback:
 
     passed: bool
     message: str
-    plot: StepPlot | None = None
+    plot: Plot | None = None
     traceback: str = ""
 
     def show(self) -> None:
@@ -44,6 +44,15 @@ class Feedback:
 
 Answer = Callable[..., Any]
 Checker = Callable[[Answer], Feedback]
+"""Returns the feedback for an answer. It can also raise `Mistake` at any depth."""
+
+
+class Mistake(Exception):
+    """Ends a check with a diagnosis."""
+
+    def __init__(self, message: str, plot: Plot | None = None) -> None:
+        super().__init__(message)
+        self.plot = plot
 
 
 class _TooManyCalls(AssertionError):
@@ -79,9 +88,11 @@ def _run(checker: Checker, function: Answer) -> Feedback:
     errors: list[Exception] = []
     try:
         feedback = checker(_recording_errors(function, errors))
+    except Mistake as mistake:
+        feedback = Feedback(False, str(mistake), mistake.plot)
     except Exception as error:
-        return explain_error(errors[0] if errors else error, raised_by_answer=bool(errors))
-    return explain_error(errors[0], raised_by_answer=True) if errors else feedback
+        feedback = explain_error(error, raised_by_answer=False)
+    return explain_error(errors[0]) if errors else feedback
 
 
 def _recording_errors(function: Answer, errors: list[Exception]) -> Answer:
@@ -114,7 +125,12 @@ def _recording_errors(function: Answer, errors: list[Exception]) -> Answer:
     return functools.wraps(function)(call_async if inspect.iscoroutinefunction(function) else call)
 
 
-def explain_error(error: Exception, *, raised_by_answer: bool) -> Feedback:
+def unwrapped(function: Answer) -> Answer:
+    """Remove the wrapper of `evaluate`, which treats every exception as a mistake."""
+    return getattr(function, "__wrapped__", function)
+
+
+def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedback:
     """Describe an exception, with a traceback that shows only the reader's code."""
     if isinstance(error, NotImplementedError):
         return Feedback(False, "replace `raise NotImplementedError` with your code.")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any
@@ -12,13 +12,10 @@ from unittest import mock
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment import limits, rolling, templates
-from kcm_lite.notebook._exercises import Feedback
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
-
-Canary = Callable[[ReplicaSet, int], object]
-Rollback = Callable[[Deployment], object]
 
 WEB = "deploy/web"
 ORIGINAL, HEALTHY, BROKEN = "web:v1", "web:v2", "web:broken"
@@ -84,7 +81,7 @@ def start_rollout(rollout: Rollout) -> Cluster:
     return cluster
 
 
-def plot_replicas(cluster: Cluster, rollout: Rollout, start: float) -> StepPlot:
+def plot_replicas(cluster: Cluster, rollout: Rollout, start: float) -> Plot:
     """Plot the replica count of each ReplicaSet, labeled with its image."""
     sizes = measure(cluster.trace, "default/web", start=start).sizes
     sizes = (*sizes, (cluster.now, sizes[-1][1]))
@@ -95,7 +92,7 @@ def plot_replicas(cluster: Cluster, rollout: Rollout, start: float) -> StepPlot:
         for rs in limits.by_creation(cluster.objects(ReplicaSet))
     }
     caption = f"The ReplicaSets during {rollout.name}, with your function."
-    return StepPlot(series, "seconds after the change", "desired replicas", caption)
+    return Plot.lines(series, caption, x="seconds after the change", y="desired replicas")
 
 
 def canary_mistake(new: ReplicaSet, allowed: int, replicas: int) -> str:
@@ -116,8 +113,8 @@ def canary_mistake(new: ReplicaSet, allowed: int, replicas: int) -> str:
     return ""
 
 
-def run_canary(function: Canary, rollout: Rollout) -> tuple[str, StepPlot]:
-    """Run a rollout with the function in the controller; return its first mistake and a plot."""
+def run_canary(function: Answer, rollout: Rollout) -> Plot:
+    """Run a rollout with the function in the controller, and return its plot."""
     mistakes = []
 
     def new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaSet) -> int:
@@ -147,10 +144,13 @@ def run_canary(function: Canary, rollout: Rollout) -> tuple[str, StepPlot]:
                 if pod.spec.containers[0].image == rollout.image:
                     cluster.delete(f"pod/{pod.metadata.name}")
         cluster.run_until(start + 15)
-        return next(iter(mistakes), ""), plot_replicas(cluster, rollout, start)
+        plot = plot_replicas(cluster, rollout, start)
+    if mistakes:
+        raise Mistake(f"during {rollout.name}, {mistakes[0]}", plot)
+    return plot
 
 
-def check_canary(function: Canary) -> Feedback:
+def check_canary(function: Answer) -> Feedback:
     """Check a function that holds a rollout at one new pod until that pod is available."""
     for rollout in (
         BROKEN_ROLLOUT,
@@ -159,9 +159,7 @@ def check_canary(function: Canary) -> Feedback:
         Rollout("a rollout of 17 replicas", spec={"replicas": 17} | ALL_AT_ONCE),
         Rollout("a healthy rollout with minReadySeconds 2", spec={"minReadySeconds": 2}),
     ):
-        mistake, plot = run_canary(function, rollout)
-        if mistake:
-            return Feedback(False, f"during {rollout.name}, {mistake}", plot)
+        plot = run_canary(function, rollout)
     message = (
         "the broken image reached only one pod, and healthy rollouts continued at full speed "
         "once the canary was available."
@@ -169,7 +167,7 @@ def check_canary(function: Canary) -> Feedback:
     return Feedback(True, message, plot)
 
 
-def run_pipeline(function: Rollback, cluster: Cluster, previous_image: str) -> str:
+def run_pipeline(function: Answer, cluster: Cluster, previous_image: str) -> str:
     """Poll the Deployment and roll back on request; return the function's mistake, if any."""
     for second in range(3 * DEADLINE):
         d: Deployment = cluster.object(WEB)
@@ -202,7 +200,7 @@ def run_pipeline(function: Rollback, cluster: Cluster, previous_image: str) -> s
     return ""
 
 
-def check_rollback(function: Rollback) -> Feedback:
+def check_rollback(function: Answer) -> Feedback:
     """Check a function that decides when a pipeline rolls a Deployment back."""
     for rollout in (
         Rollout("a slow but healthy rollout", spec=ONE_AT_A_TIME),
@@ -218,7 +216,7 @@ def check_rollback(function: Rollback) -> Feedback:
             cluster.run_for(5)  # so that the plot shows the effect of a rollback
             plot = plot_replicas(cluster, rollout, start)
         if mistake:
-            return Feedback(False, f"during {rollout.name}, {mistake}", plot)
+            raise Mistake(f"during {rollout.name}, {mistake}", plot)
     message = (
         f"the broken image was rolled back after its {DEADLINE} s progress deadline, and the "
         "healthy rollouts were left to complete."

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable
 from contextlib import closing
-from typing import Any
 from unittest.mock import patch
 
 from kcm_lite.api.apps import ReplicaSet
@@ -17,8 +15,9 @@ from kcm_lite.controllers.context import RELEASE_1_22
 from kcm_lite.controllers.replicaset import handlers, manage
 from kcm_lite.controllers.replicaset.types import ReplicaSetController
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
 from kcm_lite.notebook._exercises.replicaset import KEY, MAX_REQUESTS, active_pods, plot_pods
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
@@ -55,7 +54,7 @@ def _classify(old: Pod | None, new: Pod | None) -> tuple[str | None, str, str]:
     return None, "an ordinary pod update", "The number of active pods did not change."
 
 
-def check_classify(function: Callable[..., Any]) -> Feedback:
+def check_classify(function: Answer) -> Feedback:
     """Let the reader's function decide which pod events lower the controller's expectations."""
     answers: list[object] = []
     mistakes: list[str] = []
@@ -101,9 +100,7 @@ def _created(cluster: Cluster) -> int:
     return len(list(writes))
 
 
-def _scale_up(
-    function: Callable[..., Any], replicas: int, pod_lag: float, rejected: range
-) -> Feedback:
+def _scale_up(function: Answer, replicas: int, pod_lag: float, rejected: range) -> Plot:
     """Scale up with the reader's function, rejecting the requests numbered in ``rejected``."""
     requests = calls = 0
     name, too_few = f"web-{replicas}", ""
@@ -167,12 +164,11 @@ def _scale_up(
                 "errors so that the worker requeues the key."
             )
         else:
-            message = "no duplicate pods and no blocked syncs, despite watch lag and rejections."
-            return Feedback(True, message, plot_pods(cluster))
-        return Feedback(False, message, plot_pods(cluster))
+            return plot_pods(cluster)
+        raise Mistake(message, plot_pods(cluster))
 
 
-def check_create(function: Callable[..., Any]) -> Feedback:
+def check_create(function: Answer) -> Feedback:
     """Replace ``create_missing``; try a slow watch, a fast watch and rejected requests."""
     for replicas, pod_lag, rejected in (
         (4, 0.3, range(0)),
@@ -182,10 +178,9 @@ def check_create(function: Callable[..., Any]) -> Feedback:
         (23, 0.3, range(0)),
         (9, 0.3, range(2, 3)),
     ):
-        feedback = _scale_up(function, replicas, pod_lag, rejected)
-        if not feedback.passed:
-            break
-    return feedback
+        plot = _scale_up(function, replicas, pod_lag, rejected)
+    message = "no duplicate pods and no blocked syncs, despite watch lag and rejections."
+    return Feedback(True, message, plot)
 
 
 EXERCISES = {"classify": check_classify, "create": check_create}

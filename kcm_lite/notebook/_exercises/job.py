@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import reprlib
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import pairwise, product, zip_longest
@@ -16,8 +16,8 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.job import backoff
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Feedback
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 
@@ -30,49 +30,40 @@ SYNCS = 18
 """Enough syncs for an answer that makes only one write in each."""
 MAX_WRITES = 60
 
-Delay = Callable[[int, float], object]
 
-
-def check_backoff(function: Delay) -> Feedback:
+def check_backoff(function: Answer) -> Feedback:
     """Use the function as the controller's backoff, with sequential and with parallel pods."""
     sequential = _check_delays(function, parallelism=1)
-    if not sequential.passed:
-        return sequential
-    parallel = _check_delays(function, parallelism=3)
-    if not parallel.passed:
-        return parallel
+    _check_delays(function, parallelism=3)
     # A Job reaches only a few of the possible arguments.
     for failures, elapsed in product(range(1, 41), (0, 7, 33, 250, 599, 5000)):
         left, correct = function(failures, elapsed), backoff.remaining_time(failures, elapsed)
         if left != correct:
-            message = (
+            raise Mistake(
                 f"for failures={failures} and elapsed={elapsed}, your function returned "
                 f"{reprlib.repr(left)} instead of {correct:g}. Compute the time that is left for "
-                "any number of failures."
+                "any number of failures.",
+                sequential.plot,
             )
-            return Feedback(False, message, sequential.plot)
     return sequential
 
 
-def _check_delays(function: Delay, parallelism: int) -> Feedback:
+def _check_delays(function: Answer, parallelism: int) -> Feedback:
     expected, _ = _run_failing_job(backoff.remaining_time, parallelism)
     actual, problem = _run_failing_job(function, parallelism)
-    plot = StepPlot(
-        {
-            label: [(second, wave * parallelism) for wave, second in enumerate(waves, start=1)]
-            for label, waves in (("Kubernetes", expected), ("your function", actual))
-        },
-        "time (s)",
-        "pods created",
-        f"A Job with parallelism {parallelism} whose pods fail after {POD_LIFETIME} s.",
-    )
+    series = {
+        label: [(second, wave * parallelism) for wave, second in enumerate(waves, start=1)]
+        for label, waves in (("Kubernetes", expected), ("your function", actual))
+    }
+    caption = f"A Job with parallelism {parallelism} whose pods fail after {POD_LIFETIME} s."
+    plot = Plot.lines(series, caption, x="time (s)", y="pods created")
     delays = _delays(actual)
     if problem := problem or _explain_delays(delays, _delays(expected), parallelism):
-        return Feedback(False, problem, plot)
+        raise Mistake(problem, plot)
     return Feedback(True, f"the Job waited {', '.join(map(str, delays))} s between pods.", plot)
 
 
-def _run_failing_job(function: Delay, parallelism: int) -> tuple[list[int], str]:
+def _run_failing_job(function: Answer, parallelism: int) -> tuple[list[int], str]:
     """Return when each wave of pods was created, and what was wrong with an invalid result."""
     duration, problem = 2000, ""
 
@@ -166,27 +157,20 @@ class _CrashingClient:
             self.situation = f"with a crash after write {self.writes} ({method})"
 
 
-CountOnce = Callable[[int, set[str], set[str], _CrashingClient], object]
-
-
-def check_count_once(function: CountOnce) -> Feedback:
+def check_count_once(function: Answer) -> Feedback:
     """Let the function count pods without faults, and then with a crash after each write."""
     for earlier, times in JOBS:
-        feedback, writes = _run_counting(function, earlier, times, crash_after=None)
-        if not feedback.passed:
-            return feedback
+        plot, writes = _run_counting(function, earlier, times, crash_after=None)
         for write in range(1, writes + 1):
-            crashed, _ = _run_counting(function, earlier, times, crash_after=write)
-            if not crashed.passed:
-                return crashed
+            _run_counting(function, earlier, times, crash_after=write)
     message = f"every pod was counted once, even with a crash after any of your {writes} writes."
-    return Feedback(True, message, feedback.plot)
+    return Feedback(True, message, plot)
 
 
 def _run_counting(
-    function: CountOnce, earlier: int, times: tuple[int, ...], crash_after: int | None
-) -> tuple[Feedback, int]:
-    """Return the result of one run, and the number of writes that the function made."""
+    function: Answer, earlier: int, times: tuple[int, ...], crash_after: int | None
+) -> tuple[Plot, int]:
+    """Return the plot of one run, and the number of writes that the function made."""
     counted, problem = [(0, earlier)], ""
     with closing(_cluster_with_pods(earlier, times)) as cluster:
         api = _CrashingClient(cluster, crash_after)
@@ -205,15 +189,12 @@ def _run_counting(
                 counted.append((second, succeeded))
         problem = problem or _explain_counts(cluster, earlier + len(times))
     actual = [(second, count) for count, second in enumerate((0, *times), start=earlier)]
-    problem = problem or _explain_early_count(counted, actual)
-    start = f" in a Job whose counter started at {earlier}" if earlier else ""
-    plot = StepPlot(
-        {"pods that succeeded": actual, "your counter": counted},
-        "time (s)",
-        "pods",
-        f"The run {api.situation}.",
-    )
-    return Feedback(not problem, f"{api.situation}{start}, {problem}", plot), api.writes
+    series = {"pods that succeeded": actual, "your counter": counted}
+    plot = Plot.lines(series, f"The run {api.situation}.", x="time (s)")
+    if problem := problem or _explain_early_count(counted, actual):
+        start = f" in a Job whose counter started at {earlier}" if earlier else ""
+        raise Mistake(f"{api.situation}{start}, {problem}", plot)
+    return plot, api.writes
 
 
 def _cluster_with_pods(earlier: int, times: tuple[int, ...]) -> Cluster:

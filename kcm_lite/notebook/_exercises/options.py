@@ -5,10 +5,9 @@ from __future__ import annotations
 import copy
 import itertools
 import reprlib
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.groups import KubeControllerManagerOptions
@@ -17,9 +16,9 @@ from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.start import run
 from kcm_lite.manager.validation import Problem
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake, unwrapped
 from kcm_lite.notebook._exercises.shared import manager_context, parse_options, pods_created
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.trace import SyncStart
@@ -30,90 +29,63 @@ REPLICAS = 3
 REPLICA_SETS = 12
 
 
-@dataclass(frozen=True)
-class _CommandLine:
-    """A command line, the flags in it that must be rejected, and a hint for a wrong answer."""
-
-    args: str
-    invalid: tuple[str, ...]
-    hint: str
-
-
-COMMAND_LINES = (
-    _CommandLine(
-        f"--{WORKERS}=0",
-        (WORKERS,),
-        "Report only the flags whose name contains `concurrent` and whose value is below 1.",
-    ),
-    _CommandLine(f"--{WORKERS}=-2", (WORKERS,), "A negative count starts no workers either."),
-    _CommandLine(
+def _command_lines() -> Iterator[tuple[str, tuple[str, ...], str]]:
+    """Yield a command line, the flags in it that must be rejected, and a hint for a mistake."""
+    hint = "Report only the flags whose name contains `concurrent` and whose value is below 1."
+    yield f"--{WORKERS}=0", (WORKERS,), hint
+    yield f"--{WORKERS}=-2", (WORKERS,), "A negative count starts no workers either."
+    yield (
         f"--concurrent-deployment-syncs=0 --{WORKERS}=0",
         ("concurrent-deployment-syncs", WORKERS),
         "Check every worker count, and keep going after the first problem.",
-    ),
-    _CommandLine(
+    )
+    yield (
         f"--concurrent_rc_syncs=0 --mirroring-concurrent-service-endpoint-syncs=0 --{WORKERS}=0",
         ("concurrent_rc_syncs", "mirroring-concurrent-service-endpoint-syncs", WORKERS),
         "Look for `concurrent` anywhere in the flag's name.",
-    ),
-)
-VALID = _CommandLine(
-    f"--{WORKERS}=1 --concurrent-job-syncs=500", (), "Any worker count from 1 up is valid."
-)
-
-
-def _command_lines() -> Iterator[_CommandLine]:
-    yield from COMMAND_LINES
+    )
     others = [name for name in flags_of(new_options()) if "concurrent" in name and name != WORKERS]
     hint = "Apply one rule to every flag in `values`, instead of listing names or numbers."
     for number, name in enumerate(others):
-        yield _CommandLine(f"--{name}={-number} --{WORKERS}=0", (name, WORKERS), hint)
-    yield VALID
+        yield f"--{name}={-number} --{WORKERS}=0", (name, WORKERS), hint
+    yield f"--{WORKERS}=1 --concurrent-job-syncs=500", (), "Any worker count from 1 up is valid."
 
 
-def check_validate_workers(validate: Callable[..., Any]) -> Feedback:
+def check_validate_workers(validate: Answer) -> Feedback:
     plot = None
-    for line in _command_lines():
-        options = parse_options(["--controllers=deployment,replicaset", *line.args.split()])
+    for args, invalid, hint in _command_lines():
+        options = parse_options(["--controllers=deployment,replicaset", *args.split()])
         values = {name: flag.value for name, flag in flags_of(options).items()}
         result = validate(copy.deepcopy(values), known_names())
         problems = list(itertools.islice(result, 1000)) if isinstance(result, Iterable) else None
         if problems is None or not all(isinstance(problem, Problem) for problem in problems):
-            return Feedback(
-                False,
-                f"for {line.args}, your function returned {reprlib.repr(result)}. Return a list "
-                "of Problem objects, which is empty if the flags are valid.",
+            raise Mistake(
+                f"for {args}, your function returned {reprlib.repr(result)}. Return a list "
+                "of Problem objects, which is empty if the flags are valid."
             )
         if not all(problem.message and problem.flag in values for problem in problems):
-            return Feedback(
-                False,
+            raise Mistake(
                 "each Problem needs a message and then the flag's name without leading dashes, "
-                f'as in Problem("must be at least 1", "{WORKERS}").',
+                f'as in Problem("must be at least 1", "{WORKERS}").'
             )
         if problems:
             reported = sorted(problem.flag for problem in problems)
-            if reported != sorted(line.invalid):
+            if reported != sorted(invalid):
                 shown = first_names(reported)
-                return Feedback(
-                    False,
-                    f"for {line.args}, you reported {len(reported)} invalid flag(s) ({shown}); "
-                    f"expected {', '.join(line.invalid) or 'none'}. {line.hint}",
+                raise Mistake(
+                    f"for {args}, you reported {len(reported)} invalid flag(s) ({shown}); "
+                    f"expected {', '.join(invalid) or 'none'}. {hint}"
                 )
             continue
         points = _run_deployment(options)
         created = points[-1][1]
-        plot = StepPlot(
-            {"pods created": points if created else [(0, 0), (5, 0)]},
-            "time (s)",
-            "pods",
-            f"With {line.args}, the Deployment gets {created} of its {REPLICAS} pods.",
-            reference=("desired", REPLICAS),
-        )
-        if line.invalid:
-            return Feedback(
-                False,
-                f"you accepted {line.args}. The manager started without an error, but created "
-                f"{created} of {REPLICAS} pods, because no worker processed the queue. {line.hint}",
+        series = {"pods created": points if created else [(0, 0), (5, 0)]}
+        caption = f"With {args}, the Deployment gets {created} of its {REPLICAS} pods."
+        plot = Plot.lines(series, caption, x="time (s)", reference=("desired", REPLICAS))
+        if invalid:
+            raise Mistake(
+                f"you accepted {args}. The manager started without an error, but created "
+                f"{created} of {REPLICAS} pods, because no worker processed the queue. {hint}",
                 plot,
             )
     return Feedback(
@@ -132,8 +104,7 @@ def _run_deployment(options: KubeControllerManagerOptions) -> list[tuple[float, 
         return pods_created(cluster)
 
 
-@dataclass(frozen=True)
-class _Sources:
+class _Sources(NamedTuple):
     """A file and flags, the flags that alone have the same effect, and a hint."""
 
     label: str
@@ -183,24 +154,22 @@ SOURCES = (
 )
 
 
-def check_load_options(load: Callable[..., Any]) -> Feedback:
+def check_load_options(load: Answer) -> Feedback:
     series = {}
     for case in SOURCES:
         options = load(copy.deepcopy(case.file), case.args.split())
         if not isinstance(options, KubeControllerManagerOptions):
-            return Feedback(
-                False,
+            raise Mistake(
                 f"your function returned {type(options).__name__}. Return the options from "
-                "`new_options`, which `parse` modifies in place.",
+                "`new_options`, which `parse` modifies in place."
             )
         count = options.replica_set_controller.concurrent_rs_syncs
         if type(count) is not int or count > MAX_WORKERS:
-            return Feedback(False, f"your options ask for {count!r} workers. {case.hint}")
+            raise Mistake(f"your options ask for {count!r} workers. {case.hint}")
         expected = parse_options(case.equivalent.split())
         workers, points = _run_replica_sets(options)
         if difference := _first_difference(options, expected):
-            return Feedback(
-                False,
+            raise Mistake(
                 f"with the file {case.file} and {case.args or 'no flags'}, {difference}. "
                 f"The ReplicaSet controller ran {workers} workers. {case.hint}",
                 _plot({"expected": _run_replica_sets(expected)[1], "your options": points}),
@@ -218,22 +187,18 @@ MISSPELLED: dict[str, dict[str, Any]] = {
 }
 
 
-def check_load_strictly(load: Callable[..., Any]) -> Feedback:
+def check_load_strictly(load: Answer) -> Feedback:
     """Like `check_load_options`, which stored notebooks use, but unknown fields are errors."""
     feedback = check_load_options(load)
-    if not feedback.passed:
-        return feedback
-    unrecorded = vars(load)["__wrapped__"]  # `evaluate` counts every exception as a mistake
     for name, file in MISSPELLED.items():
         try:
-            unrecorded(copy.deepcopy(file), [])
+            unwrapped(load)(copy.deepcopy(file), [])
             result = f"ignored the misspelled field {name!r}, so the default stays in effect"
         except Exception as error:
             if name in str(error):
                 continue
             result = f"raised {reprlib.repr(error)}"
-        return Feedback(
-            False,
+        raise Mistake(
             f"with the file {file}, your function {result}. Raise a ValueError that names the "
             "unknown field, at any depth.",
             feedback.plot,
@@ -263,9 +228,9 @@ def _run_replica_sets(options: KubeControllerManagerOptions) -> tuple[int, list[
         return len({sync.worker for sync in cluster.trace.of(SyncStart)}), pods_created(cluster)
 
 
-def _plot(series: dict[str, list[tuple[float, int]]]) -> StepPlot:
+def _plot(series: dict[str, list[tuple[float, int]]]) -> Plot:
     caption = f"{REPLICA_SETS} ReplicaSets need one pod each; each worker creates one pod per step."
-    return StepPlot(series, "time (s)", "pods created", caption)
+    return Plot.lines(series, caption, x="time (s)", y="pods created")
 
 
 EXERCISES = {

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any
@@ -17,8 +16,8 @@ from kcm_lite.client.workqueue import WorkQueue
 from kcm_lite.controllers.replicaset import manage, sync
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Feedback
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
+from kcm_lite.notebook._plots import Plot
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.podutil import filter_active_pods
 from kcm_lite.sim.cluster import Cluster
@@ -34,7 +33,7 @@ def active_pods(cluster: Cluster) -> list[Pod]:
     return filter_active_pods(cluster.objects(Pod))
 
 
-def plot_pods(cluster: Cluster) -> StepPlot:
+def plot_pods(cluster: Cluster) -> Plot:
     """Plot the desired and the active pods of a run."""
     desired, active = [(0.0, 0.0)], [(0.0, 0.0)]
     for write in cluster.trace.of(ApiWrite):
@@ -49,7 +48,7 @@ def plot_pods(cluster: Cluster) -> StepPlot:
                 active.append((write.t, active[-1][1] + after - before))
     active.append((cluster.now, active[-1][1]))
     caption = f"The run ends with {active[-1][1]:g} active pods for {desired[-1][1]:g} replicas."
-    return StepPlot({"desired": desired, "active pods": active}, "seconds", "pods", caption)
+    return Plot.lines({"desired": desired, "active pods": active}, caption)
 
 
 def _describe(pod: Pod) -> str:
@@ -89,20 +88,17 @@ def _explain_count(pods: list[Pod], count: object) -> str:
     return f"counted {count} instead of {correct} (pods in the cache: {cache or 'none'}). {cause}"
 
 
-def check_count(function: Callable[..., Any]) -> Feedback:
+def check_count(function: Answer) -> Feedback:
     """Let the reader's count decide how many pods the real controller creates."""
-    feedback = _count_replicas(function, 4, ("deleted", "Failed", "Succeeded"), pause=3)
-    if not feedback.passed:
-        return feedback
+    plot = _count_replicas(function, 4, ("deleted", "Failed", "Succeeded"), pause=3)
     # Several pods are in each state, and one is deleted before it starts.
     fates = ("deleted", "Failed", "deleted", "Succeeded", "Failed", "Succeeded", "deleted")
-    harder = _count_replicas(function, 11, fates, pause=0.3)
-    return feedback if harder.passed else harder
+    _count_replicas(function, 11, fates, pause=0.3)
+    message = "the deleted, the failed and the succeeded pod were each replaced immediately."
+    return Feedback(True, message, plot)
 
 
-def _count_replicas(
-    function: Callable[..., Any], desired: int, fates: tuple[str, ...], pause: float
-) -> Feedback:
+def _count_replicas(function: Answer, desired: int, fates: tuple[str, ...], pause: float) -> Plot:
     mistakes: list[str] = []
 
     async def manage_replicas(
@@ -132,9 +128,8 @@ def _count_replicas(
                 cluster.server.patch(Pod, "default", name, body, subresource="status")
             cluster.run_for(pause)
         if mistakes:
-            return Feedback(False, mistakes[0], plot_pods(cluster))
-        message = "the deleted, the failed and the succeeded pod were each replaced immediately."
-        return Feedback(True, message, plot_pods(cluster))
+            raise Mistake(mistakes[0], plot_pods(cluster))
+        return plot_pods(cluster)
 
 
 @dataclass
@@ -175,7 +170,7 @@ class _PodAPI:
             raise Forbidden("too many requests for one exercise")
 
 
-def _start_sync_loop(cluster: Cluster, function: Callable[..., Any]) -> list[_Sync]:
+def _start_sync_loop(cluster: Cluster, function: Answer) -> list[_Sync]:
     """Call ``function`` after every watch event; return the list that records the calls."""
     replica_sets, pods = cluster.informers.informer(ReplicaSet), cluster.informers.informer(Pod)
     queue: WorkQueue[str] = WorkQueue()
@@ -253,21 +248,15 @@ def _explain_syncs(syncs: list[_Sync], before: int, desired: int) -> str:
     return ""
 
 
-def check_sync(function: Callable[..., Any]) -> Feedback:
+def check_sync(function: Answer) -> Feedback:
     """Run the reader's sync through scaling and a deleted pod, with a stale cache."""
-    for existing, steps in (
-        (0, ((10, False), (3, False), (3, True), (0, False), (7, False))),
-        (5, ((6, False), (19, False), (19, True), (1, False), (2, False))),
-    ):
-        feedback = _scale(function, existing, steps)
-        if not feedback.passed:
-            break
-    return feedback
+    _scale(function, 0, [(10, False), (3, False), (3, True), (0, False), (7, False)])
+    plot = _scale(function, 5, [(6, False), (19, False), (19, True), (1, False), (2, False)])
+    message = "scaled up and down and replaced deleted pods, with no duplicate requests."
+    return Feedback(True, message, plot)
 
 
-def _scale(
-    function: Callable[..., Any], existing: int, steps: tuple[tuple[int, bool], ...]
-) -> Feedback:
+def _scale(function: Answer, existing: int, steps: list[tuple[int, bool]]) -> Plot:
     """Start with some pods. Each step is a replica count, and whether a user deletes a pod."""
     with closing(Cluster(controllers=[], qps=0, latency=Latency(0.010, 0.050))) as cluster:
         template = workload("ReplicaSet", "web", replicas=0)["spec"]["template"]
@@ -284,9 +273,8 @@ def _scale(
             cluster.run_for(2)
             if mistake := _explain_syncs(syncs, before, desired):
                 context = "after a user deleted a pod, " if delete_one else ""
-                return Feedback(False, context + mistake, plot_pods(cluster))
-        message = "scaled up and down and replaced deleted pods, with no duplicate requests."
-        return Feedback(True, message, plot_pods(cluster))
+                raise Mistake(context + mistake, plot_pods(cluster))
+        return plot_pods(cluster)
 
 
 EXERCISES = {"count": check_count, "sync": check_sync}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import itertools
 import reprlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
@@ -16,9 +16,9 @@ from kcm_lite.controllers.replicaset.sync import new_replica_set_controller, syn
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.start import ManagerContext, run_controllers, start_informers
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Feedback
+from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
 from kcm_lite.notebook._exercises.shared import manager_context, pods_created
-from kcm_lite.notebook._plots import StepPlot
+from kcm_lite.notebook._plots import Plot, Series
 from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import StallWatch
@@ -44,17 +44,16 @@ def _failover(
         yield cluster, manager_context(cluster, new_options())
 
 
-def check_pod_counter(build: Callable[..., Any]) -> Feedback:
+def check_pod_counter(build: Answer) -> Feedback:
     if inspect.iscoroutinefunction(build):
-        return Feedback(False, "define the builder with `def`. Only its start function is async.")
+        raise Mistake("define the builder with `def`. Only its start function is async.")
     for pods, delay in ((3, 1), (0, 2), (5, 4), (0, 0.25), (23, 11.5)):
-        feedback = _count_pods(build, pods, delay)
-        if not feedback.passed:
-            break
-    return feedback
+        plot = _count_pods(build, pods, delay)
+    message = "in every failover, you reported the right count when the cache synced."
+    return Feedback(True, message, plot)
 
 
-def _count_pods(build: Callable[..., Any], pods: int, delay: float) -> Feedback:
+def _count_pods(build: Answer, pods: int, delay: float) -> Plot:
     reports: list[tuple[float, Any]] = []
     with _failover(pods, {"pods": delay}) as (cluster, context):
         start = build(
@@ -62,16 +61,15 @@ def _count_pods(build: Callable[..., Any], pods: int, delay: float) -> Feedback:
         )
         if inspect.iscoroutine(start):
             start.close()
-            return Feedback(False, "return the start function itself, without calling it.")
+            raise Mistake("return the start function itself, without calling it.")
         if context.crew.tasks:
-            return Feedback(
-                False,
+            raise Mistake(
                 "your builder started a task or an informer, which would keep running if a later "
-                "builder failed. Leave all starting to the manager.",
+                "builder failed. Leave all starting to the manager."
             )
         if not callable(start):
-            return Feedback(
-                False, f"your builder returned {reprlib.repr(start)} instead of a start function."
+            raise Mistake(
+                f"your builder returned {reprlib.repr(start)} instead of a start function."
             )
         requested = Pod in context.controllers.informers.informers
         start_informers(context)
@@ -79,33 +77,27 @@ def _count_pods(build: Callable[..., Any], pods: int, delay: float) -> Feedback:
         cluster.run_for(delay + 30)
 
     plottable = [(t, count) for t, count in reports if type(count) is int and abs(count) < 1000]
-    plot = StepPlot(
-        {
-            "in the cache": [(0, 0), (delay, pods if requested else 0)],
-            "reported": [(0, 0), *plottable[:1]],
-        },
-        X_TITLE,
-        "pods",
-        f"The cluster has {pods} pods, and listing them takes {delay} s.",
-        reference=("in the cluster", pods),
-    )
+    series: Series = {
+        "in the cache": [(0, 0), (delay, pods if requested else 0)],
+        "reported": [(0, 0), *plottable[:1]],
+    }
+    caption = f"The cluster has {pods} pods, and listing them takes {delay} s."
+    plot = Plot.lines(series, caption, x=X_TITLE, reference=("in the cluster", pods))
     if not requested:
-        return Feedback(
-            False,
+        raise Mistake(
             "the manager did not start a pod informer, because none had been requested yet. "
             "Request it in the builder, not in the start function.",
             plot,
         )
     if len(reports) != 1:
-        return Feedback(
-            False,
+        raise Mistake(
             f"the cache synced with {pods} pods after {delay} s, and you called `report` "
             f"{len(reports)} times. Call it once after the cache has synced, even if it is empty.",
             plot,
         )
     t, count = reports[0]
     if type(count) is not int:
-        return Feedback(False, f"`report` needs an int, but got {type(count).__name__}.", plot)
+        raise Mistake(f"`report` needs an int, but got {type(count).__name__}.", plot)
     if t < delay:
         mistake = "Wait for the cache to sync before you read it."
     elif count != pods:
@@ -113,20 +105,17 @@ def _count_pods(build: Callable[..., Any], pods: int, delay: float) -> Feedback:
     elif t > delay + TOLERANCE:
         mistake = "Wait for the informer's `synced` event instead of a fixed time."
     else:
-        return Feedback(
-            True, "in every failover, you reported the right count when the cache synced.", plot
-        )
-    return Feedback(
-        False,
+        return plot
+    raise Mistake(
         f"you reported {count} pods after {t:.1f} s, but the list of {pods} pods arrived after "
         f"{delay} s. {mistake}",
         plot,
     )
 
 
-def check_wait_for_caches(wait: Callable[..., Any]) -> Feedback:
+def check_wait_for_caches(wait: Answer) -> Feedback:
     if not inspect.iscoroutinefunction(wait):
-        return Feedback(False, "define the function with `async def`, so that it can sleep.")
+        raise Mistake("define the function with `async def`, so that it can sleep.")
     # In the third case, each list arrives within the timeout of the one before it.
     for delays, timeout in (
         ((0.2, 2.1), 5),
@@ -136,15 +125,15 @@ def check_wait_for_caches(wait: Callable[..., Any]) -> Feedback:
         ((0.6, 1.2, 0.3, 14, 0.9), 11.5),
         ((1, 6.3), 8),
     ):
-        feedback = _wait_during_failover(wait, delays, timeout)
-        if not feedback.passed:
-            break
-    return feedback
+        plot = _wait_during_failover(wait, delays, timeout)
+    message = (
+        "the workers started only after all caches had synced, so they created no duplicate "
+        "pods. When a list was too slow, your function returned False on time."
+    )
+    return Feedback(True, message, plot)
 
 
-def _wait_during_failover(
-    wait: Callable[..., Any], delays: tuple[float, ...], timeout: float
-) -> Feedback:
+def _wait_during_failover(wait: Answer, delays: tuple[float, ...], timeout: float) -> Plot:
     """The first delay is that of the ReplicaSet cache, and the last that of the pod cache."""
     polls = itertools.count()
     replica_set_delay, *other_delays, pod_delay = delays
@@ -183,16 +172,12 @@ def _wait_during_failover(
         f"The {len(delays)} caches synced after {', '.join(map(str, delays[:-1]))} and "
         f"{pod_delay} s, and the timeout was {timeout} s."
     )
-    plot = StepPlot(
-        {
-            "caches synced": [(at, count) for count, at in enumerate([0, *sorted(delays)])],
-            "workers running": [(0, 0), (t, int(result is True))],
-            "duplicate pods created": duplicates,
-        },
-        X_TITLE,
-        "count",
-        situation,
-    )
+    series: Series = {
+        "caches synced": [(at, count) for count, at in enumerate([0, *sorted(delays)])],
+        "workers running": [(0, 0), (t, int(result is True))],
+        "duplicate pods created": duplicates,
+    }
+    plot = Plot.lines(series, situation, x=X_TITLE, y="count")
     if not returned:
         mistake = "Call the `has_synced` functions again after each short sleep."
     elif not isinstance(result, bool):
@@ -212,14 +197,9 @@ def _wait_during_failover(
     elif t > min(synced_at, timeout) + TOLERANCE:
         mistake = "That is more than 0.5 s late, so poll more often."
     else:
-        return Feedback(
-            True,
-            "the workers started only after all caches had synced, so they created no duplicate "
-            "pods. When a list was too slow, your function returned False on time.",
-            plot,
-        )
+        return plot
     outcome = f"returned {reprlib.repr(result)}" if returned else "had not returned"
-    return Feedback(False, f"your function {outcome} after {t:.1f} s. {situation} {mistake}", plot)
+    raise Mistake(f"your function {outcome} after {t:.1f} s. {situation} {mistake}", plot)
 
 
 EXERCISES = {"pod_counter": check_pod_counter, "wait_for_caches": check_wait_for_caches}

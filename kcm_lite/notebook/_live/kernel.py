@@ -8,6 +8,7 @@ import sys
 from typing import Any
 
 from kcm_lite.notebook._live import NOT_APPLIED, SESSION
+from kcm_lite.viz._plotting.jupyter import current_shell
 
 # Also matches a misplaced or misspelled directive, which the session then rejects.
 LOOKS_EXPORTED = re.compile(r"^[ \t]*#[ \t]*\|[ \t]*exp", re.MULTILINE | re.IGNORECASE)
@@ -62,13 +63,17 @@ def apply_cell(source: str) -> None:
         )
 
 
-def current_shell() -> Any:
-    """Return IPython's shell, or None in a plain Python process."""
-    ipython = sys.modules.get("IPython")
-    return ipython.get_ipython() if ipython else None
+def enable_live_cells() -> None:
+    """Make each ``#| export`` cell replace its code in the package that this kernel has loaded.
 
+    No file changes, so other kernels and processes still use the shipped code.
 
-def install(shell: Any) -> None:
+    Raises:
+        RuntimeError: The code is not running in Jupyter or IPython.
+    """
+    shell = current_shell()
+    if shell is None:
+        raise RuntimeError("live cells need an IPython kernel; open the notebook in JupyterLab")
     if not any(isinstance(other, ExportedCells) for other in shell.ast_transformers):
         transformer = ExportedCells()
         shell.ast_transformers.append(transformer)

@@ -3,12 +3,20 @@
 import inspect
 import math
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from copy import deepcopy
+from functools import partial
 from random import Random
 from typing import Any, NamedTuple
 
-from kcm_lite.notebook._exercises import Answer, Checker, Feedback, explain_error
+from kcm_lite.notebook._exercises import (
+    Answer,
+    Checker,
+    Feedback,
+    Mistake,
+    explain_error,
+    unwrapped,
+)
 
 CASES = 300
 
@@ -33,45 +41,36 @@ class Case(NamedTuple):
     judge: Callable[[Any], str] | None = None
 
 
-def unwrapped(function: Answer) -> Answer:
-    """Remove the wrapper of `evaluate`, which treats every exception as a mistake."""
-    return getattr(function, "__wrapped__", function)
+NewCase = Callable[[Random, int], Case]
 
 
 def random_cases(
     parameters: str, show: Callable[[Any], str] = repr
-) -> Callable[[Callable[[Random, int], Case]], Checker]:
+) -> Callable[[NewCase], Checker]:
     """Make a checker from a function that returns a random case of a size from 1 to 30."""
-
-    def decorate(new_case: Callable[[Random, int], Case]) -> Checker:
-        def check(function: Answer) -> Feedback:
-            if inspect.iscoroutinefunction(function):
-                return Feedback(False, "define this function with `def`, without `async`.")
-            random = Random(parameters)
-            cases = (new_case(random, 1 + 30 * i // CASES) for i in range(CASES))
-            return _check(unwrapped(function), cases, parameters.split(", "), show)
-
-        return check
-
-    return decorate
+    return lambda new_case: partial(_check, new_case, parameters, show)
 
 
 def _check(
-    function: Answer, cases: Iterator[Case], names: list[str], show: Callable[[Any], str]
+    new_case: NewCase, parameters: str, show: Callable[[Any], str], function: Answer
 ) -> Feedback:
+    if inspect.iscoroutinefunction(function):
+        raise Mistake("define this function with `def`, without `async`.")
+    random, names = Random(parameters), parameters.split(", ")
     failures = []
-    for case in cases:
+    for number in range(CASES):
+        case = new_case(random, 1 + 30 * number // CASES)
         args = deepcopy(case.args)
         try:
-            actual = function(*args)
+            actual = unwrapped(function)(*args)
         except NotImplementedError as error:
-            return explain_error(error, raised_by_answer=True)
+            return explain_error(error)
         except Exception as error:
             actual = error
         for name, before, after in zip(names, case.args, args, strict=True):
             if before != after:
                 advice = "Its caller still uses the original, so change a copy."
-                return Feedback(False, f"your function modified its argument `{name}`. {advice}")
+                raise Mistake(f"your function modified its argument `{name}`. {advice}")
         if diagnoses := _diagnose(case, actual):
             failures.append((case, actual, diagnoses))
     if not failures:
@@ -83,8 +82,7 @@ def _check(
     label = "One valid answer" if case.judge and not case.hint else "Expected"
     lines = [max(diagnoses, key=votes.__getitem__), f"Case: {text}"]
     lines += [f"{label}: {_describe(case.expected, show)}", f"Actual: {_describe(actual, show)}"]
-    raised = isinstance(actual, Exception)
-    traceback = explain_error(actual, raised_by_answer=True).traceback if raised else ""
+    traceback = explain_error(actual).traceback if isinstance(actual, Exception) else ""
     return Feedback(False, "\n".join(lines), traceback=traceback)
 
 

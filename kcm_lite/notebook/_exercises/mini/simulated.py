@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from copy import deepcopy
+from functools import partial
 from random import Random
 from typing import Any
 
@@ -15,18 +16,20 @@ from kcm_lite.mini.leaderelection import LEASE
 from kcm_lite.mini.objects import Object, changed, condition, is_terminating, key_of, parse_time
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Answer, Checker, Feedback, explain_error
-from kcm_lite.notebook._exercises.mini.cases import unwrapped
+from kcm_lite.notebook._exercises import (
+    Answer,
+    Checker,
+    Feedback,
+    Mistake,
+    explain_error,
+    unwrapped,
+)
 from kcm_lite.notebook._exercises.mini.objects import NAMES
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 
 FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
 BUSY = "Sync only after a watch event, or at a known time with `queue.add_after`."
-
-
-class Mistake(Exception):
-    """Ends a check with a diagnosis."""
 
 
 def _lookup(name: str) -> Any:
@@ -40,24 +43,21 @@ def _lookup(name: str) -> Any:
 
 def _simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
     """Make a checker from a function that raises `Mistake`."""
+    return lambda simulate: partial(_check, simulate, success)
 
-    def decorate(simulate: Callable[[Answer], None]) -> Checker:
-        def check(function: Answer) -> Feedback:
-            if not inspect.iscoroutinefunction(function):
-                return Feedback(False, "this exercise needs a function defined with `async def`.")
-            try:
-                simulate(unwrapped(function))
-            except Mistake as mistake:
-                return Feedback(False, str(mistake))
-            except RunLimit:
-                return Feedback(False, f"your code is in a busy loop. {BUSY}")
-            except Exception as error:
-                return explain_error(error, raised_by_answer=True)
-            return Feedback(True, success)
 
-        return check
-
-    return decorate
+def _check(simulate: Callable[[Answer], None], success: str, function: Answer) -> Feedback:
+    if not inspect.iscoroutinefunction(function):
+        raise Mistake("this exercise needs a function defined with `async def`.")
+    try:
+        simulate(unwrapped(function))
+    except Mistake:
+        raise
+    except RunLimit:
+        raise Mistake(f"your code is in a busy loop. {BUSY}") from None
+    except Exception as error:
+        return explain_error(error)
+    return Feedback(True, success)
 
 
 def _sandbox(**options: Any) -> closing[Sandbox]:

@@ -64,9 +64,8 @@ def check_throttle_time(random: Random, size: int) -> Case:
 
 def rejected_requests(missing: int, room: int, cap: int = 500) -> int:
     """Return how many requests slow start sends beyond the quota."""
-    sent = (
-        1 << (room + 1).bit_length()
-    ) - 1  # by the end of the first batch that exceeds the quota
+    # The requests that are sent by the end of the first batch that exceeds the quota.
+    sent = (1 << (room + 1).bit_length()) - 1
     return max(min(sent, missing, cap) - room, 0)
 
 
