@@ -69,8 +69,6 @@ def drain(
     """Cordon a node and evict its pods, retrying evictions that a PodDisruptionBudget blocks.
 
     Args:
-        cluster: The cluster that contains the node.
-        name: The node's name.
         force: Also evict pods that have no controller.
         grace_period_seconds: Overrides each pod's termination grace period.
         timeout: Seconds to wait before giving up, or 0 to wait forever.

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from weakref import WeakSet
 
 from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
@@ -27,7 +28,7 @@ from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
 from kcm_lite.sim.apply import configuration
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.kubectl import RESTARTED_AT, CommandError, complaint
 from kcm_lite.sim.nodes.profile import Override
 from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
@@ -161,7 +162,7 @@ def previous_manifest(obj: Loaded, document: Document) -> str:
         for name in ("replicas", "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"):
             spec.pop(name, None)
         annotations = spec.get("template", {}).get("metadata", {}).get("annotations", {})
-        annotations.pop("kubectl.kubernetes.io/restartedAt", None)
+        annotations.pop(RESTARTED_AT, None)
     return json.dumps(manifest)
 
 
@@ -206,8 +207,6 @@ def upgrade(
     """Start an upgrade, which continues as the clock advances.
 
     Args:
-        cluster: The cluster.
-        release: The new manifests.
         overrides: The pod behavior of each new workload; see `describe_new_pods`.
     """
     if cluster in BUSY:  # --at is before the end of the installation
@@ -236,16 +235,15 @@ def _expect(cluster: Cluster, objects: Iterable[Loaded]) -> None:
 
 def _require_service_accounts(cluster: Cluster) -> None:
     """Reject a pod while its ServiceAccount is missing, if Helm manages that account."""
-    plugin = SERVICE_ACCOUNT
 
     def admit(reg: Registry, request: Request, pod: Object, old: Object | None) -> Object:
-        assert isinstance(pod, Pod) and plugin.admit is not None
+        assert isinstance(pod, Pod) and SERVICE_ACCOUNT.admit is not None
         account = "ServiceAccount", pod.metadata.namespace, pod.spec.service_account_name
         if account in cluster.kubelets.config.absent:
-            plugin.admit(reg, request, pod, old)  # only as a check: the pod gets no token volume
+            SERVICE_ACCOUNT.admit(reg, request, pod, old)  # only a check; it adds no token volume
         return pod
 
-    enable(cluster.server.registry, replace(plugin, admit=admit))
+    enable(cluster.server.registry, replace(SERVICE_ACCOUNT, admit=admit))
 
 
 def _name(key: Key) -> str:
@@ -315,8 +313,8 @@ class _Helm:
         return complaint(error).removeprefix("error: ")
 
     def _describe_pods(self, results: Sequence[Result]) -> None:
-        if own := {r.key: self.overrides[r.key] for r in results if r.key in self.overrides}:
-            describe_new_pods(self.cluster, results, own)
+        own = {r.key: self.overrides[r.key] for r in results if r.key in self.overrides}
+        describe_new_pods(self.cluster, results, own)
 
     def _update(self, release: Release, results: list[Result]) -> str:
         """Apply the release. Helm continues after a rejected update, but not after a creation."""
@@ -400,10 +398,7 @@ class _Helm:
             uid = created.metadata.uid
             obj = [o for _, o in accepted_writes(self.cluster.trace) if o.metadata.uid == uid][-1]
         if isinstance(obj, Job) and is_job_finished(obj):
-            complete = any(
-                (c.type, c.status) == ("Complete", "True") for c in obj.status.conditions
-            )
-            return "succeeded" if complete else "failed"
+            return "succeeded" if has_condition(obj, "Complete") else "failed"
         if isinstance(obj, Pod) and is_pod_terminal(obj):
             return obj.status.phase.lower()
         return "running" if live else "failed"

@@ -40,6 +40,8 @@ def describe_new_pods(
     cluster: Cluster, results: Iterable[Result], overrides: Mapping[Key, Sequence[Override]]
 ) -> None:
     """Apply each workload's overrides to the pods of the templates that it gets from now on."""
+    if not overrides:
+        return
     changed = {result.key for result in results if has_new_template(result)}
     current: dict[tuple[str, str, str], Any] = {}
     rolling: dict[tuple[str, str, str], Sequence[Override]] = {}
@@ -57,7 +59,8 @@ def describe_new_pods(
     known = {obj.metadata.uid for kind in kinds for obj in cluster.objects(kind, namespace="")}
 
     def on_revision(event: WatchEvent) -> None:
-        revision, owner = event.object, _owner(event.object)
+        revision, ref = event.object, controller_of(event.object)
+        owner = (ref.kind, revision.metadata.namespace, ref.name) if ref else ("", "", "")
         if event.type != "ADDED" or owner not in rolling:
             return
         # A watch begins with the existing revisions, and a rollback reuses one of them.
@@ -67,11 +70,6 @@ def describe_new_pods(
 
     for kind_of_revision in kinds:
         cluster.server.subscribe(kind_of_revision, on_revision)
-
-
-def _owner(revision: Object) -> tuple[str, str, str]:
-    ref = controller_of(revision)
-    return (ref.kind, revision.metadata.namespace, ref.name) if ref else ("", "", "")
 
 
 def _holds(revision: Any, template: PodTemplateSpec) -> bool:

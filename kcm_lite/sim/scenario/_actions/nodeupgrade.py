@@ -14,12 +14,6 @@ from kcm_lite.sim.nodes.machines import report_node
 from kcm_lite.sim.scenario._actions.drain import begin_drain, cordon, give_up_drain
 from kcm_lite.trace import Note
 
-DOWNTIME = 60.0
-"""Default seconds for which each node is down."""
-
-TIMEOUT = 3600.0
-"""Default seconds to wait for each drain."""
-
 POLL = 1.0
 DOWN_TAINTS = {
     f"node.kubernetes.io/{name}" for name in ("not-ready", "unreachable", "unschedulable")
@@ -42,10 +36,10 @@ class NodeUpgrade:
 
     nodes: Sequence[str]
     began: float
-    downtime: float
-    force: bool
-    grace_period_seconds: int | None
-    timeout: float
+    downtime: float = 60.0
+    force: bool = False
+    grace_period_seconds: int | None = None
+    timeout: float = 3600.0
     upgraded: list[str] = field(default_factory=list)
     error: str = ""
     ended: float | None = None
@@ -71,27 +65,25 @@ async def _upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
     for name in job.nodes:
         cluster._upgrade_due = cluster.now + job.timeout + job.downtime
         try:
-            if await _drained(cluster, job, name):
-                await _reboot(cluster, job, name)
-            else:
-                job.error = f"{name} could not be drained"
+            await _drain(cluster, job, name)
+            await _reboot(cluster, job, name)
         except (StatusError, CommandError) as error:
             job.error = complaint(error).removeprefix("error: ")
-        if job.error:
             break
         job.upgraded.append(name)
     job.ended, cluster._upgrading = cluster.now, False
     _note(cluster, job, f"stopped: {job.error}" if job.error else "finished")
 
 
-async def _drained(cluster: Cluster, job: NodeUpgrade, name: str) -> bool:
+async def _drain(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
     # The drain's own timer would keep the cluster busy long after the drain has finished.
     drain, task = begin_drain(cluster, name, job.force, job.grace_period_seconds)
     while drain.ended is None:
         await cluster.clock.sleep(POLL)
         if job.timeout and cluster.now >= drain.began + job.timeout:
             give_up_drain(cluster, drain, task)
-    return not drain.failed
+    if drain.failed:
+        raise CommandError(f"{name} could not be drained")
 
 
 async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:

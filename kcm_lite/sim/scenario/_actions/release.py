@@ -109,8 +109,7 @@ def read_release(
     """Validate the manifests in files and directories.
 
     Args:
-        paths: The files and directories.
-        files: Their content.
+        files: The content of ``paths``.
         where: The option or action that applies them.
         namespace: The default namespace.
         release: The Kubernetes version to validate against.
@@ -233,9 +232,6 @@ def stored(cluster: Cluster, key: Key) -> Object | None:
     if resource is None or not name:
         return None
     try:
-        found: Object = cluster.server.get(
-            resource.type, namespace if resource.namespaced else "", name
-        )
+        return cluster.server.get(resource.type, namespace if resource.namespaced else "", name)
     except NotFound:
         return None
-    return found

@@ -25,7 +25,7 @@ from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.scenario._actions.release import Release, read_release, refusal_of
+from kcm_lite.sim.scenario._actions.release import read_release, refusal_of
 from kcm_lite.sim.scenario._actions.table import ACTIONS, Args
 from kcm_lite.trace import Refusal
 
@@ -99,7 +99,14 @@ def check_action(
         text = 'set either "object" to a manifest, or "files" to the paths of manifests'
         problems.append(Problem(f"{path}.object", text))
     elif "files" in args and len(problems) == before:
-        args["release"] = _read_files(args["files"], _folder, path, problems, namespace, release)
+        try:
+            paths = _resolve_paths(args["files"], _folder)
+            files = read_files(paths)
+            args["release"] = read_release(paths, files, path, namespace=namespace, release=release)
+        except BadInput as error:
+            problems += [Problem(f"{path}.files", line) for line in error.lines()]
+        except ManifestError as error:
+            problems.append(Problem(f"{path}.files", str(error)))
     problems += _missing_effects(args, path)
     if len(problems) > before:
         return None
@@ -115,34 +122,16 @@ def _without_patch(problem: Problem, path: str) -> Problem:
     )
 
 
-def _read_files(
-    files: tuple[str, ...],
-    folder: Path | None,
-    path: str,
-    problems: list[Problem],
-    namespace: str,
-    release: str,
-) -> Release | None:
-    paths = [str((folder or Path()) / file) for file in files]
-    relative = [file for file in files if not Path(file).is_absolute()]
+def _resolve_paths(files: tuple[str, ...], folder: Path | None) -> list[str]:
     if not files or "-" in files:
-        errors = [f"got {show(files)}, want the paths of files or directories"]
-    elif folder is None and relative:
-        errors = [
+        raise BadInput([Problem("", f"got {show(files)}, want the paths of files or directories")])
+    if folder is None and (relative := [file for file in files if not Path(file).is_absolute()]):
+        text = (
             f"the path {show(relative[0])} is relative to the scenario's file, but this scenario "
             "was not read from a file; save it to a file, or use an absolute path"
-        ]
-    else:
-        try:
-            return read_release(
-                paths, read_files(paths), path, namespace=namespace, release=release
-            )
-        except BadInput as error:
-            errors = error.lines()
-        except ManifestError as error:
-            errors = [str(error)]
-    problems += [Problem(f"{path}.files", line) for line in errors]
-    return None
+        )
+        raise BadInput([Problem("", text)])
+    return [str((folder or Path()) / file) for file in files]
 
 
 def _missing_effects(args: Args, path: str) -> list[Problem]:

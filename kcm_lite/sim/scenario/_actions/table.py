@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod, Taint
-from kcm_lite.api.meta import DeleteOptions, Object, replace
+from kcm_lite.api.meta import DeleteOptions, replace
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
@@ -37,11 +38,12 @@ from kcm_lite.sim.input.check import (
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
 from kcm_lite.sim.nodes.machines import node_object, report_node
+from kcm_lite.sim.nodes.profile import snake
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
 from kcm_lite.sim.scenario._actions import helm
 from kcm_lite.sim.scenario._actions.drain import cordon, drain
 from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
-from kcm_lite.sim.scenario._actions.nodeupgrade import DOWNTIME, TIMEOUT, NodeUpgrade, begin_upgrade
+from kcm_lite.sim.scenario._actions.nodeupgrade import NodeUpgrade, begin_upgrade
 from kcm_lite.sim.scenario._actions.release import apply_release
 
 Args = Mapping[str, Any]
@@ -67,61 +69,53 @@ def _create(cluster: Cluster, args: Args) -> None:
 def _apply(cluster: Cluster, args: Args) -> None:
     if "release" not in args:
         cluster.put(args["object"], args.get("manifest"))
-        return
-    if args["release"].helm:
+    elif args["release"].helm:
         helm.upgrade(cluster, args["release"], args["overrides"])
-        return
-    results = apply_release(cluster, args["release"])
-    if overrides := args.get("overrides"):
-        describe_new_pods(cluster, results, overrides)
+    else:
+        results = apply_release(cluster, args["release"])
+        describe_new_pods(cluster, results, args.get("overrides") or {})
 
 
 def _ref(args: Args) -> str:
     return f"{args['kind']}/{args['name']}"
 
 
-def _namespace(args: Args) -> str:
-    return str(args.get("namespace", ""))
+def _options(args: Args, *keys: str) -> dict[str, Any]:
+    """Return those of the keys that an action sets, as keyword arguments."""
+    return snake({key: args[key] for key in keys if key in args})
 
 
 def _patch(cluster: Cluster, args: Args) -> None:
     body, kind = args["patch"], args.get("type", "strategic")
-    cluster.patch(_ref(args), body, namespace=_namespace(args), patch_type=kind)
+    cluster.patch(_ref(args), body, patch_type=kind, **_options(args, "namespace"))
 
 
 def _scale(cluster: Cluster, args: Args) -> None:
-    cluster.scale(_ref(args), args["replicas"], namespace=_namespace(args))
+    cluster.scale(_ref(args), **_options(args, "namespace", "replicas"))
 
 
 def _set_image(cluster: Cluster, args: Args) -> None:
-    obj = cluster.object(_ref(args), namespace=_namespace(args))
-    name = args.get("container", pod_spec_of(obj).containers[0].name)
-    cluster.set_image(_ref(args), {name: args["image"]}, namespace=_namespace(args))
+    ref, options = _ref(args), _options(args, "namespace")
+    name = args.get("container", pod_spec_of(cluster.object(ref, **options)).containers[0].name)
+    cluster.set_image(ref, {name: args["image"]}, **options)
 
 
-def _rollout(command: Callable[..., str]) -> Do:
-    """Return an action that runs a ``kubectl rollout`` subcommand."""
-    return lambda cluster, args: command(cluster.rollout, _ref(args), namespace=_namespace(args))
-
-
-def _undo(cluster: Cluster, args: Args) -> None:
-    number = args.get("toRevision", 0)
-    cluster.rollout.undo(_ref(args), to_revision=number, namespace=_namespace(args))
+def _rollout(command: Callable[..., str], cluster: Cluster, args: Args) -> str:
+    """Run a ``kubectl rollout`` subcommand and return its output."""
+    options = _options(args, "namespace", "revision", "toRevision")
+    return command(cluster.rollout, _ref(args), **options)
 
 
 def _status(cluster: Cluster, args: Args) -> None:
-    number, where = args.get("revision", 0), _namespace(args)
     try:
-        text = cluster.rollout.status(_ref(args), revision=number, namespace=where)
+        text = _rollout(Rollout.status, cluster, args)
     except CommandError as error:  # a failed rollout is a valid status, not a rejected action
         text = str(error)
     cluster.note("kubectl rollout status", text)
 
 
 def _history(cluster: Cluster, args: Args) -> None:
-    number, where = args.get("revision", 0), _namespace(args)
-    text = cluster.rollout.history(_ref(args), revision=number, namespace=where)
-    for line in text.splitlines():
+    for line in _rollout(Rollout.history, cluster, args).splitlines():
         cluster.note("kubectl rollout history", line)
 
 
@@ -129,33 +123,18 @@ def _delete(cluster: Cluster, args: Args) -> None:
     name = args["name"]
     if name is None:  # for a Namespace, null means the scenario's namespace
         name = cluster.namespace
-    cluster.delete(
-        f"{args['kind']}/{name}",
-        namespace=_namespace(args),
-        propagation=args.get("propagation", "Background"),
-        grace_period_seconds=args.get("gracePeriodSeconds"),
-    )
+    cluster.delete(f"{args['kind']}/{name}", **_options(args, "namespace", *DELETION))
 
 
-def _newest_owned(cluster: Cluster, kind: str, namespace: str) -> str:
-    resource = resource_named(kind, cluster.server.kinds)
-    objects = cluster.objects(resource.type, namespace=namespace or None)
-    owned = [o for o in objects if o.metadata.owner_references]
+def _on_newest_owned(do: Do, cluster: Cluster, args: Args) -> None:
+    """Perform an action on the newest object of a kind that has an owner."""
+    resource = resource_named(args["kind"], cluster.server.kinds)
+    objects = cluster.objects(resource.type, namespace=args.get("namespace") or None)
+    owned = [o.metadata for o in objects if o.metadata.owner_references]
     if not owned:
         raise LookupError(f"no {resource.kind} has an owner")
-    return max(owned, key=_age_rank).metadata.name
-
-
-def _age_rank(obj: Object) -> tuple[Any, int]:
-    """Sort by creation time, and by ``resourceVersion`` within the same second."""
-    return obj.metadata.creation_timestamp, int(obj.metadata.resource_version)
-
-
-def _owned(do: Do) -> Do:
-    """Return an action for the newest object of a kind that has an owner."""
-    return lambda cluster, args: do(
-        cluster, {**args, "name": _newest_owned(cluster, args["kind"], _namespace(args))}
-    )
+    newest = max(owned, key=lambda meta: (meta.creation_timestamp, int(meta.resource_version)))
+    do(cluster, {**args, "name": newest.name})
 
 
 # ---- pods
@@ -167,7 +146,7 @@ def picked(cluster: Cluster, args: Args) -> list[PodState]:
     Raises:
         LookupError: No pod matches.
     """
-    pods = list(matching_pods(cluster, args.get("selector", {}), _namespace(args)))
+    pods = list(matching_pods(cluster, args.get("selector", {}), args.get("namespace", "")))
     match args["pick"]:
         case "oldest":
             chosen = pods[:1]
@@ -244,9 +223,8 @@ def _set_node_ready(cluster: Cluster, args: Args) -> None:
 
 
 def _add_node(cluster: Cluster, args: Args) -> None:
-    number = cluster.machines.last + 1
     node = node_object(
-        number,
+        cluster.machines.last + 1,
         scenario=cluster.namespace,
         now=cluster.clock.timestamp(),
         labels=args.get("labels"),
@@ -266,15 +244,10 @@ def _taints(raw: Iterable[Mapping[str, Any]]) -> tuple[Taint, ...]:
 
 def _taint_node(cluster: Cluster, args: Args) -> None:
     node = cluster.server.get(Node, "", cluster.machines.named(args["node"]))
-    given = _taints(args["taints"])
-    same = {(t.key, t.effect) for t in given}  # an empty effect removes every taint with the key
+    # An empty effect removes every taint with the key.
+    same = {(t.key, t.effect) for t in _taints(args["taints"])}
     kept = tuple(t for t in node.spec.taints if not {(t.key, t.effect), (t.key, "")} & same)
-    remove = args.get("remove", False)
-    added = tuple(
-        t
-        for t, raw in zip(given, args["taints"], strict=True)
-        if not (remove or raw.get("remove", False))
-    )
+    added = _taints(t for t in args["taints"] if not (args.get("remove") or t.get("remove")))
     cluster.server.update(replace(node, spec=replace(node.spec, taints=kept + added)))
 
 
@@ -288,25 +261,12 @@ def _cordon_node(cluster: Cluster, args: Args) -> None:
 
 
 def _drain_node(cluster: Cluster, args: Args) -> None:
-    drain(
-        cluster,
-        cluster.machines.named(args["node"]),
-        force=args.get("force", False),
-        grace_period_seconds=args.get("gracePeriodSeconds"),
-        timeout=args.get("timeout", 0.0),
-    )
+    drain(cluster, cluster.machines.named(args["node"]), **_options(args, *_DRAIN))
 
 
 def _upgrade_nodes(cluster: Cluster, args: Args) -> None:
     names = map(cluster.machines.named, args.get("nodes", cluster.machines.by_name))
-    job = NodeUpgrade(
-        [*dict.fromkeys(names)],
-        cluster.now,
-        downtime=args.get("downtime", DOWNTIME),
-        force=args.get("force", False),
-        grace_period_seconds=args.get("gracePeriodSeconds"),
-        timeout=args.get("timeout", TIMEOUT),
-    )
+    job = NodeUpgrade([*dict.fromkeys(names)], cluster.now, **_options(args, "downtime", *_DRAIN))
     begin_upgrade(cluster, job)
 
 
@@ -375,20 +335,24 @@ ACTIONS: dict[str, Action] = {
     "setImage": Action(
         {**OBJECT, "image": string, "container": string}, ("kind", "name", "image"), _set_image
     ),
-    "restart": Action(OBJECT, ("kind", "name"), _rollout(Rollout.restart)),
-    "pause": Action(OBJECT, ("kind", "name"), _rollout(Rollout.pause)),
-    "resume": Action(OBJECT, ("kind", "name"), _rollout(Rollout.resume)),
-    "undo": Action({**OBJECT, "toRevision": integer(0)}, ("kind", "name"), _undo),
+    "restart": Action(OBJECT, ("kind", "name"), partial(_rollout, Rollout.restart)),
+    "pause": Action(OBJECT, ("kind", "name"), partial(_rollout, Rollout.pause)),
+    "resume": Action(OBJECT, ("kind", "name"), partial(_rollout, Rollout.resume)),
+    "undo": Action(
+        {**OBJECT, "toRevision": integer(0)}, ("kind", "name"), partial(_rollout, Rollout.undo)
+    ),
     "status": Action({**OBJECT, "revision": integer(0)}, ("kind", "name"), _status),
     "history": Action({**OBJECT, "revision": integer(0)}, ("kind", "name"), _history),
     "delete": Action({**OBJECT, "name": optional(string), **DELETION}, ("kind", "name"), _delete),
     "deleteOwned": Action(
-        {"kind": string, "namespace": string, **DELETION}, ("kind",), _owned(_delete)
+        {"kind": string, "namespace": string, **DELETION},
+        ("kind",),
+        partial(_on_newest_owned, _delete),
     ),
     "scaleOwned": Action(
         {"kind": string, "namespace": string, "replicas": integer(0)},
         ("kind", "replicas"),
-        _owned(_scale),
+        partial(_on_newest_owned, _scale),
     ),
     "deletePod": Action({**PICK, "gracePeriodSeconds": integer(0)}, ("pick",), _delete_pod),
     "evictPod": Action(PICK, ("pick",), _evict_pod),
