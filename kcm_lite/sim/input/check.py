@@ -11,13 +11,14 @@ import difflib
 import json
 import math
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._codec.yamlscalars import resolve_key
 
 Check = Callable[[Any, str, "list[Problem]"], Any]
+_T = TypeVar("_T")
 
 _LONG_LIST = 20  # a longer list of valid names would bury the suggestion
 _SYNONYMS = {"assert": "expect", "asserts": "expect", "assertion": "expect", "assertions": "expect"}
@@ -68,22 +69,25 @@ def nearest(word: str, words: Iterable[str]) -> str:
     return f' (did you mean "{lower[close[0]]}"?)' if close else ""
 
 
+def _reject(value: Any, path: str, problems: list[Problem], expected: str, fallback: _T) -> _T:
+    """Record that a value is invalid, and return the fallback."""
+    problems.append(Problem(path, f"got {show(value)}, want {expected}"))
+    return fallback
+
+
 def number(value: Any, path: str, problems: list[Problem]) -> float:
     """Validate a non-negative number of seconds."""
     if isinstance(value, bool) or not isinstance(value, int | float):
-        problems.append(Problem(path, f"got {show(value)}, want a number of seconds"))
-        return 0.0
+        return _reject(value, path, problems, "a number of seconds", 0.0)
     if not (math.isfinite(value) and value >= 0):
-        problems.append(Problem(path, f"got {show(value)}, want 0 or more seconds"))
-        return 0.0
+        return _reject(value, path, problems, "0 or more seconds", 0.0)
     return float(value)
 
 
 def offset(value: Any, path: str, problems: list[Problem]) -> float:
     """Validate a number of seconds that may be negative."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not abs(value) < 1e9:
-        problems.append(Problem(path, f"got {show(value)}, want a number of seconds"))
-        return 0.0
+        return _reject(value, path, problems, "a number of seconds", 0.0)
     return float(value)
 
 
@@ -95,8 +99,7 @@ def integer(minimum: int = 0, maximum: float = math.inf) -> Check:
 
     def check(value: Any, path: str, problems: list[Problem]) -> int:
         if isinstance(value, bool) or not isinstance(value, int):
-            problems.append(Problem(path, f"got {show(value)}, want {allowed}"))
-            return minimum
+            return _reject(value, path, problems, allowed, minimum)
         if not minimum <= value <= maximum:
             problems.append(Problem(path, f"got {value}, want {allowed}"))
         return value
@@ -107,25 +110,21 @@ def integer(minimum: int = 0, maximum: float = math.inf) -> Check:
 def boolean(value: Any, path: str, problems: list[Problem]) -> bool:
     """Validate a boolean."""
     if not isinstance(value, bool):
-        problems.append(Problem(path, f"got {show(value)}, want true or false"))
-        return False
+        return _reject(value, path, problems, "true or false", False)
     return value
 
 
 def string(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate a non-empty string."""
     if not isinstance(value, str) or not value:
-        problems.append(Problem(path, f"got {show(value)}, want a string"))
-        return ""
+        return _reject(value, path, problems, "a string", "")
     return value
 
 
 def which_node(value: Any, path: str, problems: list[Problem]) -> int | str:
     """Validate a node number or name."""
     if isinstance(value, bool) or not isinstance(value, int | str) or value in ("", 0):
-        text = f"got {show(value)}, want a node name or a node number (starting at 1)"
-        problems.append(Problem(path, text))
-        return 1
+        return _reject(value, path, problems, "a node name or a node number (starting at 1)", 1)
     return value if isinstance(value, str) else integer(1)(value, path, problems)
 
 
@@ -137,8 +136,7 @@ def anything(value: Any, path: str, problems: list[Problem]) -> Any:
 def mapping(value: Any, path: str, problems: list[Problem]) -> Mapping[str, Any]:
     """Validate a mapping with string keys."""
     if not isinstance(value, Mapping) or not all(isinstance(k, str) for k in value):
-        problems.append(Problem(path, f"got {show(value)}, want a mapping"))
-        return {}
+        return _reject(value, path, problems, "a mapping", {})
     return value
 
 
@@ -172,8 +170,7 @@ def list_of(item: Check) -> Check:
 
     def check(value: Any, path: str, problems: list[Problem]) -> tuple[Any, ...]:
         if not isinstance(value, list | tuple):
-            problems.append(Problem(path, f"got {show(value)}, want a list"))
-            return ()
+            return _reject(value, path, problems, "a list", ())
         return tuple(item(v, f"{path}[{i}]", problems) for i, v in enumerate(value))
 
     return check

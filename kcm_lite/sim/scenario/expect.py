@@ -209,12 +209,10 @@ def _interval(raw: dict[str, Any], path: str, problems: list[Problem]) -> tuple[
 def _object(
     raw: dict[str, Any], path: str, problems: list[Problem]
 ) -> tuple[Callable[[Any], Any], Test]:
-    whats = [k for k in ("path", "verdict", "exists") if k in raw]
     if "verdict" in raw:
-        expected = raw["verdict"]
         _only(raw, ("verdict",), path, problems)
-        return verdict_of, lambda found: bool(found == expected)
-    if whats == ["exists"]:
+        return verdict_of, lambda found: bool(found == raw["verdict"])
+    if "exists" in raw and "path" not in raw:
         _only(raw, ("exists",), path, problems)
         return lambda obj: obj is not None, lambda found: bool(found == raw["exists"])
     if "path" not in raw:
@@ -251,8 +249,7 @@ def _check_field(
     try:
         found = type_at(resource_named(kind).type.API_VERSION, kind, steps)
     except DecodeError as error:
-        name = error.path.rpartition(".")[2]
-        hint = nearest(name, error.choices)
+        hint = nearest(error.path.rpartition(".")[2], error.choices)
         text = f"got {show(raw['path'])}: {kind} has no such field{hint}"
         problems.append(Problem(f"{path}.path", text))
         return
@@ -336,13 +333,12 @@ class _Watcher:
             meta = obj.metadata
             if self.e.key == (obj.KIND, meta.namespace, meta.name):
                 self.value, self.missing = self.e.look(write.new), False
-        elif self.e.subject == "pods":
-            if isinstance(obj, Pod):
-                if write.new is not None and self.e.look(write.new):
-                    self.members.add(obj.metadata.uid)
-                else:
-                    self.members.discard(obj.metadata.uid)
-                self.value = len(self.members)
+        elif self.e.subject == "pods" and isinstance(obj, Pod):
+            if write.new is not None and self.e.look(write.new):
+                self.members.add(obj.metadata.uid)
+            else:
+                self.members.discard(obj.metadata.uid)
+            self.value = len(self.members)
         elif self.e.subject == "event" and isinstance(write.new, Event) and self.e.look(write.new):
             old = write.old.count if isinstance(write.old, Event) else 0
             self.value += max(write.new.count or 1, 1) - old
@@ -376,16 +372,15 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
             watcher.observe(entry)
     for watcher in watchers:
         watcher.decide(now, inf)
-    return [(_without_object if w.missing else _redacted)(w.outcome) for w in watchers if w.outcome]
+    return [_reported(w.outcome, missing=w.missing) for w in watchers if w.outcome]
 
 
-def _redacted(outcome: Outcome) -> Outcome:
-    hide = mask if outcome.expectation._secret else redact
+def _reported(outcome: Outcome, *, missing: bool) -> Outcome:
+    """Hide a Secret's values in an outcome, or fail it if its object never existed."""
+    expectation = outcome.expectation
+    if missing:
+        kind, namespace, name = expectation.key or ("", "", "")
+        where = f" in {namespace}" if namespace else ""
+        return Outcome(expectation, False, outcome.t, f"{kind}/{name} never existed{where}")
+    hide = mask if expectation._secret else redact
     return msgspec.structs.replace(outcome, found=hide(outcome.found))
-
-
-def _without_object(outcome: Outcome) -> Outcome:
-    """Return a failed outcome for an assertion whose object never existed."""
-    kind, namespace, name = outcome.expectation.key or ("", "", "")
-    where = f" in {namespace}" if namespace else ""
-    return Outcome(outcome.expectation, False, outcome.t, f"{kind}/{name} never existed{where}")

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.core import Event
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
@@ -24,7 +25,7 @@ from kcm_lite.sim.input.check import (
     strings,
 )
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
+from kcm_lite.trace import ApiWrite
 
 PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
 COLLECTOR = "garbage-collector-controller"
@@ -68,15 +69,13 @@ def resource(value: Any, path: str, problems: list[Problem]) -> tuple[str, str]:
 
 def agent(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate the name of a controller or another client."""
-    found: str = choice(*agents())(value, path, problems)
-    return found
+    return str(choice(*agents())(value, path, problems))
 
 
 def controller(value: Any, path: str, problems: list[Problem]) -> str:
     """Validate the name of a controller that reconciles one object per sync."""
     names = (name for name in ALL_BUILDS if name != COLLECTOR)
-    found: str = choice(*names)(value, path, problems)
-    return found
+    return str(choice(*names)(value, path, problems))
 
 
 def _node_name(value: Any, path: str, problems: list[Problem]) -> str:
@@ -130,84 +129,49 @@ def filter_of(
     subject: str, raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str
 ) -> Filter:
     """Return a predicate that selects the pods, Events or trace records to count."""
-    if subject == "event":
-        return _events(raw, path, problems, namespace)
-    return {"pods": _pods, "writes": _writes, "refused": _refused}.get(subject, _syncs)(raw)
-
-
-def _pods(raw: Mapping[str, Any]) -> Filter:
-    def counts(pod: Any) -> bool:
-        meta = pod.metadata
-        ref = controller_of(pod)
-        found = {
-            "phase": pod.status.phase,
-            "ready": is_ready(pod),
-            "owner": ref.name if ref else None,
-            "node": pod.spec.node_name,
-            "deleting": meta.deletion_timestamp is not None,
-            "name": meta.name,
-        }
-        return all(
-            v.items() <= meta.labels.items() if k == "labels" else found[k] == v
-            for k, v in raw.items()
-        )
-
-    return counts
-
-
-def _events(raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str) -> Filter:
-    involved = None
+    expected = dict(raw)
+    if subject == "writes":
+        expected.setdefault("resource", ("", "*"))
     if "object" in raw:
-        involved = object_key(raw["object"], f"{path}.object", problems, namespace)
-
-    def counts(event: Any) -> bool:
-        ref = event.involved_object
-        return (
-            raw.get("reason", event.reason) == event.reason
-            and raw.get("type", event.type) == event.type
-            and raw.get("message", "") in event.message
-            and (involved is None or involved == (ref.kind, ref.namespace, ref.name))
-        )
-
-    return counts
+        expected["object"] = object_key(raw["object"], f"{path}.object", problems, namespace)
+    if "agent" in raw:
+        expected["agent"] = agents()[raw["agent"]]
+    if "controller" in raw:
+        expected["controller"] = agent_of(raw["controller"])
+    tests = [(_TESTS.get((subject, key)) or _has(key), value) for key, value in expected.items()]
+    return lambda item: all(test(item, value) for test, value in tests)
 
 
-def _writes(raw: Mapping[str, Any]) -> Filter:
-    plural, sub = raw.get("resource", ("", "*"))
-    agent, since = agents().get(raw.get("agent", ""), ""), raw.get("since", 0.0)
-
-    def counts(write: ApiWrite) -> bool:
-        return (
-            write.t >= since
-            and (write.resource == plural if plural else write.resource not in ASIDE)
-            and sub in ("*", write.subresource)
-            and raw.get("verb", write.verb) == write.verb
-            and agent in ("", write.agent)
-            and raw.get("name", write.name) == write.name
-            and raw.get("code", write.code) == write.code
-        )
-
-    return counts
+def _has(attribute: str) -> Callable[[Any, Any], bool]:
+    return lambda item, expected: getattr(item, attribute) == expected
 
 
-def _refused(raw: Mapping[str, Any]) -> Filter:
-    def counts(refusal: Refusal) -> bool:
-        return raw.get("message", "") in refusal.message and all(
-            getattr(refusal, key) == value for key, value in raw.items() if key != "message"
-        )
-
-    return counts
+def _involves(event: Event, key: Key) -> bool:
+    ref = event.involved_object
+    return key == (ref.kind, ref.namespace, ref.name)
 
 
-def _syncs(raw: Mapping[str, Any]) -> Filter:
-    agent, since = agent_of(raw["controller"]), raw.get("since", 0.0)
+def _writes_to(write: ApiWrite, resource: tuple[str, str]) -> bool:
+    plural, subresource = resource
+    matches = write.resource == plural if plural else write.resource not in ASIDE
+    return matches and subresource in ("*", write.subresource)
 
-    def counts(sync: SyncEnd) -> bool:
-        return (
-            sync.t >= since
-            and sync.controller == agent
-            and ("name" not in raw or str(sync.key).rpartition("/")[2] == raw["name"])
-            and raw.get("failed", bool(sync.error)) == bool(sync.error)
-        )
 
-    return counts
+_TESTS: Mapping[tuple[str, str], Callable[[Any, Any], bool]] = {
+    ("pods", "phase"): lambda pod, phase: pod.status.phase == phase,
+    ("pods", "ready"): lambda pod, ready: is_ready(pod) == ready,
+    ("pods", "owner"): lambda pod, name: getattr(controller_of(pod), "name", None) == name,
+    ("pods", "labels"): lambda pod, labels: labels.items() <= pod.metadata.labels.items(),
+    ("pods", "node"): lambda pod, name: pod.spec.node_name == name,
+    ("pods", "deleting"): lambda pod, deleting: bool(pod.metadata.deletion_timestamp) == deleting,
+    ("pods", "name"): lambda pod, name: pod.metadata.name == name,
+    ("event", "object"): _involves,
+    ("event", "message"): lambda event, part: part in event.message,
+    ("writes", "resource"): _writes_to,
+    ("writes", "since"): lambda write, since: write.t >= since,
+    ("syncs", "since"): lambda sync, since: sync.t >= since,
+    ("syncs", "name"): lambda sync, name: str(sync.key).rpartition("/")[2] == name,
+    ("syncs", "failed"): lambda sync, failed: bool(sync.error) == failed,
+    ("refused", "message"): lambda refusal, part: part in refusal.message,
+}
+"""How each subject is tested for a key of its filter. Any other key names an attribute."""

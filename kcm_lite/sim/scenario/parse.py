@@ -221,7 +221,6 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     """Validate and parse a scenario.
 
     Args:
-        document: The YAML document.
         release: The Kubernetes version to validate manifests against. Defaults to the scenario's.
 
     Raises:
@@ -286,16 +285,10 @@ def _actions(
     """Parse the valid actions. Those that apply manifests go first, because they can add kinds."""
     folder = Path(source).parent if source != "-" and os.path.isfile(source) else None
     found: list[list[Problem]] = [[] for _ in entries]
+    parse_action = partial(check_action, namespace=namespace, release=release, _folder=folder)
 
     def check(i: int) -> Step | None:
-        return check_action(
-            entries[i],
-            f"actions[{i}]",
-            found[i],
-            namespace=namespace,
-            release=release,
-            _folder=folder,
-        )
+        return parse_action(entries[i], f"actions[{i}]", found[i])
 
     first = {i: check(i) for i, entry in enumerate(entries) if {"object", "files"} & entry.keys()}
     with custom_kinds(_untyped_manifests(filter(None, first.values()))):
@@ -350,19 +343,17 @@ def _flags(
     if not written:
         return qps, burst, {}, ()
     options = new_options()
-    flags = flags_of(options)
+    flags, client = flags_of(options), options.generic.client_connection
     for i, text in enumerate(written):
-        before, problem = len(problems), Problem(f"managerFlags[{i}]", f"got {show(text)}")
+        path, got = f"managerFlags[{i}]", f"got {show(text)}"
         try:
             if parse(flags, [text]):
-                problems.append(problem._replace(message=f"{problem.message}, want --FLAG=VALUE"))
+                problems.append(Problem(path, f"{got}, want --FLAG=VALUE"))
+            elif client.burst < 1:
+                problems.append(Problem(path, f"{got}, want a number >= 1"))
         except FlagError as error:
             hint = f" ({error.hint})" if error.hint else ""
-            problems.append(problem._replace(message=f"{problem.message}: {error}{hint}"))
-        ok = len(problems) == before
-        if ok and options.generic.client_connection.burst < 1:
-            problems.append(problem._replace(message=f"{problem.message}, want a number >= 1"))
-    client = options.generic.client_connection
+            problems.append(Problem(path, f"{got}: {error}{hint}"))
     if flags["kube-api-qps"].given:
         qps = max(client.qps, 0.0)  # upstream disables the limit with a negative value; we use 0
     if flags["kube-api-burst"].given:

@@ -102,7 +102,6 @@ def run_scenario(
     """Run a scenario. Rejected actions are recorded in `Run.refused` and do not stop the run.
 
     Args:
-        scenario: The scenario to run.
         faults: Faults to inject in addition to the scenario's own.
         detail: Record a detailed trace (see `Cluster`). Always enabled if an assertion counts
             syncs.

@@ -178,7 +178,6 @@ def summary(run: Run, about: str) -> dict[str, Any]:
     ``failed`` is the number of failed pods.
 
     Args:
-        run: The finished run.
         about: The Deployment or Job, as ``Kind/name``.
     """
     kind, _, name = about.partition("/")
