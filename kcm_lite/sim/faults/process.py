@@ -7,7 +7,7 @@ state.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from datetime import datetime, timedelta
 from typing import Any, TypeVar
 
@@ -60,7 +60,6 @@ class Process:
     def kill(self) -> None:
         """Kill the process immediately, without a graceful shutdown or any further requests."""
         self.alive = False
-        self.hindered = True
         for watch in self.transport.watches:
             watch.stop()
         for task in list(self.tasks):
@@ -132,11 +131,8 @@ class ProcessClock:
             return self.base.timestamp()
         return self.now().replace(microsecond=0)
 
-    def sleep(self, seconds: float, *, background: bool = False) -> Awaitable[None]:
+    async def sleep(self, seconds: float, *, background: bool = False) -> None:
         """Sleep. A suspended process does not wake up until it is resumed."""
-        return self._sleep(seconds, background)
-
-    async def _sleep(self, seconds: float, background: bool) -> None:
         await self.base.sleep(seconds / self.rate, background=background)
         if self.process.frozen:
             await self.process.wait_while_frozen()

@@ -296,22 +296,10 @@ class PodChaos(Window):
 
 KINDS: Mapping[str, type[Fault]] = {
     kind.fault: kind
-    for kind in (
-        CallError,
-        Latency,
-        WatchLag,
-        StallWatch,
-        DropWatch,
-        DuplicateEvents,
-        StaleCache,
-        CrashManager,
-        LoseLease,
-        NodeDeath,
-        ClockSkew,
-        PodChaos,
-    )
+    for kind in [*globals().values()]
+    if isinstance(kind, type) and issubclass(kind, Fault) and kind.fault
 }
-"""The fault classes, by their names in scenario files."""
+"""The fault classes of this module, by their names in scenario files."""
 
 
 def keys_of(kind: type[Fault]) -> tuple[str, ...]:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from asyncio import TimerHandle
 from collections.abc import Callable
+from contextlib import ExitStack
 from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
 from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
@@ -23,7 +22,6 @@ from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.faults._runtime.target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
-from kcm_lite.sim.faults.types import NodeDeath
 from kcm_lite.sim.faults.wire import Fate, WatchRule
 from kcm_lite.sim.input.chance import draw
 from kcm_lite.sim.input.check import BadInput, Problem
@@ -264,13 +262,13 @@ def call_error(harm: ActiveFault, fault: faults.CallError, rng: Random, end: End
 
 def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> Undo:
     """Change the latency of requests and watch events."""
-    wire, undo = harm.cluster.transport, list[Undo]()
+    wire, undo = harm.cluster.transport, ExitStack()
     if (call := fault.call) is not None:
 
         def call_time(request: Request) -> float | None:
             return draw(call, rng) if harm.fires(applies_to(fault, request)) else None
 
-        undo.append(add_rule(wire.call_times, call_time))
+        undo.callback(add_rule(wire.call_times, call_time))
     if (watch := fault.watch) is not None:
         matches = watches_of(fault.resource)
 
@@ -278,14 +276,9 @@ def latency(harm: ActiveFault, fault: faults.Latency, rng: Random, end: End) -> 
             delay = draw(watch, rng) if harm.fires(matches(kind)) else 0.0
             return max(0.0, delay - wire.latency.watch)
 
-        undo.append(add_rule(wire.watch_times, watch_time))
+        undo.callback(add_rule(wire.watch_times, watch_time))
     harm.note(f"latency changes {format_resource(fault.resource)}{format_end(end)}")
-
-    def undo_all() -> None:
-        for act in undo:
-            act()
-
-    return undo_all
+    return undo.close
 
 
 # ---- watches
@@ -478,9 +471,9 @@ NODE_FAILURE_TAINTS = frozenset({NOT_READY.key, UNREACHABLE.key})
 
 def fail_node(
     cluster: FaultTarget,
-    fault: NodeDeath,
+    fault: faults.NodeDeath,
     note: Callable[..., None],
-    later: Callable[..., TimerHandle],
+    later: Callable[..., asyncio.TimerHandle],
 ) -> None:
     """Stop a node's kubelet, and schedule its recovery if the fault has one.
 
@@ -523,5 +516,5 @@ def _set_toleration_seconds(cluster: FaultTarget, name: str, seconds: int) -> No
                 else t
                 for t in spec.tolerations
             )
-            pod: Pod = replace(state.pod, spec=replace(spec, tolerations=tolerations))
+            pod = replace(state.pod, spec=replace(spec, tolerations=tolerations))
             cluster.server.update(pod, agent="cluster")

@@ -8,6 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
+from msgspec.structs import asdict
+
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
 from kcm_lite.sim.faults._runtime.injection import Injection
@@ -25,7 +27,6 @@ def read_plan(plan: Plan, kinds: Kinds | None = None) -> tuple[Fault, ...]:
     """Parse a fault or a list of faults.
 
     Args:
-        plan: The faults.
         kinds: The kinds of the cluster. If None, any unknown kind is assumed to get a CRD later.
 
     Raises:
@@ -66,10 +67,8 @@ def entry_of(fault: Fault) -> dict[str, Any]:
         if (value := getattr(fault, field.name)) != field.default:
             if isinstance(value, Range):
                 value = [value.low, value.high]
-            elif isinstance(value, Exponential):
-                value = {"mean": value.mean}
-            elif isinstance(value, LogNormal):
-                value = {"median": value.median, "p99": value.p99}
+            elif isinstance(value, Exponential | LogNormal):
+                value = asdict(value)
             entry[camel(field.name)] = value
     return entry
 

@@ -44,13 +44,7 @@ CHAOS = "chaos"
 def matching_pods(
     cluster: FaultTarget, selector: Mapping[str, str], namespace: str = ""
 ) -> Iterator[PodState]:
-    """Yield the pods that match a selector, in creation order.
-
-    Args:
-        cluster: The cluster to search.
-        selector: Labels that the pods must have.
-        namespace: The namespace to search. Defaults to the cluster's namespace.
-    """
+    """Yield the pods with these labels in creation order, by default in the cluster's namespace."""
     where = namespace or cluster.namespace
     for state in cluster.kubelets.pods.values():
         meta = state.pod.metadata
