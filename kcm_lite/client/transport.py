@@ -23,11 +23,9 @@ class Watch(Protocol):
             WatchClosed: The server closed the watch normally.
             OSError: The connection was lost.
         """
-        ...
 
     def stop(self) -> None:
         """Stop the watch, so that it delivers no more events. This method is idempotent."""
-        ...
 
 
 class Transport(Protocol):
@@ -40,7 +38,6 @@ class Transport(Protocol):
             StatusError: The server rejected the request.
             OSError: The server could not be reached.
         """
-        ...
 
     def watch(
         self,
@@ -65,4 +62,3 @@ class Transport(Protocol):
                 BOOKMARK with the ``k8s.io/initial-events-end`` annotation.
             client: The name of the watching client.
         """
-        ...

@@ -2,20 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Protocol, runtime_checkable
+from typing import Any
 
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.client.resourcemetrics import MetricsClient
 from kcm_lite.client.transport import Transport
 from kcm_lite.reconcile.loop import ControllerContext
-
-
-@runtime_checkable
-class _Discovering(Protocol):
-    """A connection that also provides the cluster's kinds and its metrics APIs."""
-
-    kinds: Kinds
-    metrics: MetricsClient
 
 
 class DiscoveryTransport:
@@ -28,6 +20,6 @@ class DiscoveryTransport:
 
 def create_controller_context(transport: Transport, *args: Any, **fields: Any) -> ControllerContext:
     """Return a context with the given fields, and the kinds and metrics of the connection."""
-    if isinstance(transport, _Discovering):
+    if hasattr(transport, "kinds") and hasattr(transport, "metrics"):
         fields.update(kinds=transport.kinds, resource_metrics=transport.metrics)
     return ControllerContext(*args, **fields)

@@ -268,7 +268,6 @@ class Server:
             context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # the CA may be an intermediate
         where = (secure.settings.bind_address, secure.settings.bind_port)
         self._server = ThreadingHTTPServer(where, _handler(endpoints))
-        self._server.daemon_threads = True
         self._server.socket = context.wrap_socket(
             self._server.socket, server_side=True, do_handshake_on_connect=False
         )

@@ -16,9 +16,7 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from math import inf
 from pathlib import Path
-from typing import Any
 
-from kcm_lite.api.coordination import LeaseSpec
 from kcm_lite.api.errors import StatusError
 from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
 from kcm_lite.client._log import logger
@@ -30,7 +28,6 @@ from kcm_lite.eventloop import YOUNG
 from kcm_lite.manager._runtime.process import ManagerRunner
 from kcm_lite.manager._runtime.report import effective_flags, log_omissions
 from kcm_lite.manager.config import CompletedConfig
-from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import new_context
@@ -40,7 +37,6 @@ from kcm_lite.remote._manager.standby import find_conflict, own_identity, read_l
 from kcm_lite.remote._manager.transport import ManagerTransport
 from kcm_lite.remote._manager.version import follow_server
 from kcm_lite.remote.requests import Call
-from kcm_lite.remote.transport import HttpTransport
 
 
 @dataclass
@@ -81,7 +77,7 @@ def _connection_settings(completed: CompletedConfig) -> Access:
     try:
         return Kubeconfig(Path(path), server=host).access() if path else Access(host.rstrip("/"))
     except BadKubeconfig as error:
-        raise InvalidOptions([Problem(str(error), "kubeconfig", value=path)]) from None
+        raise _server_problem(completed, str(error)) from None
 
 
 def accounts_of(completed: CompletedConfig) -> dict[str, str]:
@@ -90,7 +86,7 @@ def accounts_of(completed: CompletedConfig) -> dict[str, str]:
     The result is empty unless ``--use-service-account-credentials`` is set. The token controller is
     excluded because it uses the controller manager's own credentials.
     """
-    if not flags_of(completed.config.component)["use-service-account-credentials"].value:
+    if not completed.config.component.kube_cloud_shared.use_service_account_credentials:
         return {}
     known = new_controller_descriptors()
     agents = [agent_of(name) for name in ALL_BUILDS if not known[name].special_handling]
@@ -157,7 +153,11 @@ async def _run(
         AsyncExitStack() as stack,
     ):
         client = Client(transport, clock, agent="leader-election", qps=0)
-        version, lease = await _preflight(transport, client, completed)
+        try:  # these requests also check that the server accepts our credentials
+            version = await transport.ask(Call("GET", "/version", {}))
+            lease = await read_lease(client, election)
+        except (StatusError, OSError, ValueError) as error:
+            raise _server_problem(completed, f"{access.server}: {error}") from None
         completed, behavior = follow_server(completed, version)
         # Detect setup errors, such as an unreadable file, before acquiring the Lease.
         trial = new_context(completed, transport, clock, rng=rng)
@@ -198,18 +198,6 @@ async def _run(
             if conflict:
                 raise _server_problem(completed, conflict)
             return status
-
-
-async def _preflight(
-    transport: HttpTransport, client: Client, completed: CompletedConfig
-) -> tuple[dict[str, Any], LeaseSpec]:
-    """Check that the server accepts our requests, and return its version and the Lease."""
-    try:
-        version = await transport.ask(Call("GET", "/version", {}))
-        lease = await read_lease(client, completed.config.component.generic.leader_election)
-    except (StatusError, OSError, ValueError) as error:
-        raise _server_problem(completed, f"{transport.access.server}: {error}") from None
-    return version, lease
 
 
 def _server_problem(completed: CompletedConfig, text: str) -> InvalidOptions:

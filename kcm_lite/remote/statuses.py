@@ -5,21 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api.errors import (
-    BadRequest,
-    Cause,
-    Conflict,
-    Expired,
-    Forbidden,
-    InternalError,
-    Invalid,
-    MethodNotSupported,
-    NotFound,
-    ServerTimeout,
-    StatusError,
-    TooManyRequests,
-    Unauthorized,
-)
+from kcm_lite.api import errors
+from kcm_lite.api.errors import AlreadyExists, BadRequest, Cause, InternalError, StatusError
 
 
 class ServiceUnavailable(StatusError):
@@ -30,21 +17,10 @@ class ServiceUnavailable(StatusError):
 
 BY_CODE: Mapping[int, type[StatusError]] = {
     kind.code: kind
-    for kind in (
-        BadRequest,
-        Unauthorized,
-        Forbidden,
-        NotFound,
-        MethodNotSupported,
-        Conflict,
-        Expired,
-        Invalid,
-        TooManyRequests,
-        InternalError,
-        ServiceUnavailable,
-        ServerTimeout,
-    )
+    for kind in StatusError.__subclasses__()
+    if kind.__module__ in (errors.__name__, __name__) and kind is not AlreadyExists
 }
+"""The standard error for each status code. Unless its reason says otherwise, 409 is a conflict."""
 
 
 def _kinds(kind: type[StatusError] = StatusError) -> Iterator[type[StatusError]]:

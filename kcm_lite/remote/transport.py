@@ -17,6 +17,7 @@ import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cached_property
+from operator import attrgetter
 from typing import Any
 
 import aiohttp
@@ -59,6 +60,7 @@ KEEP_ALIVE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3}
 
 _NO_CERTIFICATE = Identity()
 _MAX_REDIRECTS = 10
+_origin = attrgetter("scheme", "raw_host", "port")
 
 
 def new_socket(address: tuple[Any, ...]) -> socket.socket:
@@ -250,12 +252,7 @@ class HttpTransport:
     ) -> aiohttp.ClientResponse:
         # Credentials go only to the configured server. A service account uses neither the
         # kubeconfig's impersonation nor its certificate, which the server would prefer to a token.
-        server = self._server
-        trusted = (url.scheme, url.raw_host, url.port) == (
-            server.scheme,
-            server.raw_host,
-            server.port,
-        )
+        trusted = _origin(url) == _origin(self._server)
         own = trusted and self.accounts.credentials(agent) is None
         headers = [*(self.access.headers if own else ()), ("Accept", call.accept)]
         headers.append(("User-Agent", f"{agent or 'kcm-lite'}/{kcm_lite.__version__}"))
@@ -322,12 +319,11 @@ class HttpTransport:
                     raise
                 items, token, size = [], "", 0
                 continue
-            if not isinstance(raw.get("metadata"), dict):  # do not mistake it for an empty list
+            if not isinstance(meta := raw.get("metadata"), dict):  # this is not an empty list
                 raise unexpected_response(msgspec.json.encode(raw))
             items += [self._decode({**item, **head}, kind) for item in raw.get("items") or ()]
-            token = raw["metadata"].get("continue", "")
+            token = meta.get("continue", "")
             if single or not token:
-                meta = raw["metadata"]
                 version, remaining = meta.get("resourceVersion", ""), meta.get("remainingItemCount")
                 return ObjectList(tuple(items), version, token, remaining)
 

@@ -109,7 +109,7 @@ def test_a_failed_request_is_logged_unless_the_controller_reports_it(capsys, mon
         raise (NotFound if call.path == "/missing" else Forbidden)("no")
 
     async def run():
-        transport = _requestlog.LoggingTransport(Access(""))
+        transport = _requestlog.ManagerTransport(Access(""))
         for path in ("/missing", "/ignored", "/reported"):
             with pytest.raises((NotFound, Forbidden)) as caught:
                 await transport.ask(Call("PUT", path, {}), "nodes")

@@ -95,6 +95,8 @@ def self_signed(
     from cryptography.hazmat.primitives.asymmetric import ec, rsa
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+    from kcm_lite.api._certificates.csr import KEY_USAGES
+
     def common_name(text: str) -> x509.Name:
         stamp = f"{text}@{int(now.timestamp())}"
         return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, stamp)])
@@ -102,17 +104,8 @@ def self_signed(
     def builder(subject: str, key: Key, ca: bool) -> CertificateBuilder:
         start = now - timedelta(hours=1)
         # Strict verification, the default since Python 3.13, requires key usage and identifiers.
-        key_usage = x509.KeyUsage(
-            digital_signature=True,
-            content_commitment=False,
-            key_encipherment=not elliptic,
-            data_encipherment=False,
-            key_agreement=False,
-            key_cert_sign=ca,
-            crl_sign=False,
-            encipher_only=False,
-            decipher_only=False,
-        )
+        usages = {"digital_signature": True, "key_encipherment": not elliptic, "key_cert_sign": ca}
+        key_usage = x509.KeyUsage(**dict.fromkeys(KEY_USAGES.values(), False) | usages)
         key_id = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
         issuer_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(authority.public_key())
         return (
@@ -134,16 +127,14 @@ def self_signed(
         return rsa.generate_private_key(65537, 2048)
 
     authority, key = new_key(), new_key()
-    ca_certificate = builder(f"{host}-ca", authority, True).sign(authority, hashes.SHA256())
+    ca = builder(f"{host}-ca", authority, True)
     subject = [x509.IPAddress(ipaddress.ip_address(address)) for address in addresses]
     names = x509.SubjectAlternativeName([x509.DNSName(host), *subject])
     usage = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])
     leaf = builder(host, key, False).add_extension(names, False).add_extension(usage, False)
     pem = serialization.Encoding.PEM
     form = serialization.PrivateFormat.TraditionalOpenSSL
-    chain = leaf.sign(authority, hashes.SHA256()).public_bytes(pem) + ca_certificate.public_bytes(
-        pem
-    )
+    chain = b"".join(each.sign(authority, hashes.SHA256()).public_bytes(pem) for each in (leaf, ca))
     return chain, key.private_bytes(pem, form, serialization.NoEncryption())
 
 

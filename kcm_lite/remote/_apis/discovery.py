@@ -163,23 +163,23 @@ _Found = dict[str, list[APIResource] | str]
 """The kinds of each group version, or the reason why they are unknown."""
 
 
-class _Wire(msgspec.Struct, rename="camel"):
-    """A part of a discovery document. Go encodes some empty lists as null."""
+class Wire(msgspec.Struct, rename="camel"):
+    """A part of a discovery or metrics response. Go encodes some empty lists as null."""
 
 
-class _Name(_Wire):
+class Named(Wire):
     name: str = ""
 
 
-class _Kind(_Wire):
+class _Kind(Wire):
     kind: str = ""
 
 
-class _Subresource(_Wire):
+class _Subresource(Wire):
     subresource: str
 
 
-class _AggregatedResource(_Wire):
+class _AggregatedResource(Wire):
     resource: str
     scope: str = ""
     response_kind: _Kind | None = None
@@ -187,46 +187,46 @@ class _AggregatedResource(_Wire):
     subresources: list[_Subresource] | None = None
 
 
-class _AggregatedVersion(_Wire):
+class _AggregatedVersion(Wire):
     version: str
     freshness: str = ""
     resources: list[_AggregatedResource] | None = None
 
 
-class _AggregatedGroup(_Wire):
-    metadata: _Name | None = None
+class _AggregatedGroup(Wire):
+    metadata: Named | None = None
     versions: list[_AggregatedVersion] | None = None
 
 
-class _Version(_Wire):
+class _Version(Wire):
     group_version: str
 
 
-class _Group(_Wire):
+class _Group(Wire):
     versions: list[_Version]
     preferred_version: _Version | None = None
 
 
-class _Aggregated(_Wire, tag_field="kind", tag="APIGroupDiscoveryList"):
+class _Aggregated(Wire, tag_field="kind", tag="APIGroupDiscoveryList"):
     items: list[_AggregatedGroup] | None = None
 
 
-class _CoreVersions(_Wire, tag_field="kind", tag="APIVersions"):
+class _CoreVersions(Wire, tag_field="kind", tag="APIVersions"):
     versions: list[str]
 
 
-class _Groups(_Wire, tag_field="kind", tag="APIGroupList"):
+class _Groups(Wire, tag_field="kind", tag="APIGroupList"):
     groups: list[_Group] | None = None
 
 
-class _Resource(_Wire):
+class _Resource(Wire):
     name: str
     kind: str = ""
     namespaced: bool = False
     verbs: tuple[str, ...] | None = None
 
 
-class _Resources(_Wire):
+class _Resources(Wire):
     resources: list[_Resource] | None
 
 

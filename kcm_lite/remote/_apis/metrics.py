@@ -20,7 +20,7 @@ from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client.resourcemetrics import MetricsError, PodMetric
 from kcm_lite.reconcile._startup.monitors import PERIOD
-from kcm_lite.remote._apis.discovery import Ask, DiscoveredKinds
+from kcm_lite.remote._apis.discovery import Ask, DiscoveredKinds, Named, Wire
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.statuses import ServiceUnavailable
 
@@ -37,28 +37,20 @@ _NEVER = datetime.min.replace(tzinfo=UTC)
 _Amount = str | int | float
 
 
-class _Wire(msgspec.Struct, rename="camel"):
-    """A part of a response from a metrics API."""
-
-
-class _Name(_Wire):
-    name: str = ""
-
-
-class _Container(_Name):
+class _Container(Named):
     usage: dict[str, _Amount] | None = None
 
 
-class _PodUsage(_Wire):
-    metadata: _Name
+class _PodUsage(Wire):
+    metadata: Named
     timestamp: datetime | None = None
     window: str = "0s"
     containers: list[_Container] | None = None
 
 
-class _Value(_Wire):
+class _Value(Wire):
     value: _Amount = 0
-    described_object: _Name = msgspec.field(default_factory=_Name)
+    described_object: Named = msgspec.field(default_factory=Named)
     timestamp: datetime | None = None
     window: float | None = None  # v1beta1
     window_seconds: float | None = None  # v1beta2

@@ -20,7 +20,7 @@ from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager._security.users import User
 from kcm_lite.manager.config import Config
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote._manager.transport import LoggingTransport
+from kcm_lite.remote._manager.transport import ManagerTransport
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 
@@ -87,7 +87,7 @@ async def delegate(config: Config, stack: AsyncExitStack) -> Delegation | None:
         if not path:
             return None
         try:
-            return await stack.enter_async_context(LoggingTransport(read_access(path)))
+            return await stack.enter_async_context(ManagerTransport(read_access(path)))
         except BadKubeconfig as error:
             raise InvalidOptions([Problem(str(error), flag, value=path)]) from None
 

@@ -19,7 +19,7 @@ REPORT_SECONDS = 1.0
 """How long a controller has to report a failed request itself, along with its key."""
 
 
-class LoggingTransport(HttpTransport):
+class ManagerTransport(HttpTransport):
     """Logs requests, including failed ones that a controller ignores or retries internally."""
 
     async def ask(self, call: Call, agent: str = "") -> Any:
@@ -37,14 +37,11 @@ class LoggingTransport(HttpTransport):
         logger.log(level, "%s: %s %s", source, call.method, call.path)
         return response
 
-
-class ManagerTransport(LoggingTransport):
-    """Drops ``managedFields``, as upstream's informers do, because no controller reads them.
-
-    They are half of a cached pod. The server keeps them if an update leaves them out.
-    """
-
     def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
+        """Drop ``managedFields``, as upstream's informers do, because no controller reads them.
+
+        They are half of a cached pod. The server keeps them if an update leaves them out.
+        """
         if isinstance(metadata := raw.get("metadata"), dict):
             metadata.pop("managedFields", None)
         return super()._decode(raw, kind)
